@@ -4677,6 +4677,8 @@ class LedgerService(Service):
         all: bool = False,
         newest_first: bool = False,
         follow: bool = False,
+        with_chain: bool = False,
+        erasures: bool = False,
         timeout: t.Optional[float] = None,
     ) -> m.AuditResponse:
         """Audit returns the audit log, including refused commands. Requires Read on the account, by default
@@ -4685,7 +4687,8 @@ class LedgerService(Service):
         account: Only commands that changed this account, or moved or tried to move its money. With "all",
         the lines that concern this path, also under its former names.
 
-        principal: Only this principal's commands.
+        principal: Only this principal's commands, also under its former names. If nobody has the path, those
+        of all who had it.
 
         limit: At most 1000; 0 means 100.
 
@@ -4696,6 +4699,11 @@ class LedgerService(Service):
         newest_first: Start with the newest line. The cursor then leads to older ones.
 
         follow: Set resume_cursor in the response. It excludes newest_first and until_unix_nanos.
+
+        with_chain: Set chain in the response.
+
+        erasures: Return only the lines that record erasures, with their proofs. They have no personal data,
+        and require Read on /account. It excludes all other fields but cursor and limit.
         """
         return self._call(m.AuditResponse, "ledger/audit", {
             "account": account,
@@ -4707,6 +4715,8 @@ class LedgerService(Service):
             "all": all,
             "newest_first": newest_first,
             "follow": follow,
+            "with_chain": with_chain,
+            "erasures": erasures,
         }, timeout)
 
     def iter_audit(
@@ -4720,6 +4730,8 @@ class LedgerService(Service):
         all: bool = False,
         newest_first: bool = False,
         follow: bool = False,
+        with_chain: bool = False,
+        erasures: bool = False,
         timeout: t.Optional[float] = None,
     ) -> t.Iterator[m.AuditLine]:
         """Yields the lines of all pages of audit().
@@ -4727,7 +4739,8 @@ class LedgerService(Service):
         account: Only commands that changed this account, or moved or tried to move its money. With "all",
         the lines that concern this path, also under its former names.
 
-        principal: Only this principal's commands.
+        principal: Only this principal's commands, also under its former names. If nobody has the path, those
+        of all who had it.
 
         limit: At most 1000; 0 means 100.
 
@@ -4738,6 +4751,11 @@ class LedgerService(Service):
         newest_first: Start with the newest line. The cursor then leads to older ones.
 
         follow: Set resume_cursor in the response. It excludes newest_first and until_unix_nanos.
+
+        with_chain: Set chain in the response.
+
+        erasures: Return only the lines that record erasures, with their proofs. They have no personal data,
+        and require Read on /account. It excludes all other fields but cursor and limit.
         """
         return self._pages(m.AuditLine, "lines", "ledger/audit", {
             "account": account,
@@ -4748,6 +4766,8 @@ class LedgerService(Service):
             "all": all,
             "newest_first": newest_first,
             "follow": follow,
+            "with_chain": with_chain,
+            "erasures": erasures,
         }, timeout)
 
     def export_audit(
@@ -4777,6 +4797,22 @@ class LedgerService(Service):
         through: The point after the last line that ExportAudit returned.
         """
         return self._call(m.DropAuditResponse, "ledger/drop-audit", {
+            "through": through,
+        }, timeout, idempotency_key)
+
+    def checkpoint_audit(
+        self,
+        *,
+        through: t.Optional[m.AuditPosition] = None,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.CheckpointAuditResponse:
+        """CheckpointAudit records that the oldest archived lines will be deleted, and signs the point from
+        which the rest is verified. Requires Admin on /.
+
+        through: The point after the last archived line that will be deleted.
+        """
+        return self._call(m.CheckpointAuditResponse, "ledger/checkpoint-audit", {
             "through": through,
         }, timeout, idempotency_key)
 

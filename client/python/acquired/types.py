@@ -4709,7 +4709,9 @@ class AuditRequest:
     that concern this path, also under its former names.
     """
     principal: str = ""
-    """Only this principal's commands."""
+    """Only this principal's commands, also under its former names. If nobody has the path, those of all who
+    had it.
+    """
     from_unix_nanos: int = 0
     until_unix_nanos: int = 0
     cursor: str = ""
@@ -4724,6 +4726,12 @@ class AuditRequest:
     """Start with the newest line. The cursor then leads to older ones."""
     follow: bool = False
     """Set resume_cursor in the response. It excludes newest_first and until_unix_nanos."""
+    with_chain: bool = False
+    """Set chain in the response."""
+    erasures: bool = False
+    """Return only the lines that record erasures, with their proofs. They have no personal data, and
+    require Read on /account. It excludes all other fields but cursor and limit.
+    """
 
 
 @dc.dataclass
@@ -4739,6 +4747,103 @@ class AuditResponse:
     that of the restore. With several such restores, the earliest backup and the last restore.
     """
     dropped_until_unix_nanos: int = 0
+    chain: t.Optional[AuditChain] = None
+    """Set if the request has with_chain or erasures."""
+
+
+@dc.dataclass
+class AuditChain:
+    """AuditChain lets an auditor check that a page continues the one before."""
+    auditor: bool = False
+    """The caller is an auditor, so no line is hidden."""
+    head: t.Optional[AuditPosition] = None
+    """The end of the log. Set for an auditor who asks for all lines, oldest first."""
+    proofs: t.List[AuditProof] = dc.field(default_factory=builtins.list)
+    """One for each line, if head is set or the request is for erasures."""
+
+
+@dc.dataclass
+class AuditProof:
+    """AuditProof has what the hash of a line covers beyond an AuditLine. The reference page "Audit log
+    format" defines the hashed bytes.
+    """
+    previous: str = ""
+    """The hash of the line before. Empty for the first line."""
+    details: str = ""
+    """The details and accounts as they are stored. AuditLine adds those of the changes and entries."""
+    accounts: t.List[str] = dc.field(default_factory=builtins.list)
+    account_ids: t.List[int] = dc.field(default_factory=builtins.list)
+    changes: t.List[ExportedAuditChange] = dc.field(default_factory=builtins.list)
+    entries: t.List[AuditEntry] = dc.field(default_factory=builtins.list)
+    """The journal entries that the command made."""
+    salts: t.Optional[AuditSalts] = None
+    """Set for lines from format 5."""
+    erasure: t.Optional[AuditErasure] = None
+    """Set if the line records an erasure."""
+
+
+@dc.dataclass
+class AuditSalts:
+    """AuditSalts has the salts of a line's words, in hexadecimal. One of the fields is set."""
+    seed: str = ""
+    """All salts derive from it. The first erasure deletes it."""
+    words: t.List[str] = dc.field(default_factory=builtins.list)
+    """For each erasable word, its salt of 16 bytes, or its digest of 32 bytes if it was erased."""
+
+
+@dc.dataclass
+class AuditErasure:
+    """AuditErasure lists what one step of an erasure removed."""
+    person_id: int = 0
+    from_: t.List[ErasedWords] = dc.field(default_factory=builtins.list)
+
+
+@dc.dataclass
+class ErasedWords:
+    """ErasedWords are the erased words of an audit line, or the description of a journal entry."""
+    index: int = 0
+    counter: int = 0
+    positions: t.List[int] = dc.field(default_factory=builtins.list)
+    """Positions among the line's erasable words, from 0. A description has the position 0."""
+
+
+@dc.dataclass
+class AuditEntry:
+    """AuditEntry is a journal entry as an audit line covers it. See JournalEntry for the fields."""
+    index: int = 0
+    counter: int = 0
+    id: str = ""
+    part: int = 0
+    kind: str = ""
+    debit: t.Optional[AuditAccount] = None
+    credit: t.Optional[AuditAccount] = None
+    amount: t.Optional[Decimal] = None
+    """In the asset's smallest unit: "150" at scale 2 is 1.50."""
+    asset: str = ""
+    scale: int = 0
+    effective: int = 0
+    """Nanoseconds since 1970 if the entry is back-dated, or 0."""
+    hold: str = ""
+    document: str = ""
+    of: str = ""
+    description: str = ""
+    salt: str = ""
+    """The description's salt of 16 bytes, or its digest of 32 bytes if it was erased. Empty before format
+    5, or without a description.
+    """
+
+
+@dc.dataclass
+class AuditAccount:
+    """AuditAccount is an account after an entry, with amounts in the asset's smallest unit."""
+    path: str = ""
+    index: int = 0
+    """They distinguish accounts that had the same path."""
+    counter: int = 0
+    debits_pending: t.Optional[Decimal] = None
+    debits_posted: t.Optional[Decimal] = None
+    credits_pending: t.Optional[Decimal] = None
+    credits_posted: t.Optional[Decimal] = None
 
 
 @dc.dataclass
@@ -4779,6 +4884,19 @@ class AuditLine:
     """What the command changed, as far as the caller may see it. Recorded from format 4."""
     part: int = 0
     """A command with many changes continues in further lines, which are numbered from 1."""
+    number: int = 0
+    """The line's position in the log, from 1. This and the next three fields are recorded from format 5."""
+    principal_id: int = 0
+    """The permanent ids of the principal and the actors. 0 is one that is not in the tree."""
+    actor_ids: t.List[int] = dc.field(default_factory=builtins.list)
+    credential: str = ""
+    """How the caller was authenticated, such as "access-key ID". Shown to auditors and to the caller."""
+    principal_now: str = ""
+    """Set if the principal no longer has that path: its path today, or the old one with " (removed)". Lines
+    with a proof leave this and the next field out.
+    """
+    actors_now: t.List[str] = dc.field(default_factory=builtins.list)
+    """The same for all actors, if one of them no longer has its path."""
 
 
 @dc.dataclass
@@ -4816,6 +4934,10 @@ class ExportedAuditLine:
     """The same for the line's accounts, if they were recorded."""
     changes: t.List[ExportedAuditChange] = dc.field(default_factory=builtins.list)
     """One for each of the line's changes."""
+    salts: t.Optional[AuditSalts] = None
+    """Set for lines from format 5."""
+    erasure: t.Optional[AuditErasure] = None
+    """Set if the line records an erasure."""
 
 
 @dc.dataclass
@@ -4862,6 +4984,19 @@ class DropAuditRequest:
 @dc.dataclass
 class DropAuditResponse:
     index: int = 0
+
+
+@dc.dataclass
+class CheckpointAuditRequest:
+    through: t.Optional[AuditPosition] = None
+    """The point after the last archived line that will be deleted."""
+
+
+@dc.dataclass
+class CheckpointAuditResponse:
+    index: int = 0
+    note: str = ""
+    """The checkpoint as a signed note, which a document key verifies."""
 
 
 @dc.dataclass

@@ -2549,7 +2549,7 @@ const file_acquired_v1_ledger_proto_rawDesc = "" +
 	"\baccounts\x18\x06 \x01(\x04R\baccounts\x12\x1c\n" +
 	"\ttransfers\x18\a \x01(\x04R\ttransfers\x12\x14\n" +
 	"\x05scale\x18\b \x01(\rR\x05scale\x12\x18\n" +
-	"\abalance\x18\t \x01(\tR\abalance2\xcf\x10\n" +
+	"\abalance\x18\t \x01(\tR\abalance2\xb5\x11\n" +
 	"\x06Ledger\x12P\n" +
 	"\vCreateAsset\x12\x1f.acquired.v1.CreateAssetRequest\x1a .acquired.v1.CreateAssetResponse\x12C\n" +
 	"\x05Asset\x12\x19.acquired.v1.AssetRequest\x1a\x1a.acquired.v1.AssetResponse\"\x03\x90\x02\x01\x12P\n" +
@@ -2576,7 +2576,8 @@ const file_acquired_v1_ledger_proto_rawDesc = "" +
 	"\aJournal\x12\x1b.acquired.v1.JournalRequest\x1a\x1c.acquired.v1.JournalResponse\"\x03\x90\x02\x01\x12C\n" +
 	"\x05Audit\x12\x19.acquired.v1.AuditRequest\x1a\x1a.acquired.v1.AuditResponse\"\x03\x90\x02\x01\x12U\n" +
 	"\vExportAudit\x12\x1f.acquired.v1.ExportAuditRequest\x1a .acquired.v1.ExportAuditResponse\"\x03\x90\x02\x01\x12J\n" +
-	"\tDropAudit\x12\x1d.acquired.v1.DropAuditRequest\x1a\x1e.acquired.v1.DropAuditResponse\x12H\n" +
+	"\tDropAudit\x12\x1d.acquired.v1.DropAuditRequest\x1a\x1e.acquired.v1.DropAuditResponse\x12d\n" +
+	"\x0fCheckpointAudit\x12#.acquired.v1.CheckpointAuditRequest\x1a$.acquired.v1.CheckpointAuditResponse\"\x06\xfa\xa5&\x02\b\x01\x12H\n" +
 	"\x06Verify\x12\x1a.acquired.v1.VerifyRequest\x1a\x1b.acquired.v1.VerifyResponse\"\x03\x90\x02\x010\x01B'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
@@ -2641,20 +2642,22 @@ var file_acquired_v1_ledger_proto_goTypes = []any{
 	(*AuditRequest)(nil),              // 45: acquired.v1.AuditRequest
 	(*ExportAuditRequest)(nil),        // 46: acquired.v1.ExportAuditRequest
 	(*DropAuditRequest)(nil),          // 47: acquired.v1.DropAuditRequest
-	(*VerifyRequest)(nil),             // 48: acquired.v1.VerifyRequest
-	(*OpResponse)(nil),                // 49: acquired.v1.OpResponse
-	(*RotateDocumentKeyResponse)(nil), // 50: acquired.v1.RotateDocumentKeyResponse
-	(*HoldResponse)(nil),              // 51: acquired.v1.HoldResponse
-	(*HoldsResponse)(nil),             // 52: acquired.v1.HoldsResponse
-	(*DocumentResponse)(nil),          // 53: acquired.v1.DocumentResponse
-	(*DocumentsResponse)(nil),         // 54: acquired.v1.DocumentsResponse
-	(*DocumentKeysResponse)(nil),      // 55: acquired.v1.DocumentKeysResponse
-	(*PeriodsResponse)(nil),           // 56: acquired.v1.PeriodsResponse
-	(*JournalResponse)(nil),           // 57: acquired.v1.JournalResponse
-	(*AuditResponse)(nil),             // 58: acquired.v1.AuditResponse
-	(*ExportAuditResponse)(nil),       // 59: acquired.v1.ExportAuditResponse
-	(*DropAuditResponse)(nil),         // 60: acquired.v1.DropAuditResponse
-	(*VerifyResponse)(nil),            // 61: acquired.v1.VerifyResponse
+	(*CheckpointAuditRequest)(nil),    // 48: acquired.v1.CheckpointAuditRequest
+	(*VerifyRequest)(nil),             // 49: acquired.v1.VerifyRequest
+	(*OpResponse)(nil),                // 50: acquired.v1.OpResponse
+	(*RotateDocumentKeyResponse)(nil), // 51: acquired.v1.RotateDocumentKeyResponse
+	(*HoldResponse)(nil),              // 52: acquired.v1.HoldResponse
+	(*HoldsResponse)(nil),             // 53: acquired.v1.HoldsResponse
+	(*DocumentResponse)(nil),          // 54: acquired.v1.DocumentResponse
+	(*DocumentsResponse)(nil),         // 55: acquired.v1.DocumentsResponse
+	(*DocumentKeysResponse)(nil),      // 56: acquired.v1.DocumentKeysResponse
+	(*PeriodsResponse)(nil),           // 57: acquired.v1.PeriodsResponse
+	(*JournalResponse)(nil),           // 58: acquired.v1.JournalResponse
+	(*AuditResponse)(nil),             // 59: acquired.v1.AuditResponse
+	(*ExportAuditResponse)(nil),       // 60: acquired.v1.ExportAuditResponse
+	(*DropAuditResponse)(nil),         // 61: acquired.v1.DropAuditResponse
+	(*CheckpointAuditResponse)(nil),   // 62: acquired.v1.CheckpointAuditResponse
+	(*VerifyResponse)(nil),            // 63: acquired.v1.VerifyResponse
 }
 var file_acquired_v1_ledger_proto_depIdxs = []int32{
 	3,  // 0: acquired.v1.OpenAccountRequest.metadata:type_name -> acquired.v1.Metadatum
@@ -2697,36 +2700,38 @@ var file_acquired_v1_ledger_proto_depIdxs = []int32{
 	45, // 37: acquired.v1.Ledger.Audit:input_type -> acquired.v1.AuditRequest
 	46, // 38: acquired.v1.Ledger.ExportAudit:input_type -> acquired.v1.ExportAuditRequest
 	47, // 39: acquired.v1.Ledger.DropAudit:input_type -> acquired.v1.DropAuditRequest
-	48, // 40: acquired.v1.Ledger.Verify:input_type -> acquired.v1.VerifyRequest
-	1,  // 41: acquired.v1.Ledger.CreateAsset:output_type -> acquired.v1.CreateAssetResponse
-	31, // 42: acquired.v1.Ledger.Asset:output_type -> acquired.v1.AssetResponse
-	4,  // 43: acquired.v1.Ledger.OpenAccount:output_type -> acquired.v1.OpenAccountResponse
-	6,  // 44: acquired.v1.Ledger.ChangeAccount:output_type -> acquired.v1.ChangeAccountResponse
-	8,  // 45: acquired.v1.Ledger.CloseAccount:output_type -> acquired.v1.CloseAccountResponse
-	10, // 46: acquired.v1.Ledger.Transfer:output_type -> acquired.v1.TransferResponse
-	49, // 47: acquired.v1.Ledger.Op:output_type -> acquired.v1.OpResponse
-	15, // 48: acquired.v1.Ledger.ClosePeriod:output_type -> acquired.v1.ClosePeriodResponse
-	50, // 49: acquired.v1.Ledger.RotateDocumentKey:output_type -> acquired.v1.RotateDocumentKeyResponse
-	17, // 50: acquired.v1.Ledger.Lookup:output_type -> acquired.v1.LookupResponse
-	20, // 51: acquired.v1.Ledger.Account:output_type -> acquired.v1.AccountResponse
-	22, // 52: acquired.v1.Ledger.Accounts:output_type -> acquired.v1.AccountsResponse
-	24, // 53: acquired.v1.Ledger.Balance:output_type -> acquired.v1.BalanceResponse
-	26, // 54: acquired.v1.Ledger.RollUp:output_type -> acquired.v1.RollUpResponse
-	28, // 55: acquired.v1.Ledger.Statement:output_type -> acquired.v1.StatementResponse
-	33, // 56: acquired.v1.Ledger.TrialBalance:output_type -> acquired.v1.TrialBalanceResponse
-	51, // 57: acquired.v1.Ledger.Hold:output_type -> acquired.v1.HoldResponse
-	52, // 58: acquired.v1.Ledger.Holds:output_type -> acquired.v1.HoldsResponse
-	53, // 59: acquired.v1.Ledger.Document:output_type -> acquired.v1.DocumentResponse
-	54, // 60: acquired.v1.Ledger.Documents:output_type -> acquired.v1.DocumentsResponse
-	55, // 61: acquired.v1.Ledger.DocumentKeys:output_type -> acquired.v1.DocumentKeysResponse
-	56, // 62: acquired.v1.Ledger.Periods:output_type -> acquired.v1.PeriodsResponse
-	57, // 63: acquired.v1.Ledger.Journal:output_type -> acquired.v1.JournalResponse
-	58, // 64: acquired.v1.Ledger.Audit:output_type -> acquired.v1.AuditResponse
-	59, // 65: acquired.v1.Ledger.ExportAudit:output_type -> acquired.v1.ExportAuditResponse
-	60, // 66: acquired.v1.Ledger.DropAudit:output_type -> acquired.v1.DropAuditResponse
-	61, // 67: acquired.v1.Ledger.Verify:output_type -> acquired.v1.VerifyResponse
-	41, // [41:68] is the sub-list for method output_type
-	14, // [14:41] is the sub-list for method input_type
+	48, // 40: acquired.v1.Ledger.CheckpointAudit:input_type -> acquired.v1.CheckpointAuditRequest
+	49, // 41: acquired.v1.Ledger.Verify:input_type -> acquired.v1.VerifyRequest
+	1,  // 42: acquired.v1.Ledger.CreateAsset:output_type -> acquired.v1.CreateAssetResponse
+	31, // 43: acquired.v1.Ledger.Asset:output_type -> acquired.v1.AssetResponse
+	4,  // 44: acquired.v1.Ledger.OpenAccount:output_type -> acquired.v1.OpenAccountResponse
+	6,  // 45: acquired.v1.Ledger.ChangeAccount:output_type -> acquired.v1.ChangeAccountResponse
+	8,  // 46: acquired.v1.Ledger.CloseAccount:output_type -> acquired.v1.CloseAccountResponse
+	10, // 47: acquired.v1.Ledger.Transfer:output_type -> acquired.v1.TransferResponse
+	50, // 48: acquired.v1.Ledger.Op:output_type -> acquired.v1.OpResponse
+	15, // 49: acquired.v1.Ledger.ClosePeriod:output_type -> acquired.v1.ClosePeriodResponse
+	51, // 50: acquired.v1.Ledger.RotateDocumentKey:output_type -> acquired.v1.RotateDocumentKeyResponse
+	17, // 51: acquired.v1.Ledger.Lookup:output_type -> acquired.v1.LookupResponse
+	20, // 52: acquired.v1.Ledger.Account:output_type -> acquired.v1.AccountResponse
+	22, // 53: acquired.v1.Ledger.Accounts:output_type -> acquired.v1.AccountsResponse
+	24, // 54: acquired.v1.Ledger.Balance:output_type -> acquired.v1.BalanceResponse
+	26, // 55: acquired.v1.Ledger.RollUp:output_type -> acquired.v1.RollUpResponse
+	28, // 56: acquired.v1.Ledger.Statement:output_type -> acquired.v1.StatementResponse
+	33, // 57: acquired.v1.Ledger.TrialBalance:output_type -> acquired.v1.TrialBalanceResponse
+	52, // 58: acquired.v1.Ledger.Hold:output_type -> acquired.v1.HoldResponse
+	53, // 59: acquired.v1.Ledger.Holds:output_type -> acquired.v1.HoldsResponse
+	54, // 60: acquired.v1.Ledger.Document:output_type -> acquired.v1.DocumentResponse
+	55, // 61: acquired.v1.Ledger.Documents:output_type -> acquired.v1.DocumentsResponse
+	56, // 62: acquired.v1.Ledger.DocumentKeys:output_type -> acquired.v1.DocumentKeysResponse
+	57, // 63: acquired.v1.Ledger.Periods:output_type -> acquired.v1.PeriodsResponse
+	58, // 64: acquired.v1.Ledger.Journal:output_type -> acquired.v1.JournalResponse
+	59, // 65: acquired.v1.Ledger.Audit:output_type -> acquired.v1.AuditResponse
+	60, // 66: acquired.v1.Ledger.ExportAudit:output_type -> acquired.v1.ExportAuditResponse
+	61, // 67: acquired.v1.Ledger.DropAudit:output_type -> acquired.v1.DropAuditResponse
+	62, // 68: acquired.v1.Ledger.CheckpointAudit:output_type -> acquired.v1.CheckpointAuditResponse
+	63, // 69: acquired.v1.Ledger.Verify:output_type -> acquired.v1.VerifyResponse
+	42, // [42:70] is the sub-list for method output_type
+	14, // [14:42] is the sub-list for method input_type
 	14, // [14:14] is the sub-list for extension type_name
 	14, // [14:14] is the sub-list for extension extendee
 	0,  // [0:14] is the sub-list for field type_name

@@ -47,6 +47,7 @@ const (
 	Ledger_Audit_FullMethodName             = "/acquired.v1.Ledger/Audit"
 	Ledger_ExportAudit_FullMethodName       = "/acquired.v1.Ledger/ExportAudit"
 	Ledger_DropAudit_FullMethodName         = "/acquired.v1.Ledger/DropAudit"
+	Ledger_CheckpointAudit_FullMethodName   = "/acquired.v1.Ledger/CheckpointAudit"
 	Ledger_Verify_FullMethodName            = "/acquired.v1.Ledger/Verify"
 )
 
@@ -127,6 +128,9 @@ type LedgerClient interface {
 	// DropAudit permanently deletes the lines that ExportAudit returned. Store them first. Requires
 	// Admin on /.
 	DropAudit(ctx context.Context, in *DropAuditRequest, opts ...grpc.CallOption) (*DropAuditResponse, error)
+	// CheckpointAudit records that the oldest archived lines will be deleted, and signs the point from
+	// which the rest is verified. Requires Admin on /.
+	CheckpointAudit(ctx context.Context, in *CheckpointAuditRequest, opts ...grpc.CallOption) (*CheckpointAuditResponse, error)
 	// Verify makes the called node recompute the ledger from its journal. It streams progress, and
 	// the last message has the findings. Requires Read on /account.
 	Verify(ctx context.Context, in *VerifyRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[VerifyResponse], error)
@@ -400,6 +404,16 @@ func (c *ledgerClient) DropAudit(ctx context.Context, in *DropAuditRequest, opts
 	return out, nil
 }
 
+func (c *ledgerClient) CheckpointAudit(ctx context.Context, in *CheckpointAuditRequest, opts ...grpc.CallOption) (*CheckpointAuditResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CheckpointAuditResponse)
+	err := c.cc.Invoke(ctx, Ledger_CheckpointAudit_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *ledgerClient) Verify(ctx context.Context, in *VerifyRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[VerifyResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	stream, err := c.cc.NewStream(ctx, &Ledger_ServiceDesc.Streams[0], Ledger_Verify_FullMethodName, cOpts...)
@@ -496,6 +510,9 @@ type LedgerServer interface {
 	// DropAudit permanently deletes the lines that ExportAudit returned. Store them first. Requires
 	// Admin on /.
 	DropAudit(context.Context, *DropAuditRequest) (*DropAuditResponse, error)
+	// CheckpointAudit records that the oldest archived lines will be deleted, and signs the point from
+	// which the rest is verified. Requires Admin on /.
+	CheckpointAudit(context.Context, *CheckpointAuditRequest) (*CheckpointAuditResponse, error)
 	// Verify makes the called node recompute the ledger from its journal. It streams progress, and
 	// the last message has the findings. Requires Read on /account.
 	Verify(*VerifyRequest, grpc.ServerStreamingServer[VerifyResponse]) error
@@ -586,6 +603,9 @@ func (UnimplementedLedgerServer) ExportAudit(context.Context, *ExportAuditReques
 }
 func (UnimplementedLedgerServer) DropAudit(context.Context, *DropAuditRequest) (*DropAuditResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DropAudit not implemented")
+}
+func (UnimplementedLedgerServer) CheckpointAudit(context.Context, *CheckpointAuditRequest) (*CheckpointAuditResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CheckpointAudit not implemented")
 }
 func (UnimplementedLedgerServer) Verify(*VerifyRequest, grpc.ServerStreamingServer[VerifyResponse]) error {
 	return status.Error(codes.Unimplemented, "method Verify not implemented")
@@ -1079,6 +1099,24 @@ func _Ledger_DropAudit_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Ledger_CheckpointAudit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CheckpointAuditRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LedgerServer).CheckpointAudit(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Ledger_CheckpointAudit_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LedgerServer).CheckpointAudit(ctx, req.(*CheckpointAuditRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Ledger_Verify_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(VerifyRequest)
 	if err := stream.RecvMsg(m); err != nil {
@@ -1200,6 +1238,10 @@ var Ledger_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DropAudit",
 			Handler:    _Ledger_DropAudit_Handler,
+		},
+		{
+			MethodName: "CheckpointAudit",
+			Handler:    _Ledger_CheckpointAudit_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -534,7 +534,8 @@ type AuditRequest struct {
 	// Only commands that changed this account, or moved or tried to move its money. With "all", the
 	// lines that concern this path, also under its former names.
 	Account string `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
-	// Only this principal's commands.
+	// Only this principal's commands, also under its former names. If nobody has the path, those of
+	// all who had it.
 	Principal      string `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
 	FromUnixNanos  int64  `protobuf:"varint,3,opt,name=from_unix_nanos,json=fromUnixNanos,proto3" json:"from_unix_nanos,omitempty"`
 	UntilUnixNanos int64  `protobuf:"varint,4,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
@@ -548,7 +549,12 @@ type AuditRequest struct {
 	// Start with the newest line. The cursor then leads to older ones.
 	NewestFirst bool `protobuf:"varint,8,opt,name=newest_first,json=newestFirst,proto3" json:"newest_first,omitempty"`
 	// Set resume_cursor in the response. It excludes newest_first and until_unix_nanos.
-	Follow        bool `protobuf:"varint,9,opt,name=follow,proto3" json:"follow,omitempty"`
+	Follow bool `protobuf:"varint,9,opt,name=follow,proto3" json:"follow,omitempty"`
+	// Set chain in the response.
+	WithChain bool `protobuf:"varint,10,opt,name=with_chain,json=withChain,proto3" json:"with_chain,omitempty"`
+	// Return only the lines that record erasures, with their proofs. They have no personal data, and
+	// require Read on /account. It excludes all other fields but cursor and limit.
+	Erasures      bool `protobuf:"varint,11,opt,name=erasures,proto3" json:"erasures,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -646,6 +652,20 @@ func (x *AuditRequest) GetFollow() bool {
 	return false
 }
 
+func (x *AuditRequest) GetWithChain() bool {
+	if x != nil {
+		return x.WithChain
+	}
+	return false
+}
+
+func (x *AuditRequest) GetErasures() bool {
+	if x != nil {
+		return x.Erasures
+	}
+	return false
+}
+
 type AuditResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Lines  []*AuditLine           `protobuf:"bytes,1,rep,name=lines,proto3" json:"lines,omitempty"`
@@ -658,8 +678,10 @@ type AuditResponse struct {
 	// that of the restore. With several such restores, the earliest backup and the last restore.
 	DroppedFromUnixNanos  int64 `protobuf:"varint,5,opt,name=dropped_from_unix_nanos,json=droppedFromUnixNanos,proto3" json:"dropped_from_unix_nanos,omitempty"`
 	DroppedUntilUnixNanos int64 `protobuf:"varint,6,opt,name=dropped_until_unix_nanos,json=droppedUntilUnixNanos,proto3" json:"dropped_until_unix_nanos,omitempty"`
-	unknownFields         protoimpl.UnknownFields
-	sizeCache             protoimpl.SizeCache
+	// Set if the request has with_chain or erasures.
+	Chain         *AuditChain `protobuf:"bytes,7,opt,name=chain,proto3" json:"chain,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AuditResponse) Reset() {
@@ -734,6 +756,617 @@ func (x *AuditResponse) GetDroppedUntilUnixNanos() int64 {
 	return 0
 }
 
+func (x *AuditResponse) GetChain() *AuditChain {
+	if x != nil {
+		return x.Chain
+	}
+	return nil
+}
+
+// AuditChain lets an auditor check that a page continues the one before.
+type AuditChain struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The caller is an auditor, so no line is hidden.
+	Auditor bool `protobuf:"varint,1,opt,name=auditor,proto3" json:"auditor,omitempty"`
+	// The end of the log. Set for an auditor who asks for all lines, oldest first.
+	Head *AuditPosition `protobuf:"bytes,2,opt,name=head,proto3" json:"head,omitempty"`
+	// One for each line, if head is set or the request is for erasures.
+	Proofs        []*AuditProof `protobuf:"bytes,3,rep,name=proofs,proto3" json:"proofs,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditChain) Reset() {
+	*x = AuditChain{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditChain) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditChain) ProtoMessage() {}
+
+func (x *AuditChain) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditChain.ProtoReflect.Descriptor instead.
+func (*AuditChain) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *AuditChain) GetAuditor() bool {
+	if x != nil {
+		return x.Auditor
+	}
+	return false
+}
+
+func (x *AuditChain) GetHead() *AuditPosition {
+	if x != nil {
+		return x.Head
+	}
+	return nil
+}
+
+func (x *AuditChain) GetProofs() []*AuditProof {
+	if x != nil {
+		return x.Proofs
+	}
+	return nil
+}
+
+// AuditProof has what the hash of a line covers beyond an AuditLine. The reference page "Audit log
+// format" defines the hashed bytes.
+type AuditProof struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The hash of the line before. Empty for the first line.
+	Previous string `protobuf:"bytes,1,opt,name=previous,proto3" json:"previous,omitempty"`
+	// The details and accounts as they are stored. AuditLine adds those of the changes and entries.
+	Details    string                 `protobuf:"bytes,2,opt,name=details,proto3" json:"details,omitempty"`
+	Accounts   []string               `protobuf:"bytes,3,rep,name=accounts,proto3" json:"accounts,omitempty"`
+	AccountIds []uint64               `protobuf:"varint,4,rep,packed,name=account_ids,json=accountIds,proto3" json:"account_ids,omitempty"`
+	Changes    []*ExportedAuditChange `protobuf:"bytes,5,rep,name=changes,proto3" json:"changes,omitempty"`
+	// The journal entries that the command made.
+	Entries []*AuditEntry `protobuf:"bytes,6,rep,name=entries,proto3" json:"entries,omitempty"`
+	// Set for lines from format 5.
+	Salts *AuditSalts `protobuf:"bytes,7,opt,name=salts,proto3" json:"salts,omitempty"`
+	// Set if the line records an erasure.
+	Erasure       *AuditErasure `protobuf:"bytes,8,opt,name=erasure,proto3" json:"erasure,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditProof) Reset() {
+	*x = AuditProof{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditProof) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditProof) ProtoMessage() {}
+
+func (x *AuditProof) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditProof.ProtoReflect.Descriptor instead.
+func (*AuditProof) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *AuditProof) GetPrevious() string {
+	if x != nil {
+		return x.Previous
+	}
+	return ""
+}
+
+func (x *AuditProof) GetDetails() string {
+	if x != nil {
+		return x.Details
+	}
+	return ""
+}
+
+func (x *AuditProof) GetAccounts() []string {
+	if x != nil {
+		return x.Accounts
+	}
+	return nil
+}
+
+func (x *AuditProof) GetAccountIds() []uint64 {
+	if x != nil {
+		return x.AccountIds
+	}
+	return nil
+}
+
+func (x *AuditProof) GetChanges() []*ExportedAuditChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *AuditProof) GetEntries() []*AuditEntry {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+func (x *AuditProof) GetSalts() *AuditSalts {
+	if x != nil {
+		return x.Salts
+	}
+	return nil
+}
+
+func (x *AuditProof) GetErasure() *AuditErasure {
+	if x != nil {
+		return x.Erasure
+	}
+	return nil
+}
+
+// AuditSalts has the salts of a line's words, in hexadecimal. One of the fields is set.
+type AuditSalts struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// All salts derive from it. The first erasure deletes it.
+	Seed string `protobuf:"bytes,1,opt,name=seed,proto3" json:"seed,omitempty"`
+	// For each erasable word, its salt of 16 bytes, or its digest of 32 bytes if it was erased.
+	Words         []string `protobuf:"bytes,2,rep,name=words,proto3" json:"words,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditSalts) Reset() {
+	*x = AuditSalts{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditSalts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditSalts) ProtoMessage() {}
+
+func (x *AuditSalts) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditSalts.ProtoReflect.Descriptor instead.
+func (*AuditSalts) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *AuditSalts) GetSeed() string {
+	if x != nil {
+		return x.Seed
+	}
+	return ""
+}
+
+func (x *AuditSalts) GetWords() []string {
+	if x != nil {
+		return x.Words
+	}
+	return nil
+}
+
+// AuditErasure lists what one step of an erasure removed.
+type AuditErasure struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	PersonId      uint64                 `protobuf:"varint,1,opt,name=person_id,json=personId,proto3" json:"person_id,omitempty"`
+	From          []*ErasedWords         `protobuf:"bytes,2,rep,name=from,proto3" json:"from,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditErasure) Reset() {
+	*x = AuditErasure{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditErasure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditErasure) ProtoMessage() {}
+
+func (x *AuditErasure) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditErasure.ProtoReflect.Descriptor instead.
+func (*AuditErasure) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *AuditErasure) GetPersonId() uint64 {
+	if x != nil {
+		return x.PersonId
+	}
+	return 0
+}
+
+func (x *AuditErasure) GetFrom() []*ErasedWords {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+// ErasedWords are the erased words of an audit line, or the description of a journal entry.
+type ErasedWords struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Index   uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Counter uint32                 `protobuf:"varint,2,opt,name=counter,proto3" json:"counter,omitempty"`
+	// Positions among the line's erasable words, from 0. A description has the position 0.
+	Positions     []uint32 `protobuf:"varint,3,rep,packed,name=positions,proto3" json:"positions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ErasedWords) Reset() {
+	*x = ErasedWords{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ErasedWords) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ErasedWords) ProtoMessage() {}
+
+func (x *ErasedWords) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ErasedWords.ProtoReflect.Descriptor instead.
+func (*ErasedWords) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ErasedWords) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *ErasedWords) GetCounter() uint32 {
+	if x != nil {
+		return x.Counter
+	}
+	return 0
+}
+
+func (x *ErasedWords) GetPositions() []uint32 {
+	if x != nil {
+		return x.Positions
+	}
+	return nil
+}
+
+// AuditEntry is a journal entry as an audit line covers it. See JournalEntry for the fields.
+type AuditEntry struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Index   uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Counter uint32                 `protobuf:"varint,2,opt,name=counter,proto3" json:"counter,omitempty"`
+	Id      string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	Part    uint32                 `protobuf:"varint,4,opt,name=part,proto3" json:"part,omitempty"`
+	Kind    string                 `protobuf:"bytes,5,opt,name=kind,proto3" json:"kind,omitempty"`
+	Debit   *AuditAccount          `protobuf:"bytes,6,opt,name=debit,proto3" json:"debit,omitempty"`
+	Credit  *AuditAccount          `protobuf:"bytes,7,opt,name=credit,proto3" json:"credit,omitempty"`
+	// In the asset's smallest unit: "150" at scale 2 is 1.50.
+	Amount string `protobuf:"bytes,8,opt,name=amount,proto3" json:"amount,omitempty"`
+	Asset  string `protobuf:"bytes,9,opt,name=asset,proto3" json:"asset,omitempty"`
+	Scale  uint32 `protobuf:"varint,10,opt,name=scale,proto3" json:"scale,omitempty"`
+	// Nanoseconds since 1970 if the entry is back-dated, or 0.
+	Effective   int64  `protobuf:"varint,11,opt,name=effective,proto3" json:"effective,omitempty"`
+	Hold        string `protobuf:"bytes,12,opt,name=hold,proto3" json:"hold,omitempty"`
+	Document    string `protobuf:"bytes,13,opt,name=document,proto3" json:"document,omitempty"`
+	Of          string `protobuf:"bytes,14,opt,name=of,proto3" json:"of,omitempty"`
+	Description string `protobuf:"bytes,15,opt,name=description,proto3" json:"description,omitempty"`
+	// The description's salt of 16 bytes, or its digest of 32 bytes if it was erased. Empty before
+	// format 5, or without a description.
+	Salt          string `protobuf:"bytes,16,opt,name=salt,proto3" json:"salt,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditEntry) Reset() {
+	*x = AuditEntry{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditEntry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditEntry) ProtoMessage() {}
+
+func (x *AuditEntry) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditEntry.ProtoReflect.Descriptor instead.
+func (*AuditEntry) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *AuditEntry) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *AuditEntry) GetCounter() uint32 {
+	if x != nil {
+		return x.Counter
+	}
+	return 0
+}
+
+func (x *AuditEntry) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetPart() uint32 {
+	if x != nil {
+		return x.Part
+	}
+	return 0
+}
+
+func (x *AuditEntry) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetDebit() *AuditAccount {
+	if x != nil {
+		return x.Debit
+	}
+	return nil
+}
+
+func (x *AuditEntry) GetCredit() *AuditAccount {
+	if x != nil {
+		return x.Credit
+	}
+	return nil
+}
+
+func (x *AuditEntry) GetAmount() string {
+	if x != nil {
+		return x.Amount
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetAsset() string {
+	if x != nil {
+		return x.Asset
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetScale() uint32 {
+	if x != nil {
+		return x.Scale
+	}
+	return 0
+}
+
+func (x *AuditEntry) GetEffective() int64 {
+	if x != nil {
+		return x.Effective
+	}
+	return 0
+}
+
+func (x *AuditEntry) GetHold() string {
+	if x != nil {
+		return x.Hold
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetDocument() string {
+	if x != nil {
+		return x.Document
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetOf() string {
+	if x != nil {
+		return x.Of
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetSalt() string {
+	if x != nil {
+		return x.Salt
+	}
+	return ""
+}
+
+// AuditAccount is an account after an entry, with amounts in the asset's smallest unit.
+type AuditAccount struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	// They distinguish accounts that had the same path.
+	Index          uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	Counter        uint32 `protobuf:"varint,3,opt,name=counter,proto3" json:"counter,omitempty"`
+	DebitsPending  string `protobuf:"bytes,4,opt,name=debits_pending,json=debitsPending,proto3" json:"debits_pending,omitempty"`
+	DebitsPosted   string `protobuf:"bytes,5,opt,name=debits_posted,json=debitsPosted,proto3" json:"debits_posted,omitempty"`
+	CreditsPending string `protobuf:"bytes,6,opt,name=credits_pending,json=creditsPending,proto3" json:"credits_pending,omitempty"`
+	CreditsPosted  string `protobuf:"bytes,7,opt,name=credits_posted,json=creditsPosted,proto3" json:"credits_posted,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *AuditAccount) Reset() {
+	*x = AuditAccount{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditAccount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditAccount) ProtoMessage() {}
+
+func (x *AuditAccount) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditAccount.ProtoReflect.Descriptor instead.
+func (*AuditAccount) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *AuditAccount) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *AuditAccount) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *AuditAccount) GetCounter() uint32 {
+	if x != nil {
+		return x.Counter
+	}
+	return 0
+}
+
+func (x *AuditAccount) GetDebitsPending() string {
+	if x != nil {
+		return x.DebitsPending
+	}
+	return ""
+}
+
+func (x *AuditAccount) GetDebitsPosted() string {
+	if x != nil {
+		return x.DebitsPosted
+	}
+	return ""
+}
+
+func (x *AuditAccount) GetCreditsPending() string {
+	if x != nil {
+		return x.CreditsPending
+	}
+	return ""
+}
+
+func (x *AuditAccount) GetCreditsPosted() string {
+	if x != nil {
+		return x.CreditsPosted
+	}
+	return ""
+}
+
 // AuditLine records one command. A caller sees the full line with Read on /account and on every
 // account involved. A caller that ran the command, or may Read one of its accounts, sees who ran
 // which command and when. Malformed commands never reach the log, and have no line.
@@ -769,14 +1402,26 @@ type AuditLine struct {
 	// What the command changed, as far as the caller may see it. Recorded from format 4.
 	Changes []*AuditChange `protobuf:"bytes,16,rep,name=changes,proto3" json:"changes,omitempty"`
 	// A command with many changes continues in further lines, which are numbered from 1.
-	Part          uint32 `protobuf:"varint,17,opt,name=part,proto3" json:"part,omitempty"`
+	Part uint32 `protobuf:"varint,17,opt,name=part,proto3" json:"part,omitempty"`
+	// The line's position in the log, from 1. This and the next three fields are recorded from format 5.
+	Number uint64 `protobuf:"varint,18,opt,name=number,proto3" json:"number,omitempty"`
+	// The permanent ids of the principal and the actors. 0 is one that is not in the tree.
+	PrincipalId uint64   `protobuf:"varint,19,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
+	ActorIds    []uint64 `protobuf:"varint,20,rep,packed,name=actor_ids,json=actorIds,proto3" json:"actor_ids,omitempty"`
+	// How the caller was authenticated, such as "access-key ID". Shown to auditors and to the caller.
+	Credential string `protobuf:"bytes,21,opt,name=credential,proto3" json:"credential,omitempty"`
+	// Set if the principal no longer has that path: its path today, or the old one with " (removed)".
+	// Lines with a proof leave this and the next field out.
+	PrincipalNow string `protobuf:"bytes,22,opt,name=principal_now,json=principalNow,proto3" json:"principal_now,omitempty"`
+	// The same for all actors, if one of them no longer has its path.
+	ActorsNow     []string `protobuf:"bytes,23,rep,name=actors_now,json=actorsNow,proto3" json:"actors_now,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AuditLine) Reset() {
 	*x = AuditLine{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[8]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -788,7 +1433,7 @@ func (x *AuditLine) String() string {
 func (*AuditLine) ProtoMessage() {}
 
 func (x *AuditLine) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[8]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -801,7 +1446,7 @@ func (x *AuditLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditLine.ProtoReflect.Descriptor instead.
 func (*AuditLine) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{8}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *AuditLine) GetIndex() uint64 {
@@ -923,6 +1568,48 @@ func (x *AuditLine) GetPart() uint32 {
 	return 0
 }
 
+func (x *AuditLine) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *AuditLine) GetPrincipalId() uint64 {
+	if x != nil {
+		return x.PrincipalId
+	}
+	return 0
+}
+
+func (x *AuditLine) GetActorIds() []uint64 {
+	if x != nil {
+		return x.ActorIds
+	}
+	return nil
+}
+
+func (x *AuditLine) GetCredential() string {
+	if x != nil {
+		return x.Credential
+	}
+	return ""
+}
+
+func (x *AuditLine) GetPrincipalNow() string {
+	if x != nil {
+		return x.PrincipalNow
+	}
+	return ""
+}
+
+func (x *AuditLine) GetActorsNow() []string {
+	if x != nil {
+		return x.ActorsNow
+	}
+	return nil
+}
+
 // AuditChange says how a command changed one object.
 type AuditChange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -944,7 +1631,7 @@ type AuditChange struct {
 
 func (x *AuditChange) Reset() {
 	*x = AuditChange{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[9]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -956,7 +1643,7 @@ func (x *AuditChange) String() string {
 func (*AuditChange) ProtoMessage() {}
 
 func (x *AuditChange) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[9]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -969,7 +1656,7 @@ func (x *AuditChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditChange.ProtoReflect.Descriptor instead.
 func (*AuditChange) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{9}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *AuditChange) GetPath() string {
@@ -1026,7 +1713,7 @@ type AuditField struct {
 
 func (x *AuditField) Reset() {
 	*x = AuditField{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[10]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1038,7 +1725,7 @@ func (x *AuditField) String() string {
 func (*AuditField) ProtoMessage() {}
 
 func (x *AuditField) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[10]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1051,7 +1738,7 @@ func (x *AuditField) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditField.ProtoReflect.Descriptor instead.
 func (*AuditField) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{10}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AuditField) GetName() string {
@@ -1084,14 +1771,18 @@ type ExportedAuditLine struct {
 	// The same for the line's accounts, if they were recorded.
 	AccountIds []uint64 `protobuf:"varint,3,rep,packed,name=account_ids,json=accountIds,proto3" json:"account_ids,omitempty"`
 	// One for each of the line's changes.
-	Changes       []*ExportedAuditChange `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
+	Changes []*ExportedAuditChange `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
+	// Set for lines from format 5.
+	Salts *AuditSalts `protobuf:"bytes,5,opt,name=salts,proto3" json:"salts,omitempty"`
+	// Set if the line records an erasure.
+	Erasure       *AuditErasure `protobuf:"bytes,6,opt,name=erasure,proto3" json:"erasure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExportedAuditLine) Reset() {
 	*x = ExportedAuditLine{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[11]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1103,7 +1794,7 @@ func (x *ExportedAuditLine) String() string {
 func (*ExportedAuditLine) ProtoMessage() {}
 
 func (x *ExportedAuditLine) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[11]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1116,7 +1807,7 @@ func (x *ExportedAuditLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportedAuditLine.ProtoReflect.Descriptor instead.
 func (*ExportedAuditLine) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{11}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ExportedAuditLine) GetLine() *AuditLine {
@@ -1147,6 +1838,20 @@ func (x *ExportedAuditLine) GetChanges() []*ExportedAuditChange {
 	return nil
 }
 
+func (x *ExportedAuditLine) GetSalts() *AuditSalts {
+	if x != nil {
+		return x.Salts
+	}
+	return nil
+}
+
+func (x *ExportedAuditLine) GetErasure() *AuditErasure {
+	if x != nil {
+		return x.Erasure
+	}
+	return nil
+}
+
 // ExportedAuditChange has what the hash of a line covers beyond an AuditChange.
 type ExportedAuditChange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1161,7 +1866,7 @@ type ExportedAuditChange struct {
 
 func (x *ExportedAuditChange) Reset() {
 	*x = ExportedAuditChange{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[12]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1173,7 +1878,7 @@ func (x *ExportedAuditChange) String() string {
 func (*ExportedAuditChange) ProtoMessage() {}
 
 func (x *ExportedAuditChange) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[12]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1186,7 +1891,7 @@ func (x *ExportedAuditChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportedAuditChange.ProtoReflect.Descriptor instead.
 func (*ExportedAuditChange) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{12}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ExportedAuditChange) GetPathId() uint64 {
@@ -1223,7 +1928,7 @@ type AuditPosition struct {
 
 func (x *AuditPosition) Reset() {
 	*x = AuditPosition{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[13]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1235,7 +1940,7 @@ func (x *AuditPosition) String() string {
 func (*AuditPosition) ProtoMessage() {}
 
 func (x *AuditPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[13]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1248,7 +1953,7 @@ func (x *AuditPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditPosition.ProtoReflect.Descriptor instead.
 func (*AuditPosition) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{13}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *AuditPosition) GetLines() uint64 {
@@ -1275,7 +1980,7 @@ type ExportAuditRequest struct {
 
 func (x *ExportAuditRequest) Reset() {
 	*x = ExportAuditRequest{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[14]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1287,7 +1992,7 @@ func (x *ExportAuditRequest) String() string {
 func (*ExportAuditRequest) ProtoMessage() {}
 
 func (x *ExportAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[14]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1300,7 +2005,7 @@ func (x *ExportAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportAuditRequest.ProtoReflect.Descriptor instead.
 func (*ExportAuditRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{14}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ExportAuditRequest) GetUntilUnixNanos() int64 {
@@ -1324,7 +2029,7 @@ type ExportAuditResponse struct {
 
 func (x *ExportAuditResponse) Reset() {
 	*x = ExportAuditResponse{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[15]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1336,7 +2041,7 @@ func (x *ExportAuditResponse) String() string {
 func (*ExportAuditResponse) ProtoMessage() {}
 
 func (x *ExportAuditResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[15]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1349,7 +2054,7 @@ func (x *ExportAuditResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportAuditResponse.ProtoReflect.Descriptor instead.
 func (*ExportAuditResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{15}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ExportAuditResponse) GetAfter() *AuditPosition {
@@ -1383,7 +2088,7 @@ type DropAuditRequest struct {
 
 func (x *DropAuditRequest) Reset() {
 	*x = DropAuditRequest{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[16]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1395,7 +2100,7 @@ func (x *DropAuditRequest) String() string {
 func (*DropAuditRequest) ProtoMessage() {}
 
 func (x *DropAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[16]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1408,7 +2113,7 @@ func (x *DropAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropAuditRequest.ProtoReflect.Descriptor instead.
 func (*DropAuditRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{16}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DropAuditRequest) GetThrough() *AuditPosition {
@@ -1427,7 +2132,7 @@ type DropAuditResponse struct {
 
 func (x *DropAuditResponse) Reset() {
 	*x = DropAuditResponse{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[17]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1439,7 +2144,7 @@ func (x *DropAuditResponse) String() string {
 func (*DropAuditResponse) ProtoMessage() {}
 
 func (x *DropAuditResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[17]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1452,7 +2157,7 @@ func (x *DropAuditResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropAuditResponse.ProtoReflect.Descriptor instead.
 func (*DropAuditResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{17}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DropAuditResponse) GetIndex() uint64 {
@@ -1460,6 +2165,104 @@ func (x *DropAuditResponse) GetIndex() uint64 {
 		return x.Index
 	}
 	return 0
+}
+
+type CheckpointAuditRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The point after the last archived line that will be deleted.
+	Through       *AuditPosition `protobuf:"bytes,1,opt,name=through,proto3" json:"through,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckpointAuditRequest) Reset() {
+	*x = CheckpointAuditRequest{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckpointAuditRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckpointAuditRequest) ProtoMessage() {}
+
+func (x *CheckpointAuditRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckpointAuditRequest.ProtoReflect.Descriptor instead.
+func (*CheckpointAuditRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *CheckpointAuditRequest) GetThrough() *AuditPosition {
+	if x != nil {
+		return x.Through
+	}
+	return nil
+}
+
+type CheckpointAuditResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// The checkpoint as a signed note, which a document key verifies.
+	Note          string `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckpointAuditResponse) Reset() {
+	*x = CheckpointAuditResponse{}
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckpointAuditResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckpointAuditResponse) ProtoMessage() {}
+
+func (x *CheckpointAuditResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckpointAuditResponse.ProtoReflect.Descriptor instead.
+func (*CheckpointAuditResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *CheckpointAuditResponse) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *CheckpointAuditResponse) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
 }
 
 type VerifyRequest struct {
@@ -1470,7 +2273,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[18]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1482,7 +2285,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[18]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1495,7 +2298,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{18}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{27}
 }
 
 // VerifyResponse reports progress and the findings so far.
@@ -1522,7 +2325,7 @@ type VerifyResponse struct {
 
 func (x *VerifyResponse) Reset() {
 	*x = VerifyResponse{}
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[19]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1534,7 +2337,7 @@ func (x *VerifyResponse) String() string {
 func (*VerifyResponse) ProtoMessage() {}
 
 func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[19]
+	mi := &file_acquired_v1_ledger_journal_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1547,7 +2350,7 @@ func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
 func (*VerifyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{19}
+	return file_acquired_v1_ledger_journal_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *VerifyResponse) GetIndex() uint64 {
@@ -1680,7 +2483,7 @@ const file_acquired_v1_ledger_journal_proto_rawDesc = "" +
 	"\n" +
 	"debit_gone\x18\x10 \x01(\bR\tdebitGone\x12\x1f\n" +
 	"\vcredit_gone\x18\x11 \x01(\bR\n" +
-	"creditGone\"\x93\x02\n" +
+	"creditGone\"\xce\x02\n" +
 	"\fAuditRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12&\n" +
@@ -1690,14 +2493,73 @@ const file_acquired_v1_ledger_journal_proto_rawDesc = "" +
 	"\x05limit\x18\x06 \x01(\rR\x05limit\x12\x10\n" +
 	"\x03all\x18\a \x01(\bR\x03all\x12!\n" +
 	"\fnewest_first\x18\b \x01(\bR\vnewestFirst\x12\x16\n" +
-	"\x06follow\x18\t \x01(\bR\x06follow\"\xbd\x02\n" +
+	"\x06follow\x18\t \x01(\bR\x06follow\x12\x1d\n" +
+	"\n" +
+	"with_chain\x18\n" +
+	" \x01(\bR\twithChain\x12\x1a\n" +
+	"\berasures\x18\v \x01(\bR\berasures\"\xec\x02\n" +
 	"\rAuditResponse\x12,\n" +
 	"\x05lines\x18\x01 \x03(\v2\x16.acquired.v1.AuditLineR\x05lines\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12?\n" +
 	"\x19archived_until_unix_nanos\x18\x03 \x01(\x03B\x04\x80\xa6&\x01R\x16archivedUntilUnixNanos\x12)\n" +
 	"\rresume_cursor\x18\x04 \x01(\tB\x04\x80\xa6&\x01R\fresumeCursor\x12;\n" +
 	"\x17dropped_from_unix_nanos\x18\x05 \x01(\x03B\x04\x80\xa6&\x01R\x14droppedFromUnixNanos\x12=\n" +
-	"\x18dropped_until_unix_nanos\x18\x06 \x01(\x03B\x04\x80\xa6&\x01R\x15droppedUntilUnixNanos\"\xec\x03\n" +
+	"\x18dropped_until_unix_nanos\x18\x06 \x01(\x03B\x04\x80\xa6&\x01R\x15droppedUntilUnixNanos\x12-\n" +
+	"\x05chain\x18\a \x01(\v2\x17.acquired.v1.AuditChainR\x05chain\"\x87\x01\n" +
+	"\n" +
+	"AuditChain\x12\x18\n" +
+	"\aauditor\x18\x01 \x01(\bR\aauditor\x12.\n" +
+	"\x04head\x18\x02 \x01(\v2\x1a.acquired.v1.AuditPositionR\x04head\x12/\n" +
+	"\x06proofs\x18\x03 \x03(\v2\x17.acquired.v1.AuditProofR\x06proofs\"\xd2\x02\n" +
+	"\n" +
+	"AuditProof\x12\x1a\n" +
+	"\bprevious\x18\x01 \x01(\tR\bprevious\x12\x18\n" +
+	"\adetails\x18\x02 \x01(\tR\adetails\x12\x1a\n" +
+	"\baccounts\x18\x03 \x03(\tR\baccounts\x12\x1f\n" +
+	"\vaccount_ids\x18\x04 \x03(\x04R\n" +
+	"accountIds\x12:\n" +
+	"\achanges\x18\x05 \x03(\v2 .acquired.v1.ExportedAuditChangeR\achanges\x121\n" +
+	"\aentries\x18\x06 \x03(\v2\x17.acquired.v1.AuditEntryR\aentries\x12-\n" +
+	"\x05salts\x18\a \x01(\v2\x17.acquired.v1.AuditSaltsR\x05salts\x123\n" +
+	"\aerasure\x18\b \x01(\v2\x19.acquired.v1.AuditErasureR\aerasure\"6\n" +
+	"\n" +
+	"AuditSalts\x12\x12\n" +
+	"\x04seed\x18\x01 \x01(\tR\x04seed\x12\x14\n" +
+	"\x05words\x18\x02 \x03(\tR\x05words\"Y\n" +
+	"\fAuditErasure\x12\x1b\n" +
+	"\tperson_id\x18\x01 \x01(\x04R\bpersonId\x12,\n" +
+	"\x04from\x18\x02 \x03(\v2\x18.acquired.v1.ErasedWordsR\x04from\"[\n" +
+	"\vErasedWords\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
+	"\acounter\x18\x02 \x01(\rR\acounter\x12\x1c\n" +
+	"\tpositions\x18\x03 \x03(\rR\tpositions\"\xb0\x03\n" +
+	"\n" +
+	"AuditEntry\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
+	"\acounter\x18\x02 \x01(\rR\acounter\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12\x12\n" +
+	"\x04part\x18\x04 \x01(\rR\x04part\x12\x12\n" +
+	"\x04kind\x18\x05 \x01(\tR\x04kind\x12/\n" +
+	"\x05debit\x18\x06 \x01(\v2\x19.acquired.v1.AuditAccountR\x05debit\x121\n" +
+	"\x06credit\x18\a \x01(\v2\x19.acquired.v1.AuditAccountR\x06credit\x12\x16\n" +
+	"\x06amount\x18\b \x01(\tR\x06amount\x12\x14\n" +
+	"\x05asset\x18\t \x01(\tR\x05asset\x12\x14\n" +
+	"\x05scale\x18\n" +
+	" \x01(\rR\x05scale\x12\x1c\n" +
+	"\teffective\x18\v \x01(\x03R\teffective\x12\x12\n" +
+	"\x04hold\x18\f \x01(\tR\x04hold\x12\x1a\n" +
+	"\bdocument\x18\r \x01(\tR\bdocument\x12\x0e\n" +
+	"\x02of\x18\x0e \x01(\tR\x02of\x12 \n" +
+	"\vdescription\x18\x0f \x01(\tR\vdescription\x12\x12\n" +
+	"\x04salt\x18\x10 \x01(\tR\x04salt\"\xee\x01\n" +
+	"\fAuditAccount\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x18\n" +
+	"\acounter\x18\x03 \x01(\rR\acounter\x12%\n" +
+	"\x0edebits_pending\x18\x04 \x01(\tR\rdebitsPending\x12#\n" +
+	"\rdebits_posted\x18\x05 \x01(\tR\fdebitsPosted\x12'\n" +
+	"\x0fcredits_pending\x18\x06 \x01(\tR\x0ecreditsPending\x12%\n" +
+	"\x0ecredits_posted\x18\a \x01(\tR\rcreditsPosted\"\xcc\x05\n" +
 	"\tAuditLine\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\acounter\x18\x02 \x01(\rR\acounter\x12\x1d\n" +
@@ -1718,7 +2580,16 @@ const file_acquired_v1_ledger_journal_proto_rawDesc = "" +
 	"\fentries_hash\x18\f \x01(\tR\ventriesHash\x12\x12\n" +
 	"\x04hash\x18\r \x01(\tR\x04hash\x128\n" +
 	"\achanges\x18\x10 \x03(\v2\x18.acquired.v1.AuditChangeB\x04\x80\xa6&\x01R\achanges\x12\x18\n" +
-	"\x04part\x18\x11 \x01(\rB\x04\x80\xa6&\x01R\x04part\"\xac\x01\n" +
+	"\x04part\x18\x11 \x01(\rB\x04\x80\xa6&\x01R\x04part\x12\x1c\n" +
+	"\x06number\x18\x12 \x01(\x04B\x04\x80\xa6&\x01R\x06number\x12'\n" +
+	"\fprincipal_id\x18\x13 \x01(\x04B\x04\x80\xa6&\x01R\vprincipalId\x12!\n" +
+	"\tactor_ids\x18\x14 \x03(\x04B\x04\x80\xa6&\x01R\bactorIds\x12$\n" +
+	"\n" +
+	"credential\x18\x15 \x01(\tB\x04\x80\xa6&\x01R\n" +
+	"credential\x12)\n" +
+	"\rprincipal_now\x18\x16 \x01(\tB\x04\x80\xa6&\x01R\fprincipalNow\x12#\n" +
+	"\n" +
+	"actors_now\x18\x17 \x03(\tB\x04\x80\xa6&\x01R\tactorsNow\"\xac\x01\n" +
 	"\vAuditChange\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
@@ -1730,13 +2601,15 @@ const file_acquired_v1_ledger_journal_proto_rawDesc = "" +
 	"AuditField\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06before\x18\x02 \x01(\tR\x06before\x12\x14\n" +
-	"\x05after\x18\x03 \x01(\tR\x05after\"\xbf\x01\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\"\xa3\x02\n" +
 	"\x11ExportedAuditLine\x12*\n" +
 	"\x04line\x18\x01 \x01(\v2\x16.acquired.v1.AuditLineR\x04line\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\x04R\vprincipalId\x12\x1f\n" +
 	"\vaccount_ids\x18\x03 \x03(\x04R\n" +
 	"accountIds\x12:\n" +
-	"\achanges\x18\x04 \x03(\v2 .acquired.v1.ExportedAuditChangeR\achanges\"k\n" +
+	"\achanges\x18\x04 \x03(\v2 .acquired.v1.ExportedAuditChangeR\achanges\x12-\n" +
+	"\x05salts\x18\x05 \x01(\v2\x17.acquired.v1.AuditSaltsR\x05salts\x123\n" +
+	"\aerasure\x18\x06 \x01(\v2\x19.acquired.v1.AuditErasureR\aerasure\"k\n" +
 	"\x13ExportedAuditChange\x12\x17\n" +
 	"\apath_id\x18\x01 \x01(\x04R\x06pathId\x12\x1f\n" +
 	"\vrelated_ids\x18\x02 \x03(\x04R\n" +
@@ -1754,7 +2627,12 @@ const file_acquired_v1_ledger_journal_proto_rawDesc = "" +
 	"\x10DropAuditRequest\x124\n" +
 	"\athrough\x18\x01 \x01(\v2\x1a.acquired.v1.AuditPositionR\athrough\")\n" +
 	"\x11DropAuditResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"\x0f\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"N\n" +
+	"\x16CheckpointAuditRequest\x124\n" +
+	"\athrough\x18\x01 \x01(\v2\x1a.acquired.v1.AuditPositionR\athrough\"C\n" +
+	"\x17CheckpointAuditResponse\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
+	"\x04note\x18\x02 \x01(\tR\x04note\"\x0f\n" +
 	"\rVerifyRequest\"\xc0\x02\n" +
 	"\x0eVerifyResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
@@ -1782,48 +2660,70 @@ func file_acquired_v1_ledger_journal_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_ledger_journal_proto_rawDescData
 }
 
-var file_acquired_v1_ledger_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_acquired_v1_ledger_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_acquired_v1_ledger_journal_proto_goTypes = []any{
-	(*PeriodsRequest)(nil),      // 0: acquired.v1.PeriodsRequest
-	(*PeriodsResponse)(nil),     // 1: acquired.v1.PeriodsResponse
-	(*Period)(nil),              // 2: acquired.v1.Period
-	(*JournalRequest)(nil),      // 3: acquired.v1.JournalRequest
-	(*JournalResponse)(nil),     // 4: acquired.v1.JournalResponse
-	(*JournalEntry)(nil),        // 5: acquired.v1.JournalEntry
-	(*AuditRequest)(nil),        // 6: acquired.v1.AuditRequest
-	(*AuditResponse)(nil),       // 7: acquired.v1.AuditResponse
-	(*AuditLine)(nil),           // 8: acquired.v1.AuditLine
-	(*AuditChange)(nil),         // 9: acquired.v1.AuditChange
-	(*AuditField)(nil),          // 10: acquired.v1.AuditField
-	(*ExportedAuditLine)(nil),   // 11: acquired.v1.ExportedAuditLine
-	(*ExportedAuditChange)(nil), // 12: acquired.v1.ExportedAuditChange
-	(*AuditPosition)(nil),       // 13: acquired.v1.AuditPosition
-	(*ExportAuditRequest)(nil),  // 14: acquired.v1.ExportAuditRequest
-	(*ExportAuditResponse)(nil), // 15: acquired.v1.ExportAuditResponse
-	(*DropAuditRequest)(nil),    // 16: acquired.v1.DropAuditRequest
-	(*DropAuditResponse)(nil),   // 17: acquired.v1.DropAuditResponse
-	(*VerifyRequest)(nil),       // 18: acquired.v1.VerifyRequest
-	(*VerifyResponse)(nil),      // 19: acquired.v1.VerifyResponse
-	(*HoldResponse)(nil),        // 20: acquired.v1.HoldResponse
+	(*PeriodsRequest)(nil),          // 0: acquired.v1.PeriodsRequest
+	(*PeriodsResponse)(nil),         // 1: acquired.v1.PeriodsResponse
+	(*Period)(nil),                  // 2: acquired.v1.Period
+	(*JournalRequest)(nil),          // 3: acquired.v1.JournalRequest
+	(*JournalResponse)(nil),         // 4: acquired.v1.JournalResponse
+	(*JournalEntry)(nil),            // 5: acquired.v1.JournalEntry
+	(*AuditRequest)(nil),            // 6: acquired.v1.AuditRequest
+	(*AuditResponse)(nil),           // 7: acquired.v1.AuditResponse
+	(*AuditChain)(nil),              // 8: acquired.v1.AuditChain
+	(*AuditProof)(nil),              // 9: acquired.v1.AuditProof
+	(*AuditSalts)(nil),              // 10: acquired.v1.AuditSalts
+	(*AuditErasure)(nil),            // 11: acquired.v1.AuditErasure
+	(*ErasedWords)(nil),             // 12: acquired.v1.ErasedWords
+	(*AuditEntry)(nil),              // 13: acquired.v1.AuditEntry
+	(*AuditAccount)(nil),            // 14: acquired.v1.AuditAccount
+	(*AuditLine)(nil),               // 15: acquired.v1.AuditLine
+	(*AuditChange)(nil),             // 16: acquired.v1.AuditChange
+	(*AuditField)(nil),              // 17: acquired.v1.AuditField
+	(*ExportedAuditLine)(nil),       // 18: acquired.v1.ExportedAuditLine
+	(*ExportedAuditChange)(nil),     // 19: acquired.v1.ExportedAuditChange
+	(*AuditPosition)(nil),           // 20: acquired.v1.AuditPosition
+	(*ExportAuditRequest)(nil),      // 21: acquired.v1.ExportAuditRequest
+	(*ExportAuditResponse)(nil),     // 22: acquired.v1.ExportAuditResponse
+	(*DropAuditRequest)(nil),        // 23: acquired.v1.DropAuditRequest
+	(*DropAuditResponse)(nil),       // 24: acquired.v1.DropAuditResponse
+	(*CheckpointAuditRequest)(nil),  // 25: acquired.v1.CheckpointAuditRequest
+	(*CheckpointAuditResponse)(nil), // 26: acquired.v1.CheckpointAuditResponse
+	(*VerifyRequest)(nil),           // 27: acquired.v1.VerifyRequest
+	(*VerifyResponse)(nil),          // 28: acquired.v1.VerifyResponse
+	(*HoldResponse)(nil),            // 29: acquired.v1.HoldResponse
 }
 var file_acquired_v1_ledger_journal_proto_depIdxs = []int32{
 	2,  // 0: acquired.v1.PeriodsResponse.periods:type_name -> acquired.v1.Period
 	5,  // 1: acquired.v1.JournalResponse.entries:type_name -> acquired.v1.JournalEntry
-	20, // 2: acquired.v1.JournalResponse.holds:type_name -> acquired.v1.HoldResponse
-	8,  // 3: acquired.v1.AuditResponse.lines:type_name -> acquired.v1.AuditLine
-	9,  // 4: acquired.v1.AuditLine.changes:type_name -> acquired.v1.AuditChange
-	10, // 5: acquired.v1.AuditChange.fields:type_name -> acquired.v1.AuditField
-	8,  // 6: acquired.v1.ExportedAuditLine.line:type_name -> acquired.v1.AuditLine
-	12, // 7: acquired.v1.ExportedAuditLine.changes:type_name -> acquired.v1.ExportedAuditChange
-	13, // 8: acquired.v1.ExportAuditResponse.after:type_name -> acquired.v1.AuditPosition
-	11, // 9: acquired.v1.ExportAuditResponse.lines:type_name -> acquired.v1.ExportedAuditLine
-	13, // 10: acquired.v1.DropAuditRequest.through:type_name -> acquired.v1.AuditPosition
-	13, // 11: acquired.v1.VerifyResponse.archived:type_name -> acquired.v1.AuditPosition
-	12, // [12:12] is the sub-list for method output_type
-	12, // [12:12] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	29, // 2: acquired.v1.JournalResponse.holds:type_name -> acquired.v1.HoldResponse
+	15, // 3: acquired.v1.AuditResponse.lines:type_name -> acquired.v1.AuditLine
+	8,  // 4: acquired.v1.AuditResponse.chain:type_name -> acquired.v1.AuditChain
+	20, // 5: acquired.v1.AuditChain.head:type_name -> acquired.v1.AuditPosition
+	9,  // 6: acquired.v1.AuditChain.proofs:type_name -> acquired.v1.AuditProof
+	19, // 7: acquired.v1.AuditProof.changes:type_name -> acquired.v1.ExportedAuditChange
+	13, // 8: acquired.v1.AuditProof.entries:type_name -> acquired.v1.AuditEntry
+	10, // 9: acquired.v1.AuditProof.salts:type_name -> acquired.v1.AuditSalts
+	11, // 10: acquired.v1.AuditProof.erasure:type_name -> acquired.v1.AuditErasure
+	12, // 11: acquired.v1.AuditErasure.from:type_name -> acquired.v1.ErasedWords
+	14, // 12: acquired.v1.AuditEntry.debit:type_name -> acquired.v1.AuditAccount
+	14, // 13: acquired.v1.AuditEntry.credit:type_name -> acquired.v1.AuditAccount
+	16, // 14: acquired.v1.AuditLine.changes:type_name -> acquired.v1.AuditChange
+	17, // 15: acquired.v1.AuditChange.fields:type_name -> acquired.v1.AuditField
+	15, // 16: acquired.v1.ExportedAuditLine.line:type_name -> acquired.v1.AuditLine
+	19, // 17: acquired.v1.ExportedAuditLine.changes:type_name -> acquired.v1.ExportedAuditChange
+	10, // 18: acquired.v1.ExportedAuditLine.salts:type_name -> acquired.v1.AuditSalts
+	11, // 19: acquired.v1.ExportedAuditLine.erasure:type_name -> acquired.v1.AuditErasure
+	20, // 20: acquired.v1.ExportAuditResponse.after:type_name -> acquired.v1.AuditPosition
+	18, // 21: acquired.v1.ExportAuditResponse.lines:type_name -> acquired.v1.ExportedAuditLine
+	20, // 22: acquired.v1.DropAuditRequest.through:type_name -> acquired.v1.AuditPosition
+	20, // 23: acquired.v1.CheckpointAuditRequest.through:type_name -> acquired.v1.AuditPosition
+	20, // 24: acquired.v1.VerifyResponse.archived:type_name -> acquired.v1.AuditPosition
+	25, // [25:25] is the sub-list for method output_type
+	25, // [25:25] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_ledger_journal_proto_init() }
@@ -1839,7 +2739,7 @@ func file_acquired_v1_ledger_journal_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_ledger_journal_proto_rawDesc), len(file_acquired_v1_ledger_journal_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

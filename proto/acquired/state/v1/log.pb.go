@@ -29,8 +29,11 @@ const (
 type Entry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The leader's clock when it proposed the entry.
-	UnixNanos     int64      `protobuf:"varint,1,opt,name=unix_nanos,json=unixNanos,proto3" json:"unix_nanos,omitempty"`
-	Commands      []*Command `protobuf:"bytes,2,rep,name=commands,proto3" json:"commands,omitempty"`
+	UnixNanos int64      `protobuf:"varint,1,opt,name=unix_nanos,json=unixNanos,proto3" json:"unix_nanos,omitempty"`
+	Commands  []*Command `protobuf:"bytes,2,rep,name=commands,proto3" json:"commands,omitempty"`
+	// Random bytes from the leader, from which the salts of audit lines derive. They never enter the
+	// state. Formats before 5 ignore them.
+	Entropy       []byte `protobuf:"bytes,3,opt,name=entropy,proto3" json:"entropy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -75,6 +78,13 @@ func (x *Entry) GetUnixNanos() int64 {
 func (x *Entry) GetCommands() []*Command {
 	if x != nil {
 		return x.Commands
+	}
+	return nil
+}
+
+func (x *Entry) GetEntropy() []byte {
+	if x != nil {
+		return x.Entropy
 	}
 	return nil
 }
@@ -2556,11 +2566,12 @@ var File_acquired_state_v1_log_proto protoreflect.FileDescriptor
 
 const file_acquired_state_v1_log_proto_rawDesc = "" +
 	"\n" +
-	"\x1bacquired/state/v1/log.proto\x12\x11acquired.state.v1\x1a\x1aacquired/v1/identity.proto\"^\n" +
+	"\x1bacquired/state/v1/log.proto\x12\x11acquired.state.v1\x1a\x1aacquired/v1/identity.proto\"x\n" +
 	"\x05Entry\x12\x1d\n" +
 	"\n" +
 	"unix_nanos\x18\x01 \x01(\x03R\tunixNanos\x126\n" +
-	"\bcommands\x18\x02 \x03(\v2\x1a.acquired.state.v1.CommandR\bcommands\"\xa5\x01\n" +
+	"\bcommands\x18\x02 \x03(\v2\x1a.acquired.state.v1.CommandR\bcommands\x12\x18\n" +
+	"\aentropy\x18\x03 \x01(\fR\aentropy\"\xa5\x01\n" +
 	"\aCommand\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
 	"\x06caller\x18\x02 \x01(\v2\x19.acquired.state.v1.CallerR\x06caller\x12\x1d\n" +

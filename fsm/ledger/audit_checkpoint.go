@@ -1,0 +1,34 @@
+package ledger
+
+import (
+	"fmt"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// CheckpointAudit records that the oldest files of the audit archive will be deleted. The node then
+// signs the checkpoint. The cluster no longer has that line, but a wrong hash gains nothing: the
+// remaining lines would not follow from it.
+var CheckpointAudit = command.Since(5, command.Audited(
+	command.Define(&Commands, "ledger.checkpoint_audit", mayCheckpointAudit, checkpointAudit), describeCheckpoint))
+
+func mayCheckpointAudit(r kv.Reader, req *pb.CheckpointAuditRequest) ([]command.Need, error) {
+	return mayDropAudit(r, &pb.DropAuditRequest{Through: req.Through})
+}
+
+func describeCheckpoint(req *pb.CheckpointAuditRequest) *command.Note {
+	return &command.Note{
+		What:    fmt.Sprintf("delete the audit archive up to line %d", req.Through.GetLines()),
+		Details: "last hash " + req.Through.GetHash(),
+	}
+}
+
+func checkpointAudit(tx *command.Tx, req *pb.CheckpointAuditRequest) (*pb.CheckpointAuditResponse, error) {
+	if archived := archivedOf(tx).lines; req.Through.Lines > archived {
+		return nil, fault.Conflict.New("line %d of the audit log is not archived: the archive ends with line %d", req.Through.Lines, archived)
+	}
+	return &pb.CheckpointAuditResponse{Index: tx.Index}, nil
+}
