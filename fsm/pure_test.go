@@ -135,7 +135,7 @@ func TestTheMachineImportsNothingImpure(t *testing.T) {
 }
 
 // base is what every domain may import.
-const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/facts fsm/internal/pause fsm/internal/userlimit "
+const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/facts fsm/internal/pause fsm/internal/personal fsm/internal/userlimit "
 
 // billingBase is what every package of billing may import.
 const billingBase = base + "fsm/internal/admission fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project "
@@ -166,6 +166,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/command", "proto/... fsm/kv fsm/path", "what a command is does not depend on what commands there are"},
 	{"fsm/internal/logged", "proto/... fsm/path fsm/command", "it only decodes"},
 	{"fsm/internal/facts", "fsm/kv fsm/path fsm/calendar", "every domain describes its records in it, the tree included"},
+	{"fsm/internal/personal", base, "every domain describes its personal data in it, the tree included"},
 	{"fsm/internal/pause", base, "domains define their effects in it"},
 	{"fsm/internal/userlimit", base, "every domain counts in it, the tree included"},
 	{"fsm/internal/userlimit/manage", base + "fsm/system fsm/tree fsm/identity fsm/acl", domainRule},

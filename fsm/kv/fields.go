@@ -31,6 +31,8 @@ type mode uint8
 
 const (
 	writing mode = iota
+	// marking is writing with a mark before each string: see Row.Values.
+	marking
 	reading
 	damaged
 )
@@ -56,7 +58,7 @@ func (f Fields) finish() error {
 }
 
 // Reading says whether the record is being filled.
-func (f Fields) Reading() bool { return f.mode != writing }
+func (f Fields) Reading() bool { return f.mode >= reading }
 
 // End says whether the record ends here. It is written without its remaining fields if they are
 // all zero, so that it keeps the bytes that it had before they were added.
@@ -148,7 +150,7 @@ func (f Fields) Text(all ...*string) Fields {
 			field, rest := f.bytes()
 			*x, f = string(field), rest
 		} else {
-			f.b = AppendString(f.b, *x)
+			f.b = AppendString(f.marked(TextValue), *x)
 		}
 	}
 	return f
@@ -178,7 +180,7 @@ func (f Fields) Amount(all ...*money.Amount) Fields {
 // Bool lists a fact.
 func (f Fields) Bool(x *bool) Fields {
 	if !f.Reading() {
-		return Fields{b: AppendBool(f.b, *x)}
+		return Fields{AppendBool(f.b, *x), f.mode}
 	}
 	n, f := f.number()
 	if *x = n == 1; n > 1 {
@@ -190,7 +192,7 @@ func (f Fields) Bool(x *bool) Fields {
 // Bytes lists bytes. None read as nil.
 func (f Fields) Bytes(x *[]byte) Fields {
 	if !f.Reading() {
-		return Fields{b: AppendString(f.b, *x)}
+		return Fields{AppendString(f.marked(BytesValue), *x), f.mode}
 	}
 	field, f := f.bytes()
 	*x = append([]byte(nil), field...)
@@ -200,7 +202,7 @@ func (f Fields) Bytes(x *[]byte) Fields {
 // Array lists bytes of a fixed length, such as a hash.
 func (f Fields) Array(x []byte) Fields {
 	if !f.Reading() {
-		return Fields{b: AppendString(f.b, x)}
+		return Fields{AppendString(f.marked(BytesValue), x), f.mode}
 	}
 	field, f := f.bytes()
 	copy(x, field)

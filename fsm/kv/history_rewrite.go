@@ -1,0 +1,213 @@
+package kv
+
+import (
+	"bytes"
+	"encoding/binary"
+	"iter"
+	"slices"
+	"strings"
+)
+
+// The functions of this file read and change the history itself, for the erasure of personal data. The
+// transaction must have no unsaved history, because an undo builds on the record as it was last saved.
+
+// PastRow is what a record was until a change. Its Record is nil if there was none, and for an index.
+type PastRow struct {
+	Row
+	Until Moment
+	// Position is its place in the order of PastRows.
+	Position RawKey
+}
+
+// PastRows returns the earlier versions of all records by table, key and time, beginning at a position.
+// The history may be rewritten meanwhile.
+func (tx *Tx) PastRows(from RawKey) iter.Seq[PastRow] {
+	return tx.pastRows(undoKeys(string(from)), undoRows.end())
+}
+
+// PastRowsAt returns the earlier versions of the table's records whose key begins with a text.
+func (t AnyTable) PastRowsAt(tx *Tx, text string) iter.Seq[PastRow] {
+	prefix := string(t.t.prefix) + text
+	return tx.pastRows(undoKeys(prefix+"\x00"), undoKeys(prefix+"\x01"))
+}
+
+// KeepsHistory reports whether the table has earlier versions of its records.
+func (t AnyTable) KeepsHistory() bool { return t.t.history != nil }
+
+func (tx *Tx) pastRows(from, to []byte) iter.Seq[PastRow] {
+	return func(yield func(PastRow) bool) {
+		var t *table
+		for undoKey := range tx.rows(undoRows, from, to, false) {
+			position := string(undoKey[len(undoRows.prefix):])
+			key := position[:len(position)-momentSize]
+			name, _, _ := strings.Cut(key, "\x00")
+			if t == nil || t.name != name {
+				t = tx.tableNamed(name)
+			}
+			past := PastRow{Row: Row{t: t}, Until: momentAtEnd(undoKey), Position: RawKey(position)}
+			if !t.isIndex {
+				past.Record = recordHistory{tx, t, key}.recordAt(past.Until.Previous())
+			}
+			if !yield(past) {
+				return
+			}
+		}
+	}
+}
+
+func (tx *Tx) tableNamed(name string) *table {
+	tables := tx.base.store.tables
+	return tables[slices.IndexFunc(tables, func(t *table) bool { return t.name == name })]
+}
+
+func momentAtEnd(undoKey []byte) Moment {
+	b := undoKey[len(undoKey)-momentSize:]
+	return Moment{int64(binary.BigEndian.Uint64(b)), binary.BigEndian.Uint32(b[8:])}
+}
+
+// Since returns the moment at which the version began, or zero if that was before the history.
+func (p PastRow) Since(tx *Tx) Moment {
+	h := recordHistory{tx, p.t, string(p.fullKey())}
+	for undoKey := range tx.rows(undoRows, undoKeys(h.key), h.undoKey(p.Until), true) {
+		return momentAtEnd(undoKey)
+	}
+	return Moment{}
+}
+
+// Rewrite makes the history say that the version was another row, which may have another key.
+func (p PastRow) Rewrite(tx *Tx, to Row) {
+	since := p.Since(tx)
+	set := func(t *table, key string, record any) {
+		recordHistory{tx, t, key}.set(since, p.Until, t.history.encode(record))
+	}
+	newKey := string(to.fullKey())
+	set(p.t, string(p.fullKey()), nil)
+	set(p.t, newKey, to.Record)
+	for _, x := range p.t.indexes {
+		if x.t.history == nil {
+			continue
+		}
+		entry := x.link
+		if x.unique {
+			entry = &cell{key: newKey}
+		}
+		for _, key := range p.entriesIn(x) {
+			set(x.t, key, nil)
+		}
+		for _, key := range to.entriesIn(x) {
+			set(x.t, key, entry)
+		}
+	}
+}
+
+// recordHistory is the undo rows of one full key.
+type recordHistory struct {
+	tx  *Tx
+	t   *table
+	key string
+}
+
+func (h recordHistory) undoKey(m Moment) []byte { return m.AppendKey(undoKeys(h.key)) }
+
+// undosAfter returns the undo rows of the changes after a moment.
+func (h recordHistory) undosAfter(m Moment) iter.Seq2[[]byte, any] {
+	return h.tx.rows(undoRows, append(h.undoKey(m), 0), append(undoKeys(h.key), 0xff), false)
+}
+
+// bytesAt returns the record as it was after the change at a moment, or nil if there was none.
+func (h recordHistory) bytesAt(m Moment) (record []byte) {
+	var undos []undo
+	needsPresent := true
+	for _, value := range h.undosAfter(m) {
+		u := *value.(*undo)
+		undos = append(undos, u)
+		if !u.needsLater() {
+			needsPresent = false
+			break
+		}
+	}
+	if needsPresent {
+		record = h.t.history.encode(h.tx.value(h.t, []byte(h.key)))
+	}
+	for _, u := range slices.Backward(undos) {
+		record = u.apply(nil, record)
+	}
+	h.tx.work.Charge(len(record) / bytesPerReadUnit)
+	return record
+}
+
+func (h recordHistory) recordAt(m Moment) any {
+	encoded := h.bytesAt(m)
+	if encoded == nil {
+		return nil
+	}
+	return h.t.mustDecode([]byte(h.key), encoded)
+}
+
+// set replaces the record between two moments, and leaves it as it was at all others.
+func (h recordHistory) set(since, until Moment, record []byte) {
+	later := h.bytesAt(until)
+	if since != (Moment{}) {
+		h.setChange(since, h.bytesAt(since.Previous()), record)
+	}
+	for undoKey := range h.undosAfter(since) {
+		between := momentAtEnd(undoKey)
+		if !between.Before(until) {
+			break
+		}
+		h.setChange(between, record, record)
+	}
+	h.setChange(until, record, later)
+}
+
+// setChange stores the change at a moment, or deletes it if it changes nothing.
+func (h recordHistory) setChange(m Moment, before, after []byte) {
+	undoKey := h.undoKey(m)
+	stored := h.tx.value(undoRows, undoKey)
+	differs := (before == nil) != (after == nil) || !bytes.Equal(before, after)
+	switch {
+	case differs:
+		h.tx.change(undoRows, string(undoKey), stored, new(wholeUndo(before)))
+		if stored == nil {
+			h.addToChangeSet(m)
+		}
+	case stored != nil:
+		h.tx.change(undoRows, string(undoKey), stored, nil)
+		h.removeFromChangeSet(m)
+	}
+}
+
+func (h recordHistory) partsAt(m Moment) iter.Seq[changeSet] {
+	return changeSets.Between(h.tx, changeKey{moment: m}, changeKey{moment: Moment{m.Time, m.Step + 1}})
+}
+
+func (h recordHistory) addToChangeSet(m Moment) {
+	target := changeSet{changeKey: changeKey{moment: m}}
+	for part := range h.partsAt(m) {
+		if len(part.keys) < keysPerPart {
+			target = part
+			break
+		}
+		target.part = part.part + 1
+	}
+	target.keys = append(slices.Clone(target.keys), h.key)
+	changeSets.Put(h.tx, target)
+}
+
+func (h recordHistory) removeFromChangeSet(m Moment) {
+	for part := range h.partsAt(m) {
+		if i := slices.Index(part.keys, h.key); i >= 0 {
+			part.keys = slices.Delete(slices.Clone(part.keys), i, i+1)
+			changeSets.Put(h.tx, part)
+			return
+		}
+	}
+}
+
+// Cause returns the cause in a row of HistorySchema, and nil for any other row.
+func (r Row) Cause() *Cause {
+	if set, ok := r.Record.(*changeSet); ok {
+		return &set.cause
+	}
+	return nil
+}
