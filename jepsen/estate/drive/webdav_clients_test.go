@@ -65,7 +65,8 @@ func TestWebDAVClients(t *testing.T) {
 	}
 
 	t.Run("litmus", func(t *testing.T) {
-		report := runIn(t, t.TempDir(), nil, "litmus", "--keep-going", base+"/dav/physics/run7/", key.Id, key.Secret)
+		// One secret in 64 begins with a dash, so "--" ends the options.
+		report := runIn(t, t.TempDir(), nil, "litmus", "--keep-going", "--", base+"/dav/physics/run7/", key.Id, key.Secret)
 		var failed []string
 		for _, match := range regexp.MustCompile(`(\w+)\.* FAIL`).FindAllStringSubmatch(report, -1) {
 			failed = append(failed, match[1])
