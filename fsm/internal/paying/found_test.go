@@ -341,6 +341,15 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 			use{ID: "positive", Project: lab, Resource: calls, Quantity: 5},
 			correctPrice{Resource: calls, Metric: "amount", Asset: "USD", Month: march, Price: 912},
 		},
+		"an ended renewal that was frozen pays for late usage and returns the rest": {
+			grant{ID: "first", Project: solo, Asset: "USD", Amount: 80 * dollar, Start: march, End: april, CarryOver: true},
+			wait{31 * day},
+			grant{ID: "renewal", Project: solo, Asset: "USD", Amount: 200 * dollar, End: april + 8*day, Renews: "first/0"},
+			freeze{"renewal/0"},
+			wait{31 * day},
+			use{ID: "late", Project: solo, Resource: calls, Ago: 30 * day, Quantity: 20},
+			unfreeze{"renewal/0"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if steps, failure := play(system.Format, func(r *run) { r.takeAll(history) }); failure != "" {

@@ -199,7 +199,9 @@ func (m *model) takeBack(a *allocation, amount cents) {
 	}
 	if a.successor != nil {
 		m.takeBack(a.successor, min(missing(), a.carriedOut, a.successor.carriedIn))
-		carryBack(a, a.successor, missing())
+		if carryBack(a, a.successor, missing()) > 0 {
+			m.passRemainder(a.successor)
+		}
 	}
 }
 
