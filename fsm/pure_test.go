@@ -135,7 +135,7 @@ func TestTheMachineImportsNothingImpure(t *testing.T) {
 }
 
 // base is what every domain may import.
-const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/facts fsm/internal/pause fsm/internal/personal fsm/internal/userlimit "
+const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/facts fsm/internal/past fsm/internal/pause fsm/internal/tenure fsm/internal/personal fsm/internal/userlimit "
 
 // billingBase is what every package of billing may import.
 const billingBase = base + "fsm/internal/admission fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project "
@@ -171,6 +171,8 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/internal/userlimit", base, "every domain counts in it, the tree included"},
 	{"fsm/internal/userlimit/manage", base + "fsm/system fsm/tree fsm/identity fsm/acl", domainRule},
 	{"fsm/internal/history", base + "fsm/audit fsm/system fsm/policy fsm/tree fsm/identity fsm/acl fsm/bucket fsm/drive", "it reads the past of other domains, and none imports it"},
+	{"fsm/internal/tenure", base + "fsm/tree", "identity tells it when a name changes hands"},
+	{"fsm/internal/past", base + "fsm/tree fsm/identity fsm/acl", "every domain shows people with it"},
 	{"fsm/internal/admission", base + "fsm/system", "it only names the reasons of refusals"},
 	{"fsm/system", base, domainRule},
 	{"fsm/policy", "fsm/command", "it is the algebra of access; names and tables are in fsm/tree"},

@@ -14,6 +14,8 @@ import (
 // A hook runs for every kind of node, and also when an old log is replayed: new behaviour must
 // check Tx.Format. An error must be a fault. It refuses the command and undoes all its changes.
 type Hooks struct {
+	// Create is called after the node at p was created.
+	Create func(tx *Tx, p path.Path)
 	// CheckRemove refuses to remove the node at p while the domain still needs it. It is not
 	// called for an ephemeral account, which disappears as soon as it is empty.
 	CheckRemove func(tx *Tx, p path.Path) error

@@ -6,10 +6,11 @@ import (
 )
 
 // Hooks delete the roles and credentials of a removed node, and move those of a renamed one.
-var Hooks = command.Hooks{Remove: DropAll, Rename: onRename}
+var Hooks = command.Hooks{Create: takeNames, Remove: DropAll, Rename: onRename}
 
 func onRename(tx *command.Tx, from, to path.Path) error {
 	Rename(tx, from, to)
+	moveNames(tx, from, to)
 	if tx.Format >= 3 && IsPrincipalPath(from) {
 		moveRevocation(tx, from, to)
 		countRename(tx, from)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/tenure"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -43,6 +44,7 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 	revokeDisabledNewcomers(tx, r)
 	restoreClients(tx, r)
 	restorePlainNames(tx, r)
+	tenure.Restore(tx, r, holderOf)
 	restoreConsents(tx, r)
 	restoreSingleUse(tx, r)
 	restoreSignatureVersions(tx, r)

@@ -104,6 +104,7 @@ func DropAll(tx *command.Tx, p path.Path) {
 		movePassword(tx, p, "")
 		moveDisabled(tx, p, "")
 		forgetRenames(tx, p)
+		releaseNames(tx, p)
 		forgetUnixName(tx, p)
 		noteVacated(tx, p)
 		dropClientRecords(tx, p)

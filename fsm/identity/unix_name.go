@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/tenure"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -105,6 +106,10 @@ func SetUnixName(tx *command.Tx, p path.Path, name, origin string) error {
 	if holder := ByUnixName(tx, name); holder != "" && holder != p {
 		return fault.Conflict.New("the Unix name %s belongs to %s", name, holder).With("path", string(holder)).With("unix_name", name)
 	}
+	if !strings.EqualFold(present.name, name) {
+		releaseUnixName(tx, p, present.name)
+		tenure.Take(tx, name)
+	}
 	unixNames.Put(tx.Tx, unixName{tree.RefTo(tx, p), name, origin})
 	return nil
 }
@@ -124,6 +129,7 @@ func forgetUnixName(tx *command.Tx, p path.Path) {
 		return
 	}
 	if u := unixNameOf(tx, p); u.name != "" {
+		releaseUnixName(tx, p, u.name)
 		unixNames.Delete(tx.Tx, kv.Uint64Key(u.principal.Born))
 	}
 }

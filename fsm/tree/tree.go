@@ -262,6 +262,11 @@ func Create(tx *command.Tx, p path.Path, kind Kind) error {
 	}
 	nodes.Insert(tx.Tx, Node{Path: p, Kind: kind, Created: tx.Index, Born: born})
 	note(tx, Event{What: Created, Path: p})
+	for i := range tx.Hooks {
+		if created := tx.Hooks[i].Create; created != nil {
+			created(tx, p)
+		}
+	}
 	return nil
 }
 

@@ -29,6 +29,9 @@ func marker(form, principal string) template.HTML {
 
 func isUserPath(text string) bool { return strings.HasPrefix(text, "/user/") }
 
+// isFormerName reports whether the API has added a remark to a path, such as " (removed)".
+func isFormerName(text string) bool { return strings.HasSuffix(text, ")") }
+
 // showPerson shows a user's full name, or else the login.
 func showPerson(principal string) template.HTML { return marker("person", principal) }
 
@@ -36,7 +39,7 @@ func showPerson(principal string) template.HTML { return marker("person", princi
 func showPersonLogin(principal string) template.HTML { return marker("login", principal) }
 
 // userPath finds the path of a user in a text, without the full stop that may follow it.
-var userPath = regexp.MustCompile(`(?:^|[^\w/.~@+-])(/user/[\w/.~@+-]*[\w~@+-])`)
+var userPath = regexp.MustCompile(`(?:^|[^\w/.~@+-])(/user/[\w/.~@+-]*[\w~@+-](?: \(removed\))?)`)
 
 // showNamed shows a text with names in place of the paths of users.
 func showNamed(text string) template.HTML {
@@ -75,7 +78,7 @@ func (v *visit) lookUp(paths []string) {
 	}
 	var missing []string
 	for _, p := range paths {
-		if _, ok := v.known[p]; !ok && isUserPath(p) && len(p) <= person.MaxName {
+		if _, ok := v.known[p]; !ok && isUserPath(p) && !isFormerName(p) && len(p) <= person.MaxName {
 			v.known[p] = nil
 			missing = append(missing, p)
 		}

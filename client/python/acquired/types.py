@@ -1014,6 +1014,10 @@ class PlacedClaim:
     """The security levels that it requires: those requested, and those of its project and parent claim when
     it was placed.
     """
+    principal_now: str = ""
+    """Set if the principal was removed: the path followed by " (removed)". Its present holder is somebody
+    else.
+    """
 
 
 @dc.dataclass
@@ -2211,6 +2215,10 @@ class DriveFile:
     """The file is a symbolic link, and its content is the link's target. The cluster never follows it."""
     damaged: bool = False
     """Set in listings if the bytes in the store are known to be missing or wrong."""
+    by_now: str = ""
+    """Set if the author was removed: the path followed by " (removed)". Its present holder is somebody
+    else.
+    """
 
 
 @dc.dataclass
@@ -2410,6 +2418,11 @@ class ChangeOrigin:
     """The change is older than the history, which starts at unix_nanos. No other field is set."""
     audit_dropped_unix_nanos: int = 0
     """The time of the restore that dropped the change's audit line, if one did."""
+    by_now: str = ""
+    """Set if by or asked_by no longer names that person: her path today, or her last one followed by "
+    (removed)".
+    """
+    asked_by_now: str = ""
 
 
 @dc.dataclass
@@ -2432,6 +2445,10 @@ class PastCheckResponse:
     """When it was allowed."""
     other_paths: t.List[str] = dc.field(default_factory=builtins.list)
     """As in PastWhoCanResponse."""
+    principals_now: t.List[str] = dc.field(default_factory=builtins.list)
+    """Set if the answer is about former holders of the path, because no present holder existed in the
+    period. Each is a path of today, or the last one followed by " (removed)".
+    """
 
 
 @dc.dataclass
@@ -2445,6 +2462,8 @@ class PastExplainResponse:
     """The grants of the roles that the explanation shows as held."""
     disabled: bool = False
     """The principal was disabled."""
+    principals_now: t.List[str] = dc.field(default_factory=builtins.list)
+    """As in PastCheckResponse."""
 
 
 @dc.dataclass
@@ -3611,6 +3630,10 @@ class JobDescription:
     """How much of its cost was refunded."""
     waits_for: str = ""
     """With the reason "files" or "storing": what keeps it from starting, or its results from being stored."""
+    submitter_now: str = ""
+    """Set if the submitter was removed: the path followed by " (removed)". Its present holder is somebody
+    else.
+    """
 
 
 @dc.dataclass
@@ -8572,6 +8595,10 @@ class SlurmJob:
     """For an array task (12_3) or a component of a heterogeneous job (12+1) that has ended: sacct's JobID,
     if it was reported.
     """
+    user_now: str = ""
+    """Set if user no longer names that person: her path today, or her last one followed by " (removed)". It
+    is the user followed by " (as reported)" if she is unknown or hidden.
+    """
 
 
 @dc.dataclass
@@ -8960,6 +8987,7 @@ class UsageAssetStatement:
     by_resource: t.List[UsageSubtotal] = dc.field(default_factory=builtins.list)
     """Each of these adds up to charges. The empty name has what belongs to no person."""
     by_person: t.List[UsageSubtotal] = dc.field(default_factory=builtins.list)
+    """A name that has changed hands is replaced by the present name of the person whose usage it is."""
     lines: t.List[UsageStatementLine] = dc.field(default_factory=builtins.list)
 
 

@@ -63,9 +63,9 @@ func rowsOf(s Shape) [][]string {
 		fields := withAddedColumnsLast(fieldsOf("", reflect.ValueOf(s)))
 		return [][]string{Described(fields, nameOf), Described(fields, valueOf)}
 	}
-	rows := [][]string{Described(fieldsOf("", example), nameOf)}
+	rows := [][]string{Described(withAddedColumnsLast(fieldsOf("", example)), nameOf)}
 	for i := range list.Len() {
-		rows = append(rows, Described(fieldsOf("", list.Index(i)), valueOf))
+		rows = append(rows, Described(withAddedColumnsLast(fieldsOf("", list.Index(i))), valueOf))
 	}
 	return rows
 }
@@ -76,9 +76,20 @@ var addedColumns = []string{"allocation.renews", "allocation.renewed_by", "alloc
 // withAddedColumnsLast keeps the released columns in their positions.
 func withAddedColumnsLast(fields []named) []named {
 	slices.SortStableFunc(fields, func(a, b named) int {
-		return slices.Index(addedColumns, a.name) - slices.Index(addedColumns, b.name)
+		return columnOrder(a.name) - columnOrder(b.name)
 	})
 	return fields
+}
+
+// addedFields are like addedColumns, for messages that are nested in many answers.
+var addedFields = []string{"by_now", "asked_by_now", "principal_now", "submitter_now"}
+
+// columnOrder is -1 for a released column.
+func columnOrder(name string) int {
+	if dot := strings.LastIndex(name, "."); dot >= 0 && slices.Contains(addedFields, name[dot+1:]) {
+		return len(addedColumns)
+	}
+	return slices.Index(addedColumns, name)
 }
 
 func nameOf(f named) string  { return f.name }

@@ -614,7 +614,9 @@ type PlacedClaim struct {
 	ExpiresUnixNanos int64        `protobuf:"varint,8,opt,name=expires_unix_nanos,json=expiresUnixNanos,proto3" json:"expires_unix_nanos,omitempty"`
 	// The security levels that it requires: those requested, and those of its project and parent
 	// claim when it was placed.
-	Levels        string `protobuf:"bytes,9,opt,name=levels,proto3" json:"levels,omitempty"`
+	Levels string `protobuf:"bytes,9,opt,name=levels,proto3" json:"levels,omitempty"`
+	// Set if the principal was removed: the path followed by " (removed)". Its present holder is somebody else.
+	PrincipalNow  string `protobuf:"bytes,10,opt,name=principal_now,json=principalNow,proto3" json:"principal_now,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -708,6 +710,13 @@ func (x *PlacedClaim) GetExpiresUnixNanos() int64 {
 func (x *PlacedClaim) GetLevels() string {
 	if x != nil {
 		return x.Levels
+	}
+	return ""
+}
+
+func (x *PlacedClaim) GetPrincipalNow() string {
+	if x != nil {
+		return x.PrincipalNow
 	}
 	return ""
 }
@@ -2595,7 +2604,7 @@ const file_acquired_v1_claim_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x120\n" +
 	"\x06claims\x18\x02 \x03(\v2\x18.acquired.v1.PlacedClaimR\x06claims\x122\n" +
 	"\x05bound\x18\x03 \x01(\v2\x17.acquired.v1.ClaimBoundH\x00R\x05bound\x88\x01\x01B\b\n" +
-	"\x06_bound\"\xb6\x02\n" +
+	"\x06_bound\"\xe1\x02\n" +
 	"\vPlacedClaim\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aproject\x18\x02 \x01(\tR\aproject\x12\x1c\n" +
@@ -2605,7 +2614,9 @@ const file_acquired_v1_claim_proto_rawDesc = "" +
 	"\x06within\x18\x06 \x01(\tR\x06within\x12*\n" +
 	"\x11placed_unix_nanos\x18\a \x01(\x03R\x0fplacedUnixNanos\x12,\n" +
 	"\x12expires_unix_nanos\x18\b \x01(\x03R\x10expiresUnixNanos\x12\x16\n" +
-	"\x06levels\x18\t \x01(\tR\x06levels\"\x92\x01\n" +
+	"\x06levels\x18\t \x01(\tR\x06levels\x12)\n" +
+	"\rprincipal_now\x18\n" +
+	" \x01(\tB\x04\x80\xa6&\x01R\fprincipalNow\"\x92\x01\n" +
 	"\n" +
 	"ClaimBound\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +

@@ -3335,7 +3335,9 @@ type DriveFile struct {
 	// The file is a symbolic link, and its content is the link's target. The cluster never follows it.
 	Symlink bool `protobuf:"varint,14,opt,name=symlink,proto3" json:"symlink,omitempty"`
 	// Set in listings if the bytes in the store are known to be missing or wrong.
-	Damaged       bool `protobuf:"varint,15,opt,name=damaged,proto3" json:"damaged,omitempty"`
+	Damaged bool `protobuf:"varint,15,opt,name=damaged,proto3" json:"damaged,omitempty"`
+	// Set if the author was removed: the path followed by " (removed)". Its present holder is somebody else.
+	ByNow         string `protobuf:"bytes,16,opt,name=by_now,json=byNow,proto3" json:"by_now,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3473,6 +3475,13 @@ func (x *DriveFile) GetDamaged() bool {
 		return x.Damaged
 	}
 	return false
+}
+
+func (x *DriveFile) GetByNow() string {
+	if x != nil {
+		return x.ByNow
+	}
+	return ""
 }
 
 type ListFilesRequest struct {
@@ -4828,7 +4837,7 @@ const file_acquired_v1_drive_proto_rawDesc = "" +
 	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"?\n" +
 	"\x0fStatFileRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\tR\aversion\"\xbf\x03\n" +
+	"\aversion\x18\x02 \x01(\tR\aversion\"\xdc\x03\n" +
 	"\tDriveFile\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x16\n" +
 	"\x06folder\x18\x02 \x01(\bR\x06folder\x12\x12\n" +
@@ -4847,7 +4856,8 @@ const file_acquired_v1_drive_proto_rawDesc = "" +
 	"executable\x18\r \x01(\bB\x04\x80\xa6&\x01R\n" +
 	"executable\x12\x1e\n" +
 	"\asymlink\x18\x0e \x01(\bB\x04\x80\xa6&\x01R\asymlink\x12\x1e\n" +
-	"\adamaged\x18\x0f \x01(\bB\x04\x80\xa6&\x01R\adamaged\"r\n" +
+	"\adamaged\x18\x0f \x01(\bB\x04\x80\xa6&\x01R\adamaged\x12\x1b\n" +
+	"\x06by_now\x18\x10 \x01(\tB\x04\x80\xa6&\x01R\x05byNow\"r\n" +
 	"\x10ListFilesRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1c\n" +
 	"\trecursive\x18\x02 \x01(\bR\trecursive\x12\x16\n" +

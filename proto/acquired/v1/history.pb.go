@@ -160,8 +160,11 @@ type ChangeOrigin struct {
 	BeforeHistory bool `protobuf:"varint,8,opt,name=before_history,json=beforeHistory,proto3" json:"before_history,omitempty"`
 	// The time of the restore that dropped the change's audit line, if one did.
 	AuditDroppedUnixNanos int64 `protobuf:"varint,9,opt,name=audit_dropped_unix_nanos,json=auditDroppedUnixNanos,proto3" json:"audit_dropped_unix_nanos,omitempty"`
-	unknownFields         protoimpl.UnknownFields
-	sizeCache             protoimpl.SizeCache
+	// Set if by or asked_by no longer names that person: her path today, or her last one followed by " (removed)".
+	ByNow         string `protobuf:"bytes,10,opt,name=by_now,json=byNow,proto3" json:"by_now,omitempty"`
+	AskedByNow    string `protobuf:"bytes,11,opt,name=asked_by_now,json=askedByNow,proto3" json:"asked_by_now,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ChangeOrigin) Reset() {
@@ -257,6 +260,20 @@ func (x *ChangeOrigin) GetAuditDroppedUnixNanos() int64 {
 	return 0
 }
 
+func (x *ChangeOrigin) GetByNow() string {
+	if x != nil {
+		return x.ByNow
+	}
+	return ""
+}
+
+func (x *ChangeOrigin) GetAskedByNow() string {
+	if x != nil {
+		return x.AskedByNow
+	}
+	return ""
+}
+
 type PastCheckRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A principal or a directory of principals; empty means the caller.
@@ -336,7 +353,10 @@ type PastCheckResponse struct {
 	// When it was allowed.
 	Spans []*HistorySpan `protobuf:"bytes,4,rep,name=spans,proto3" json:"spans,omitempty"`
 	// As in PastWhoCanResponse.
-	OtherPaths    []string `protobuf:"bytes,5,rep,name=other_paths,json=otherPaths,proto3" json:"other_paths,omitempty"`
+	OtherPaths []string `protobuf:"bytes,5,rep,name=other_paths,json=otherPaths,proto3" json:"other_paths,omitempty"`
+	// Set if the answer is about former holders of the path, because no present holder existed in the period.
+	// Each is a path of today, or the last one followed by " (removed)".
+	PrincipalsNow []string `protobuf:"bytes,6,rep,name=principals_now,json=principalsNow,proto3" json:"principals_now,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -406,6 +426,13 @@ func (x *PastCheckResponse) GetOtherPaths() []string {
 	return nil
 }
 
+func (x *PastCheckResponse) GetPrincipalsNow() []string {
+	if x != nil {
+		return x.PrincipalsNow
+	}
+	return nil
+}
+
 type PastExplainResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The time that is explained.
@@ -416,7 +443,9 @@ type PastExplainResponse struct {
 	// The grants of the roles that the explanation shows as held.
 	Grants []*RoleGrant `protobuf:"bytes,4,rep,name=grants,proto3" json:"grants,omitempty"`
 	// The principal was disabled.
-	Disabled      bool `protobuf:"varint,5,opt,name=disabled,proto3" json:"disabled,omitempty"`
+	Disabled bool `protobuf:"varint,5,opt,name=disabled,proto3" json:"disabled,omitempty"`
+	// As in PastCheckResponse.
+	PrincipalsNow []string `protobuf:"bytes,6,rep,name=principals_now,json=principalsNow,proto3" json:"principals_now,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -484,6 +513,13 @@ func (x *PastExplainResponse) GetDisabled() bool {
 		return x.Disabled
 	}
 	return false
+}
+
+func (x *PastExplainResponse) GetPrincipalsNow() []string {
+	if x != nil {
+		return x.PrincipalsNow
+	}
+	return nil
 }
 
 // RoleGrant is how a principal came to hold a role.
@@ -1667,7 +1703,7 @@ const file_acquired_v1_history_proto_rawDesc = "" +
 	"\vHistorySpan\x12&\n" +
 	"\x0ffrom_unix_nanos\x18\x01 \x01(\x03R\rfromUnixNanos\x12.\n" +
 	"\x10until_unix_nanos\x18\x02 \x01(\x03B\x04\x80\xa6&\x01R\x0euntilUnixNanos\x12 \n" +
-	"\bdisabled\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\bdisabled\"\xca\x02\n" +
+	"\bdisabled\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\bdisabled\"\x8f\x03\n" +
 	"\fChangeOrigin\x12\x1d\n" +
 	"\n" +
 	"unix_nanos\x18\x01 \x01(\x03R\tunixNanos\x12\x1a\n" +
@@ -1678,26 +1714,32 @@ const file_acquired_v1_history_proto_rawDesc = "" +
 	"\basked_by\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\aaskedBy\x12\x1c\n" +
 	"\x06source\x18\a \x01(\tB\x04\x80\xa6&\x01R\x06source\x12+\n" +
 	"\x0ebefore_history\x18\b \x01(\bB\x04\x80\xa6&\x01R\rbeforeHistory\x12=\n" +
-	"\x18audit_dropped_unix_nanos\x18\t \x01(\x03B\x04\x80\xa6&\x01R\x15auditDroppedUnixNanos\"\x96\x01\n" +
+	"\x18audit_dropped_unix_nanos\x18\t \x01(\x03B\x04\x80\xa6&\x01R\x15auditDroppedUnixNanos\x12\x1b\n" +
+	"\x06by_now\x18\n" +
+	" \x01(\tB\x04\x80\xa6&\x01R\x05byNow\x12&\n" +
+	"\fasked_by_now\x18\v \x01(\tB\x04\x80\xa6&\x01R\n" +
+	"askedByNow\"\x96\x01\n" +
 	"\x10PastCheckRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1c\n" +
 	"\toperation\x18\x02 \x01(\tR\toperation\x12\x12\n" +
 	"\x04path\x18\x03 \x01(\tR\x04path\x122\n" +
-	"\x06period\x18\x04 \x01(\v2\x1a.acquired.v1.HistoryPeriodR\x06period\"\xd2\x01\n" +
+	"\x06period\x18\x04 \x01(\v2\x1a.acquired.v1.HistoryPeriodR\x06period\"\xff\x01\n" +
 	"\x11PastCheckResponse\x122\n" +
 	"\x06period\x18\x01 \x01(\v2\x1a.acquired.v1.HistoryPeriodR\x06period\x12\x18\n" +
 	"\aallowed\x18\x02 \x01(\bR\aallowed\x12\x18\n" +
 	"\avisible\x18\x03 \x01(\bR\avisible\x12.\n" +
 	"\x05spans\x18\x04 \x03(\v2\x18.acquired.v1.HistorySpanR\x05spans\x12%\n" +
 	"\vother_paths\x18\x05 \x03(\tB\x04\x80\xa6&\x01R\n" +
-	"otherPaths\"\x88\x02\n" +
+	"otherPaths\x12+\n" +
+	"\x0eprincipals_now\x18\x06 \x03(\tB\x04\x80\xa6&\x01R\rprincipalsNow\"\xb5\x02\n" +
 	"\x13PastExplainResponse\x12\x1d\n" +
 	"\n" +
 	"unix_nanos\x18\x01 \x01(\x03R\tunixNanos\x12>\n" +
 	"\vexplanation\x18\x02 \x01(\v2\x1c.acquired.v1.ExplainResponseR\vexplanation\x12@\n" +
 	"\x0eclause_origins\x18\x03 \x03(\v2\x19.acquired.v1.ChangeOriginR\rclauseOrigins\x12.\n" +
 	"\x06grants\x18\x04 \x03(\v2\x16.acquired.v1.RoleGrantR\x06grants\x12 \n" +
-	"\bdisabled\x18\x05 \x01(\bB\x04\x80\xa6&\x01R\bdisabled\"\xcd\x02\n" +
+	"\bdisabled\x18\x05 \x01(\bB\x04\x80\xa6&\x01R\bdisabled\x12+\n" +
+	"\x0eprincipals_now\x18\x06 \x03(\tB\x04\x80\xa6&\x01R\rprincipalsNow\"\xcd\x02\n" +
 	"\tRoleGrant\x12\x12\n" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12\x1d\n" +
 	"\n" +

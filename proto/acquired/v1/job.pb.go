@@ -1772,7 +1772,9 @@ type JobDescription struct {
 	// How much of its cost was refunded.
 	Refunded string `protobuf:"bytes,33,opt,name=refunded,proto3" json:"refunded,omitempty"`
 	// With the reason "files" or "storing": what keeps it from starting, or its results from being stored.
-	WaitsFor      string `protobuf:"bytes,34,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
+	WaitsFor string `protobuf:"bytes,34,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
+	// Set if the submitter was removed: the path followed by " (removed)". Its present holder is somebody else.
+	SubmitterNow  string `protobuf:"bytes,35,opt,name=submitter_now,json=submitterNow,proto3" json:"submitter_now,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2041,6 +2043,13 @@ func (x *JobDescription) GetRefunded() string {
 func (x *JobDescription) GetWaitsFor() string {
 	if x != nil {
 		return x.WaitsFor
+	}
+	return ""
+}
+
+func (x *JobDescription) GetSubmitterNow() string {
+	if x != nil {
+		return x.SubmitterNow
 	}
 	return ""
 }
@@ -3171,7 +3180,7 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\bdocument\x18\x01 \x01(\tR\bdocument\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\" \n" +
 	"\x0eShowJobRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\xf1\a\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\x9c\b\n" +
 	"\x0eJobDescription\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -3207,7 +3216,8 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\foutput_bytes\x18\x1f \x01(\x04B\x04\x80\xa6&\x01R\voutputBytes\x12\x1c\n" +
 	"\x06payers\x18  \x03(\tB\x04\x80\xa6&\x01R\x06payers\x12 \n" +
 	"\brefunded\x18! \x01(\tB\x04\x80\xa6&\x01R\brefunded\x12!\n" +
-	"\twaits_for\x18\" \x01(\tB\x04\x80\xa6&\x01R\bwaitsFor\"\xc2\x01\n" +
+	"\twaits_for\x18\" \x01(\tB\x04\x80\xa6&\x01R\bwaitsFor\x12)\n" +
+	"\rsubmitter_now\x18# \x01(\tB\x04\x80\xa6&\x01R\fsubmitterNow\"\xc2\x01\n" +
 	"\bJobTasks\x12\x18\n" +
 	"\awaiting\x18\x01 \x01(\x04R\awaiting\x12\x14\n" +
 	"\x05ready\x18\x02 \x01(\x04R\x05ready\x12\x18\n" +

@@ -667,7 +667,10 @@ type SlurmJob struct {
 	Asset string `protobuf:"bytes,22,opt,name=asset,proto3" json:"asset,omitempty"`
 	// For an array task (12_3) or a component of a heterogeneous job (12+1) that has ended: sacct's
 	// JobID, if it was reported.
-	Task          string `protobuf:"bytes,23,opt,name=task,proto3" json:"task,omitempty"`
+	Task string `protobuf:"bytes,23,opt,name=task,proto3" json:"task,omitempty"`
+	// Set if user no longer names that person: her path today, or her last one followed by " (removed)".
+	// It is the user followed by " (as reported)" if she is unknown or hidden.
+	UserNow       string `protobuf:"bytes,24,opt,name=user_now,json=userNow,proto3" json:"user_now,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -859,6 +862,13 @@ func (x *SlurmJob) GetAsset() string {
 func (x *SlurmJob) GetTask() string {
 	if x != nil {
 		return x.Task
+	}
+	return ""
+}
+
+func (x *SlurmJob) GetUserNow() string {
+	if x != nil {
+		return x.UserNow
 	}
 	return ""
 }
@@ -1317,7 +1327,7 @@ const file_acquired_v1_usage_queue_proto_rawDesc = "" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12&\n" +
 	"\x0fread_unix_nanos\x18\x03 \x01(\x03R\rreadUnixNanos\x12\x18\n" +
-	"\aomitted\x18\x04 \x01(\x04R\aomitted\"\xa6\x05\n" +
+	"\aomitted\x18\x04 \x01(\x04R\aomitted\"\xc7\x05\n" +
 	"\bSlurmJob\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\tR\x03run\x12\x1a\n" +
@@ -1344,7 +1354,8 @@ const file_acquired_v1_usage_queue_proto_rawDesc = "" +
 	"\x0eend_unix_nanos\x18\x14 \x01(\x03R\fendUnixNanos\x12\x12\n" +
 	"\x04cost\x18\x15 \x01(\tR\x04cost\x12\x14\n" +
 	"\x05asset\x18\x16 \x01(\tR\x05asset\x12\x18\n" +
-	"\x04task\x18\x17 \x01(\tB\x04\x80\xa6&\x01R\x04task\"\x92\x03\n" +
+	"\x04task\x18\x17 \x01(\tB\x04\x80\xa6&\x01R\x04task\x12\x1f\n" +
+	"\buser_now\x18\x18 \x01(\tB\x04\x80\xa6&\x01R\auserNow\"\x92\x03\n" +
 	"\x16RefundSlurmJobsRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +

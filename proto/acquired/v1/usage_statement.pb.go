@@ -235,7 +235,8 @@ type UsageAssetStatement struct {
 	// The cost of usage that had no payer. It is in no other figure.
 	Uncharged string `protobuf:"bytes,8,opt,name=uncharged,proto3" json:"uncharged,omitempty"`
 	// Each of these adds up to charges. The empty name has what belongs to no person.
-	ByResource    []*UsageSubtotal      `protobuf:"bytes,9,rep,name=by_resource,json=byResource,proto3" json:"by_resource,omitempty"`
+	ByResource []*UsageSubtotal `protobuf:"bytes,9,rep,name=by_resource,json=byResource,proto3" json:"by_resource,omitempty"`
+	// A name that has changed hands is replaced by the present name of the person whose usage it is.
 	ByPerson      []*UsageSubtotal      `protobuf:"bytes,10,rep,name=by_person,json=byPerson,proto3" json:"by_person,omitempty"`
 	Lines         []*UsageStatementLine `protobuf:"bytes,11,rep,name=lines,proto3" json:"lines,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -1,0 +1,36 @@
+package tenure
+
+import (
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/tree"
+)
+
+// Restore keeps what the cluster knows about the time since the backup, because providers send the usage
+// of that time again. A name that the restore returns to its former holder starts a new period.
+func Restore(tx *command.Tx, r *command.Restore, holderOf func(r kv.Reader, name string) tree.Ref) {
+	if tx.Format < Format || r.SharedIndex == 0 {
+		return
+	}
+	for current := range heads.All(r.Cluster) {
+		saved, _ := heads.Get(tx, current.hash)
+		if current.since <= saved.since {
+			continue
+		}
+		for _, p := range slices.Collect(endedAfter(tx, current.hash, 0)) {
+			periods.Delete(tx.Tx, periodKey{p.hash, p.Until})
+		}
+		var name string
+		for p := range endedAfter(r.Cluster, current.hash, 0) {
+			periods.Put(tx.Tx, p)
+			name = p.Name
+		}
+		heads.Put(tx.Tx, current)
+		before, after := holderOf(r.Cluster, name), holderOf(tx, name)
+		if before.Born != after.Born {
+			endPeriod(tx, Period{hash: current.hash, Name: name, Until: tx.Time, Holder: before}, after.Born == 0)
+		}
+	}
+}

@@ -1,0 +1,183 @@
+// Package tenure records who held a path or a login in the past.
+//
+// The life of a name is a sequence of periods, in each of which one principal or nobody holds it. Only a
+// name that somebody has given up has any rows, and the first period reaches back indefinitely.
+package tenure
+
+import (
+	"crypto/sha256"
+	"iter"
+	"math"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/kv"
+	"acquired/fsm/tree"
+)
+
+// Format is the first that records tenures.
+const Format = 5
+
+// nameHash keys the tables, so that the periods of a name remain when the name is erased.
+type nameHash [16]byte
+
+// AppendKey implements kv.Key.
+func (h nameHash) AppendKey(b []byte) []byte { return append(b, h[:]...) }
+
+func hashOf(name string) nameHash {
+	sum := sha256.Sum256([]byte(Normalize(name)))
+	return nameHash(sum[:])
+}
+
+// IsPath reports whether a name is a path, and not a login.
+func IsPath(name string) bool { return strings.HasPrefix(name, "/") }
+
+// Normalize returns a login with its ASCII letters in lower case, and a path as it is.
+func Normalize(name string) string {
+	if IsPath(name) {
+		return name
+	}
+	return strings.Map(func(r rune) rune {
+		if 'A' <= r && r <= 'Z' {
+			return r + 'a' - 'A'
+		}
+		return r
+	}, name)
+}
+
+// Period is a time in which a name did not change hands.
+type Period struct {
+	hash nameHash
+	// Name is normalized. It is empty for the present period, and once it was erased.
+	Name string
+	// Since is 0 for the first period. Until is excluded, and 0 for the present one.
+	Since, Until int64
+	// SinceIndex and UntilIndex are the log indexes at which an ended period began and ended.
+	SinceIndex, UntilIndex uint64
+	// Holder is zero if nobody held the name, and for the present period.
+	Holder tree.Ref
+	// IsImplied says that the login was only the last part of the path of a user without a Unix name.
+	IsImplied bool
+	// Pseudonym is what stands for the name in this period, if it was erased.
+	Pseudonym string
+}
+
+func (p *Period) fields(f kv.Fields) kv.Fields {
+	f = f.Array(p.hash[:]).Text(&p.Name).Int(&p.Since, &p.Until).Uint(&p.SinceIndex, &p.UntilIndex)
+	return f.With(p.Holder.Fields).Bool(&p.IsImplied).Text(&p.Pseudonym)
+}
+
+// IsPresent reports whether the period has not ended.
+func (p *Period) IsPresent() bool { return p.Until == 0 }
+
+// Contains reports whether a time is in the period.
+func (p *Period) Contains(at int64) bool { return p.Since <= at && (p.IsPresent() || at < p.Until) }
+
+type periodKey struct {
+	hash  nameHash
+	until int64
+}
+
+// AppendKey implements kv.Key.
+func (k periodKey) AppendKey(b []byte) []byte {
+	return kv.AppendUint64Key(k.hash.AppendKey(b), uint64(k.until))
+}
+
+// head is the present period of a name that has changed hands.
+type head struct {
+	hash     nameHash
+	since    int64
+	index    uint64
+	isVacant bool
+}
+
+func (h *head) fields(f kv.Fields) kv.Fields {
+	return f.Array(h.hash[:]).Int(&h.since).Uint(&h.index).Bool(&h.isVacant)
+}
+
+var (
+	heads = kv.NewTable(&tree.Schema, "tree/tenure_head", (*head).fields, func(h head) nameHash { return h.hash }, 0).Filtered()
+
+	periods = kv.NewTable(&tree.Schema, "tree/tenure", (*Period).fields, func(p Period) periodKey { return periodKey{p.hash, p.Until} }, 0)
+
+	periodsByHolder = kv.NewIndex(&tree.Schema, periods, "tree/tenure_by_holder", func(p Period, add func(kv.Uint64Key)) {
+		if p.Holder.Born != 0 {
+			add(kv.Uint64Key(p.Holder.Born))
+		}
+	})
+
+	_ = facts.Ignore(facts.Derived, heads, periods)
+)
+
+// Release records that a principal gives up a name. The present log time still belongs to her.
+func Release(tx *command.Tx, name string, holder tree.Ref, isImplied bool) {
+	if tx.Format >= Format {
+		endPeriod(tx, Period{hash: hashOf(name), Name: Normalize(name), Until: tx.Time + 1, Holder: holder, IsImplied: isImplied}, true)
+	}
+}
+
+// Take records that somebody gets a name.
+func Take(tx *command.Tx, name string) {
+	if tx.Format >= Format && IsVacant(tx, name) {
+		endPeriod(tx, Period{hash: hashOf(name), Name: Normalize(name), Until: tx.Time}, false)
+	}
+}
+
+func endPeriod(tx *command.Tx, p Period, leavesVacant bool) {
+	h, _ := heads.Get(tx, p.hash)
+	p.Since, p.Until = h.since, max(p.Until, h.since+1)
+	p.SinceIndex, p.UntilIndex = h.index, tx.Index
+	periods.Insert(tx.Tx, p)
+	heads.Put(tx.Tx, head{p.hash, p.Until, tx.Index, leavesVacant})
+}
+
+// IsVacant reports whether a name was given up, and nobody has taken it since.
+func IsVacant(r kv.Reader, name string) bool {
+	h, _ := heads.Get(r, hashOf(name))
+	return h.isVacant
+}
+
+// At returns the period of a name that contains a time.
+func At(r kv.Reader, name string, at int64) Period {
+	hash := hashOf(name)
+	h, _ := heads.Get(r, hash)
+	if at < h.since {
+		for p := range endedAfter(r, hash, at) {
+			return p
+		}
+	}
+	return Period{Since: h.since}
+}
+
+func endedAfter(r kv.Reader, hash nameHash, at int64) iter.Seq[Period] {
+	return periods.Between(r, periodKey{hash, at + 1}, periodKey{hash, math.MaxInt64})
+}
+
+// LastOf returns the last period in which a principal held a name that she has given up.
+func LastOf(r kv.Reader, name string, born uint64) (Period, bool) {
+	hash := hashOf(name)
+	for p := range periodsByHolder.Scan(r, kv.Uint64Key(born), periodKey{hash, math.MaxInt64}, true) {
+		return p, p.hash == hash
+	}
+	return Period{}, false
+}
+
+// OfHolder returns the periods of the paths and logins that a principal has given up, also by being removed.
+func OfHolder(r kv.Reader, born uint64) iter.Seq[Period] {
+	return periodsByHolder.Scan(r, kv.Uint64Key(born), nil, false)
+}
+
+// OfName returns the ended periods of a name, the oldest first.
+func OfName(r kv.Reader, name string) iter.Seq[Period] { return endedAfter(r, hashOf(name), 0) }
+
+// LastKnown returns a reference to a removed principal with the path that she had last.
+func LastKnown(r kv.Reader, person tree.Ref) tree.Ref {
+	var newest int64
+	for p := range OfHolder(r, person.Born) {
+		if p.Until > newest {
+			newest, person = p.Until, p.Holder
+		}
+	}
+	return person
+}
