@@ -33,7 +33,7 @@ func sharedHistory(cluster, backup kv.Reader, sameName bool) commonPoint {
 		if theirs.Index > at.index {
 			continue
 		}
-		if slices.Contains(ours, theirs) {
+		if slices.ContainsFunc(ours, func(r command.RestoreRecord) bool { return isSameRestore(r, theirs) }) {
 			break
 		}
 		at = commonPoint{index: theirs.BackupIndex, time: theirs.BackupTime}
@@ -56,6 +56,12 @@ func sharedHistory(cluster, backup kv.Reader, sameName bool) commonPoint {
 		}
 	}
 	return at
+}
+
+// isSameRestore ignores who restored, because one of the two states may have erased that person.
+func isSameRestore(a, b command.RestoreRecord) bool {
+	a.By = b.By
+	return a == b
 }
 
 // newestBackup returns the restore with the newest backup from before a log index.

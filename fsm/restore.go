@@ -5,6 +5,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/erasure"
 	"acquired/fsm/internal/history"
 	"acquired/fsm/internal/pause"
 	"acquired/fsm/kv"
@@ -103,6 +104,7 @@ func Restore(backup kv.Engine, cluster kv.Reader, options RestoreOptions) (Resto
 		tx.CountWork()
 		expire(tx) // log time has moved on, and no query may see what has lapsed since the backup
 		history.AfterRestore(tx, r)
+		erasure.AfterRestore(tx)
 	}
 	tx.Hash()
 	positions.Put(tx.Tx, at)

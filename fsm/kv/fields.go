@@ -159,7 +159,11 @@ func (f Fields) Text(all ...*string) Fields {
 // Path lists paths.
 func (f Fields) Path(all ...*path.Path) Fields {
 	for _, p := range all {
-		f = f.Text((*string)(p))
+		if f.Reading() {
+			f = f.Text((*string)(p))
+		} else {
+			f.b = AppendString(f.marked(PathValue), *p)
+		}
 	}
 	return f
 }

@@ -6,6 +6,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"acquired/fsm/path"
 )
 
 // The functions of this file read and change the history itself, for the erasure of personal data. The
@@ -25,10 +27,10 @@ func (tx *Tx) PastRows(from RawKey) iter.Seq[PastRow] {
 	return tx.pastRows(undoKeys(string(from)), undoRows.end())
 }
 
-// PastRowsAt returns the earlier versions of the table's records whose key begins with a text.
-func (t AnyTable) PastRowsAt(tx *Tx, text string) iter.Seq[PastRow] {
-	prefix := string(t.t.prefix) + text
-	return tx.pastRows(undoKeys(prefix+"\x00"), undoKeys(prefix+"\x01"))
+// PastRows returns the earlier versions of the table's records whose keys have a prefix.
+func (t AnyTable) PastRows(tx *Tx, prefix RawKey) iter.Seq[PastRow] {
+	first := string(t.t.prefix) + string(prefix)
+	return tx.pastRows(undoKeys(first), undoKeys(first+"\xff"))
 }
 
 // KeepsHistory reports whether the table has earlier versions of its records.
@@ -37,7 +39,8 @@ func (t AnyTable) KeepsHistory() bool { return t.t.history != nil }
 func (tx *Tx) pastRows(from, to []byte) iter.Seq[PastRow] {
 	return func(yield func(PastRow) bool) {
 		var t *table
-		for undoKey := range tx.rows(undoRows, from, to, false) {
+		changes := tx.Changes()
+		for undoKey, value := range tx.rows(undoRows, from, to, false) {
 			position := string(undoKey[len(undoRows.prefix):])
 			key := position[:len(position)-momentSize]
 			name, _, _ := strings.Cut(key, "\x00")
@@ -45,8 +48,13 @@ func (tx *Tx) pastRows(from, to []byte) iter.Seq[PastRow] {
 				t = tx.tableNamed(name)
 			}
 			past := PastRow{Row: Row{t: t}, Until: momentAtEnd(undoKey), Position: RawKey(position)}
-			if !t.isIndex {
-				past.Record = recordHistory{tx, t, key}.recordAt(past.Until.Previous())
+			h, u := recordHistory{tx, t, key}, *value.(*undo)
+			switch {
+			case t.isIndex:
+			case u.needsLater() || tx.Changes() != changes:
+				past.Record = h.decode(h.bytesAt(past.Until.Previous()))
+			default:
+				past.Record = h.decode(u.apply(nil, nil))
 			}
 			if !yield(past) {
 				return
@@ -67,34 +75,70 @@ func momentAtEnd(undoKey []byte) Moment {
 
 // Since returns the moment at which the version began, or zero if that was before the history.
 func (p PastRow) Since(tx *Tx) Moment {
-	h := recordHistory{tx, p.t, string(p.fullKey())}
-	for undoKey := range tx.rows(undoRows, undoKeys(h.key), h.undoKey(p.Until), true) {
-		return momentAtEnd(undoKey)
-	}
-	return Moment{}
+	return recordHistory{tx, p.t, string(p.fullKey())}.changeBefore(p.Until)
 }
 
 // Rewrite makes the history say that the version was another row, which may have another key.
 func (p PastRow) Rewrite(tx *Tx, to Row) {
 	since := p.Since(tx)
-	set := func(t *table, key string, record any) {
-		recordHistory{tx, t, key}.set(since, p.Until, t.history.encode(record))
+	p.setPast(tx, since, p.Until, false)
+	to.setPast(tx, since, p.Until, true)
+}
+
+// Forget makes the history say that the version never existed.
+func (p PastRow) Forget(tx *Tx) { p.setPast(tx, p.Since(tx), p.Until, false) }
+
+// MovePast makes the history say that, between two changes, the record whose key is one path had another.
+func (t AnyTable) MovePast(tx *Tx, from, to path.Path, since, until Moment) {
+	h := recordHistory{tx, t.t, string(from.AppendKey(t.t.newKey()))}
+	for undoKey := range h.undosAfter(Moment{}) {
+		if len(undoKey) != len(h.undoKey(until)) {
+			return // the table's keys only begin with a path
+		}
+		break
 	}
-	newKey := string(to.fullKey())
-	set(p.t, string(p.fullKey()), nil)
-	set(p.t, newKey, to.Record)
-	for _, x := range p.t.indexes {
+	for since.Before(until) {
+		began := h.changeBefore(until)
+		if began.Before(since) {
+			began = since
+		}
+		if version := (Row{t.t, h.decode(h.bytesAt(until.Previous()))}); version.Record != nil {
+			version.setPast(tx, began, until, false)
+			version.withPath(from, to).setPast(tx, began, until, true)
+		}
+		until = began
+	}
+}
+
+func (r Row) withPath(from, to path.Path) Row {
+	values := r.Values()
+	for i, v := range values {
+		if v.Kind == PathValue && v.Text == string(from) {
+			values[i].Text = string(to)
+		}
+	}
+	return r.WithValues(values)
+}
+
+// setPast makes the row and its index entries present or absent between two changes.
+func (r Row) setPast(tx *Tx, since, until Moment, present bool) {
+	set := func(t *table, key string, record any) {
+		if !present {
+			record = nil
+		}
+		recordHistory{tx, t, key}.set(since, until, t.history.encode(record))
+	}
+	recordKey := string(r.fullKey())
+	set(r.t, recordKey, r.Record)
+	for _, x := range r.t.indexes {
 		if x.t.history == nil {
 			continue
 		}
 		entry := x.link
 		if x.unique {
-			entry = &cell{key: newKey}
+			entry = &cell{key: recordKey}
 		}
-		for _, key := range p.entriesIn(x) {
-			set(x.t, key, nil)
-		}
-		for _, key := range to.entriesIn(x) {
+		for _, key := range r.entriesIn(x) {
 			set(x.t, key, entry)
 		}
 	}
@@ -136,8 +180,15 @@ func (h recordHistory) bytesAt(m Moment) (record []byte) {
 	return record
 }
 
-func (h recordHistory) recordAt(m Moment) any {
-	encoded := h.bytesAt(m)
+// changeBefore returns the moment of the last change before m, or zero.
+func (h recordHistory) changeBefore(m Moment) Moment {
+	for undoKey := range h.tx.rows(undoRows, undoKeys(h.key), h.undoKey(m), true) {
+		return momentAtEnd(undoKey)
+	}
+	return Moment{}
+}
+
+func (h recordHistory) decode(encoded []byte) any {
 	if encoded == nil {
 		return nil
 	}
@@ -204,9 +255,9 @@ func (h recordHistory) removeFromChangeSet(m Moment) {
 	}
 }
 
-// Cause returns the cause in a row of HistorySchema, and nil for any other row.
-func (r Row) Cause() *Cause {
-	if set, ok := r.Record.(*changeSet); ok {
+// CauseIn returns the cause in a record of HistorySchema, and nil for any other record.
+func CauseIn(record any) *Cause {
+	if set, ok := record.(*changeSet); ok {
 		return &set.cause
 	}
 	return nil

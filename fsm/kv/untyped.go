@@ -18,6 +18,9 @@ func (s *Schema) Tables() (all []AnyTable) {
 	return all
 }
 
+// Untyped returns the table without its types.
+func (t *Table[K, V]) Untyped() AnyTable { return AnyTable{t.t} }
+
 // Name returns the name of the table.
 func (t AnyTable) Name() string { return t.t.name }
 
@@ -88,14 +91,15 @@ func (r Row) entriesIn(x *index) (keys []string) {
 // ValueKind says how a field is encoded.
 type ValueKind uint8
 
-// The kinds of values. A path is a text. Booleans and the lengths of lists are numbers.
+// The kinds of values. Booleans and the lengths of lists are numbers.
 const (
 	NumberValue ValueKind = iota
 	TextValue
+	PathValue
 	BytesValue
 )
 
-// Value is one field of a record. Text holds a TextValue or a BytesValue.
+// Value is one field of a record. Text holds all kinds but NumberValue.
 type Value struct {
 	Kind   ValueKind
 	Number uint64

@@ -51,3 +51,22 @@ func ArrivedAt(v *kv.PastView, p path.Path) (m kv.Moment, ok bool) {
 	}
 	return m, false
 }
+
+// FormerNodes returns the nodes that the history has at the paths with a prefix, each with its version.
+func FormerNodes(tx *kv.Tx, prefix string) iter.Seq2[*Node, kv.PastRow] {
+	return func(yield func(*Node, kv.PastRow) bool) {
+		for version := range nodes.Untyped().PastRows(tx, kv.RawKey(prefix)) {
+			if version.Record != nil && !yield(version.Record.(*Node), version) {
+				return
+			}
+		}
+	}
+}
+
+// LastChange returns when a path last gained or lost a node, or zero if that was before the history.
+func LastChange(tx *kv.Tx, p path.Path) (last kv.Moment) {
+	for version := range nodes.Untyped().PastRows(tx, kv.RawKey(p.AppendKey(nil))) {
+		last = version.Until
+	}
+	return last
+}

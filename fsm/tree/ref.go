@@ -148,6 +148,9 @@ func runRemovalHooks(tx *command.Tx, run func(*command.Hooks)) {
 
 // PrepareRename tells every domain that n is about to be renamed. Any of them may refuse.
 func PrepareRename(tx *command.Tx, n *Node, to path.Path) error {
+	if err := checkNotAlias(tx, to); err != nil {
+		return err
+	}
 	if len(renamedTo(tx, n, to).former) > MaxFormerPaths {
 		return fault.Exhausted.New("%s has had %d other paths, which is the limit: it can only be renamed to one of them",
 			n.Path, MaxFormerPaths).With("path", string(n.Path))

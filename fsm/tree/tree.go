@@ -242,6 +242,9 @@ func Create(tx *command.Tx, p path.Path, kind Kind) error {
 	if Find(tx, p) != nil {
 		return fault.Exists.New("%s exists", p).With("path", string(p))
 	}
+	if err := checkNotAlias(tx, p); err != nil {
+		return err
+	}
 	parent := Find(tx, p.Parent())
 	switch {
 	case parent == nil:

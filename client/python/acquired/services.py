@@ -5283,6 +5283,131 @@ class PeopleService(Service):
             "version": version,
         }, timeout, idempotency_key)
 
+    def export(
+        self,
+        *,
+        user: str = "",
+        cursor: str = "",
+        timeout: t.Optional[float] = None,
+    ) -> m.ExportPersonResponse:
+        """Export returns the records about a user, who may have been removed. Each call searches a part of the
+        state, so a page can be empty without being the last. Requires Admin on "/".
+
+        user: A present or former path or login, or "person-ID". A name that several users have had is
+        refused.
+
+        cursor: The cursor of the previous page.
+        """
+        return self._call(m.ExportPersonResponse, "people/export", {
+            "user": user,
+            "cursor": cursor,
+        }, timeout)
+
+    def iter_export(
+        self,
+        *,
+        user: str = "",
+        timeout: t.Optional[float] = None,
+    ) -> t.Iterator[m.PersonalRecord]:
+        """Yields the records of all pages of export().
+
+        user: A present or former path or login, or "person-ID". A name that several users have had is
+        refused.
+        """
+        return self._pages(m.PersonalRecord, "records", "people/export", {
+            "user": user,
+        }, timeout)
+
+    def preview_erasure(
+        self,
+        *,
+        user: str = "",
+        cursor: str = "",
+        timeout: t.Optional[float] = None,
+    ) -> m.PreviewErasureResponse:
+        """PreviewErasure counts the records that Erase would change, and those that would still name the user.
+        Add up the counts of all pages. Requires Admin on "/".
+
+        user: As in ExportPersonRequest.
+
+        cursor: The cursor of the previous page.
+        """
+        return self._call(m.PreviewErasureResponse, "people/preview-erasure", {
+            "user": user,
+            "cursor": cursor,
+        }, timeout)
+
+    def iter_preview_erasure(
+        self,
+        *,
+        user: str = "",
+        timeout: t.Optional[float] = None,
+    ) -> t.Iterator[m.ErasureCount]:
+        """Yields the counts of all pages of preview_erasure().
+
+        user: As in ExportPersonRequest.
+        """
+        return self._pages(m.ErasureCount, "counts", "people/preview-erasure", {
+            "user": user,
+        }, timeout)
+
+    def erase(
+        self,
+        *,
+        id: int = 0,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.ErasePersonResponse:
+        """Erase removes a user, and starts to replace the user's names in all records. It cannot be undone, not
+        even by a restore. Erasing a user again changes nothing. Requires Admin on "/", and the permissions
+        to remove the user.
+
+        id: The id from PreviewErasure.
+        """
+        return self._call(m.ErasePersonResponse, "people/erase", {
+            "id": id,
+        }, timeout, idempotency_key)
+
+    def erasures(
+        self,
+        *,
+        id: int = 0,
+        cursor: str = "",
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> m.ErasuresResponse:
+        """Erasures lists the erasures and their progress, by id. Requires Admin on "/".
+
+        id: Only the erasure of the user with this id.
+
+        cursor: The cursor of the previous page.
+
+        limit: At most 1000; 0 means 100.
+        """
+        return self._call(m.ErasuresResponse, "people/erasures", {
+            "id": id,
+            "cursor": cursor,
+            "limit": limit,
+        }, timeout)
+
+    def iter_erasures(
+        self,
+        *,
+        id: int = 0,
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> t.Iterator[m.Erasure]:
+        """Yields the erasures of all pages of erasures().
+
+        id: Only the erasure of the user with this id.
+
+        limit: At most 1000; 0 means 100.
+        """
+        return self._pages(m.Erasure, "erasures", "people/erasures", {
+            "id": id,
+            "limit": limit,
+        }, timeout)
+
 
 class ProjectService(Service):
     """Project manages projects and their members. A project is a path below /project, and projects can be

@@ -5826,6 +5826,124 @@ class AcceptTermsResponse:
 
 
 @dc.dataclass
+class DataSubject:
+    """DataSubject is the user whom an export or an erasure is about."""
+    id: int = 0
+    """The permanent id."""
+    paths: t.List[str] = dc.field(default_factory=builtins.list)
+    """Every path that the user has had. The latest is last."""
+    logins: t.List[str] = dc.field(default_factory=builtins.list)
+    """Logins and Unix names."""
+    names: t.List[str] = dc.field(default_factory=builtins.list)
+    addresses: t.List[str] = dc.field(default_factory=builtins.list)
+    removed: bool = False
+    alias: str = ""
+    """What an erasure leaves in place of these, such as "person-4711"."""
+
+
+@dc.dataclass
+class ExportPersonRequest:
+    user: str = ""
+    """A present or former path or login, or "person-ID". A name that several users have had is refused."""
+    cursor: str = ""
+    """The cursor of the previous page."""
+
+
+@dc.dataclass
+class ExportPersonResponse:
+    subject: t.Optional[DataSubject] = None
+    records: t.List[PersonalRecord] = dc.field(default_factory=builtins.list)
+    cursor: str = ""
+    """The cursor for the next page; empty on the last page."""
+
+
+@dc.dataclass
+class PersonalRecord:
+    kind: str = ""
+    """A plural, such as "jobs"."""
+    fields: t.List[PersonalField] = dc.field(default_factory=builtins.list)
+
+
+@dc.dataclass
+class PersonalField:
+    name: str = ""
+    value: str = ""
+
+
+@dc.dataclass
+class PreviewErasureRequest:
+    user: str = ""
+    """As in ExportPersonRequest."""
+    cursor: str = ""
+    """The cursor of the previous page."""
+
+
+@dc.dataclass
+class PreviewErasureResponse:
+    subject: t.Optional[DataSubject] = None
+    counts: t.List[ErasureCount] = dc.field(default_factory=builtins.list)
+    cursor: str = ""
+    """The cursor for the next page; empty on the last page."""
+
+
+@dc.dataclass
+class ErasureCount:
+    kind: str = ""
+    """A plural, such as "jobs"."""
+    erased: int = 0
+    """Records that are deleted or rewritten."""
+    remaining: int = 0
+    """Records that contain one of the user's names afterwards. Some may mean a namesake."""
+    example: str = ""
+    """In a preview, the text around the name in one of the remaining records."""
+
+
+@dc.dataclass
+class ErasePersonRequest:
+    id: int = 0
+    """The id from PreviewErasure."""
+
+
+@dc.dataclass
+class ErasePersonResponse:
+    index: int = 0
+    erasure: t.Optional[Erasure] = None
+
+
+@dc.dataclass
+class Erasure:
+    id: int = 0
+    """The user's permanent id."""
+    alias: str = ""
+    started_unix_nanos: int = 0
+    finished_unix_nanos: int = 0
+    """0 while the erasure runs."""
+    searched: int = 0
+    """Records read so far. Each is read at least twice."""
+    erased: int = 0
+    """Records deleted or rewritten so far, after the user's removal."""
+    remaining: int = 0
+    """Once it has finished, the records that still contain one of the user's names."""
+
+
+@dc.dataclass
+class ErasuresRequest:
+    id: int = 0
+    """Only the erasure of the user with this id."""
+    cursor: str = ""
+    """The cursor of the previous page."""
+    limit: int = 0
+    """At most 1000; 0 means 100."""
+
+
+@dc.dataclass
+class ErasuresResponse:
+    erasures: t.List[Erasure] = dc.field(default_factory=builtins.list)
+    cursor: str = ""
+    """The cursor for the next page; empty on the last page."""
+
+
+@dc.dataclass
 class CreateProjectRequest:
     path: str = ""
     """At most 8 segments below /project, none starting with "+". A project cannot be renamed."""

@@ -1,8 +1,9 @@
 // Package personal lets a domain say what it stores about a person, for export and erasure.
 //
 // Package erasure visits every record of every table. It finds and rewrites references by itself: a path
-// that is followed by the person's id, as in tree.Ref. A domain's Hook deals with the rest, which is
-// free text, logins, and paths without an id. See docs/adr/0052-erasure.md.
+// that is followed by the person's id, as in tree.Ref, or that nobody else has ever had. A domain's Hook
+// deals with the rest: free text, logins, and paths that have changed hands.
+// See docs/adr/0052-erasure.md.
 package personal
 
 import (
@@ -40,11 +41,12 @@ type Rule[V any] struct {
 	// Erase edits a copy of a record that is about the person, or whose bytes contain the person's id or
 	// one of the names. So the record may be somebody else's. It returns false to delete the record.
 	// References are rewritten afterwards. Erasing the result again must change nothing.
+	// It also gets the earlier versions in the history, which it cannot delete.
 	Erase func(tx *command.Tx, p *Person, v *V) (keep bool)
 	// Merge adds an erased record to the one that already has its new key. Without Merge, such a record
 	// stays as it was, and is reported as remaining.
 	Merge func(into, from *V)
-	// Immutable records are hashed or signed. They are exported and reported, but never changed.
+	// Immutable records are hashed or signed. Nothing but Erase changes them, not even their references.
 	Immutable bool
 }
 

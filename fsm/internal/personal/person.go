@@ -8,8 +8,20 @@ import (
 	"acquired/fsm/path"
 )
 
-// Erased replaces a free text that is erased as a whole.
-const Erased = "(erased)"
+const (
+	// Format is the first in which people can be erased.
+	Format = 5
+	// Erased replaces a free text that is erased as a whole.
+	Erased = "(erased)"
+	// AliasPrefix and the person's id make up the alias.
+	AliasPrefix = "person-"
+)
+
+// The tags of the annotations with a user's full name and e-mail address.
+const (
+	TagName    = "display-name"
+	TagAddress = "email"
+)
 
 // Person is the user who is exported or erased.
 type Person struct {
@@ -17,7 +29,7 @@ type Person struct {
 	ID uint64
 	// Alias replaces the person's names, as in "person-4711".
 	Alias string
-	// Tenures are sorted by time, and there is at least one.
+	// Tenures end with the latest, and there is at least one.
 	Tenures []Tenure
 	// Logins are the last segments of the paths, and the names at other systems.
 	Logins, Names, Addresses []string
@@ -52,11 +64,28 @@ func (p *Person) AddName(name string) { p.add(&p.Names, name) }
 // AddAddress adds an e-mail address.
 func (p *Person) AddAddress(address string) { p.add(&p.Addresses, address) }
 
+// AddAnnotation adds the text of an annotation, if that is a name or an address.
+func (p *Person) AddAnnotation(tag, text string) {
+	switch tag {
+	case TagName:
+		p.AddName(text)
+	case TagAddress:
+		p.AddAddress(text)
+	}
+}
+
+// Include adds what another state knows about the same person. The latest path stays the same.
+func (p *Person) Include(other *Person) {
+	p.Tenures = slices.Concat(other.Tenures, p.Tenures)
+	p.Logins = slices.Concat(p.Logins, other.Logins)
+	p.Names = slices.Concat(p.Names, other.Names)
+	p.Addresses = slices.Concat(p.Addresses, other.Addresses)
+	p.Shared = slices.Concat(p.Shared, other.Shared)
+}
+
 func (p *Person) add(list *[]string, text string) {
 	text = strings.TrimSpace(text)
-	// A name that contains its own replacement could be replaced again and again.
-	isReplacement := text == Erased || strings.Contains(Fold(text), p.Alias) && p.Alias != ""
-	if text != "" && !isReplacement && !containsFolded(*list, text) {
+	if text != "" && text != Erased && text != p.Alias && !containsFolded(*list, text) {
 		*list = append(*list, text)
 	}
 }

@@ -163,6 +163,9 @@ func LastOf(r kv.Reader, name string, born uint64) (Period, bool) {
 	return Period{}, false
 }
 
+// All returns the ended periods of all names.
+func All(r kv.Reader) iter.Seq[Period] { return periods.All(r) }
+
 // OfHolder returns the periods of the paths and logins that a principal has given up, also by being removed.
 func OfHolder(r kv.Reader, born uint64) iter.Seq[Period] {
 	return periodsByHolder.Scan(r, kv.Uint64Key(born), nil, false)

@@ -754,7 +754,7 @@ var File_acquired_v1_people_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_people_proto_rawDesc = "" +
 	"\n" +
-	"\x18acquired/v1/people.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"\x87\x01\n" +
+	"\x18acquired/v1/people.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a acquired/v1/people_erasure.proto\"\x87\x01\n" +
 	"\x06Person\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05login\x18\x02 \x01(\tR\x05login\x12!\n" +
@@ -804,13 +804,17 @@ const file_acquired_v1_people_proto_rawDesc = "" +
 	"\x12AcceptTermsRequest\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\"+\n" +
 	"\x13AcceptTermsResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index2\x8a\x03\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index2\xd8\x05\n" +
 	"\x06People\x12L\n" +
 	"\x04Find\x12\x1e.acquired.v1.FindPeopleRequest\x1a\x1f.acquired.v1.FindPeopleResponse\"\x03\x90\x02\x01\x12R\n" +
 	"\x06Search\x12 .acquired.v1.SearchPeopleRequest\x1a!.acquired.v1.SearchPeopleResponse\"\x03\x90\x02\x01\x12G\n" +
 	"\bSetTerms\x12\x1c.acquired.v1.SetTermsRequest\x1a\x1d.acquired.v1.SetTermsResponse\x12C\n" +
 	"\x05Terms\x12\x19.acquired.v1.TermsRequest\x1a\x1a.acquired.v1.TermsResponse\"\x03\x90\x02\x01\x12P\n" +
-	"\vAcceptTerms\x12\x1f.acquired.v1.AcceptTermsRequest\x1a .acquired.v1.AcceptTermsResponseB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
+	"\vAcceptTerms\x12\x1f.acquired.v1.AcceptTermsRequest\x1a .acquired.v1.AcceptTermsResponse\x12R\n" +
+	"\x06Export\x12 .acquired.v1.ExportPersonRequest\x1a!.acquired.v1.ExportPersonResponse\"\x03\x90\x02\x01\x12^\n" +
+	"\x0ePreviewErasure\x12\".acquired.v1.PreviewErasureRequest\x1a#.acquired.v1.PreviewErasureResponse\"\x03\x90\x02\x01\x12J\n" +
+	"\x05Erase\x12\x1f.acquired.v1.ErasePersonRequest\x1a .acquired.v1.ErasePersonResponse\x12L\n" +
+	"\bErasures\x12\x1c.acquired.v1.ErasuresRequest\x1a\x1d.acquired.v1.ErasuresResponse\"\x03\x90\x02\x01B'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
 	file_acquired_v1_people_proto_rawDescOnce sync.Once
@@ -826,18 +830,26 @@ func file_acquired_v1_people_proto_rawDescGZIP() []byte {
 
 var file_acquired_v1_people_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_acquired_v1_people_proto_goTypes = []any{
-	(*Person)(nil),               // 0: acquired.v1.Person
-	(*FindPeopleRequest)(nil),    // 1: acquired.v1.FindPeopleRequest
-	(*FindPeopleResponse)(nil),   // 2: acquired.v1.FindPeopleResponse
-	(*PersonMatch)(nil),          // 3: acquired.v1.PersonMatch
-	(*SearchPeopleRequest)(nil),  // 4: acquired.v1.SearchPeopleRequest
-	(*SearchPeopleResponse)(nil), // 5: acquired.v1.SearchPeopleResponse
-	(*SetTermsRequest)(nil),      // 6: acquired.v1.SetTermsRequest
-	(*SetTermsResponse)(nil),     // 7: acquired.v1.SetTermsResponse
-	(*TermsRequest)(nil),         // 8: acquired.v1.TermsRequest
-	(*TermsResponse)(nil),        // 9: acquired.v1.TermsResponse
-	(*AcceptTermsRequest)(nil),   // 10: acquired.v1.AcceptTermsRequest
-	(*AcceptTermsResponse)(nil),  // 11: acquired.v1.AcceptTermsResponse
+	(*Person)(nil),                 // 0: acquired.v1.Person
+	(*FindPeopleRequest)(nil),      // 1: acquired.v1.FindPeopleRequest
+	(*FindPeopleResponse)(nil),     // 2: acquired.v1.FindPeopleResponse
+	(*PersonMatch)(nil),            // 3: acquired.v1.PersonMatch
+	(*SearchPeopleRequest)(nil),    // 4: acquired.v1.SearchPeopleRequest
+	(*SearchPeopleResponse)(nil),   // 5: acquired.v1.SearchPeopleResponse
+	(*SetTermsRequest)(nil),        // 6: acquired.v1.SetTermsRequest
+	(*SetTermsResponse)(nil),       // 7: acquired.v1.SetTermsResponse
+	(*TermsRequest)(nil),           // 8: acquired.v1.TermsRequest
+	(*TermsResponse)(nil),          // 9: acquired.v1.TermsResponse
+	(*AcceptTermsRequest)(nil),     // 10: acquired.v1.AcceptTermsRequest
+	(*AcceptTermsResponse)(nil),    // 11: acquired.v1.AcceptTermsResponse
+	(*ExportPersonRequest)(nil),    // 12: acquired.v1.ExportPersonRequest
+	(*PreviewErasureRequest)(nil),  // 13: acquired.v1.PreviewErasureRequest
+	(*ErasePersonRequest)(nil),     // 14: acquired.v1.ErasePersonRequest
+	(*ErasuresRequest)(nil),        // 15: acquired.v1.ErasuresRequest
+	(*ExportPersonResponse)(nil),   // 16: acquired.v1.ExportPersonResponse
+	(*PreviewErasureResponse)(nil), // 17: acquired.v1.PreviewErasureResponse
+	(*ErasePersonResponse)(nil),    // 18: acquired.v1.ErasePersonResponse
+	(*ErasuresResponse)(nil),       // 19: acquired.v1.ErasuresResponse
 }
 var file_acquired_v1_people_proto_depIdxs = []int32{
 	3,  // 0: acquired.v1.FindPeopleResponse.matches:type_name -> acquired.v1.PersonMatch
@@ -849,13 +861,21 @@ var file_acquired_v1_people_proto_depIdxs = []int32{
 	6,  // 6: acquired.v1.People.SetTerms:input_type -> acquired.v1.SetTermsRequest
 	8,  // 7: acquired.v1.People.Terms:input_type -> acquired.v1.TermsRequest
 	10, // 8: acquired.v1.People.AcceptTerms:input_type -> acquired.v1.AcceptTermsRequest
-	2,  // 9: acquired.v1.People.Find:output_type -> acquired.v1.FindPeopleResponse
-	5,  // 10: acquired.v1.People.Search:output_type -> acquired.v1.SearchPeopleResponse
-	7,  // 11: acquired.v1.People.SetTerms:output_type -> acquired.v1.SetTermsResponse
-	9,  // 12: acquired.v1.People.Terms:output_type -> acquired.v1.TermsResponse
-	11, // 13: acquired.v1.People.AcceptTerms:output_type -> acquired.v1.AcceptTermsResponse
-	9,  // [9:14] is the sub-list for method output_type
-	4,  // [4:9] is the sub-list for method input_type
+	12, // 9: acquired.v1.People.Export:input_type -> acquired.v1.ExportPersonRequest
+	13, // 10: acquired.v1.People.PreviewErasure:input_type -> acquired.v1.PreviewErasureRequest
+	14, // 11: acquired.v1.People.Erase:input_type -> acquired.v1.ErasePersonRequest
+	15, // 12: acquired.v1.People.Erasures:input_type -> acquired.v1.ErasuresRequest
+	2,  // 13: acquired.v1.People.Find:output_type -> acquired.v1.FindPeopleResponse
+	5,  // 14: acquired.v1.People.Search:output_type -> acquired.v1.SearchPeopleResponse
+	7,  // 15: acquired.v1.People.SetTerms:output_type -> acquired.v1.SetTermsResponse
+	9,  // 16: acquired.v1.People.Terms:output_type -> acquired.v1.TermsResponse
+	11, // 17: acquired.v1.People.AcceptTerms:output_type -> acquired.v1.AcceptTermsResponse
+	16, // 18: acquired.v1.People.Export:output_type -> acquired.v1.ExportPersonResponse
+	17, // 19: acquired.v1.People.PreviewErasure:output_type -> acquired.v1.PreviewErasureResponse
+	18, // 20: acquired.v1.People.Erase:output_type -> acquired.v1.ErasePersonResponse
+	19, // 21: acquired.v1.People.Erasures:output_type -> acquired.v1.ErasuresResponse
+	13, // [13:22] is the sub-list for method output_type
+	4,  // [4:13] is the sub-list for method input_type
 	4,  // [4:4] is the sub-list for extension type_name
 	4,  // [4:4] is the sub-list for extension extendee
 	0,  // [0:4] is the sub-list for field type_name
@@ -867,6 +887,7 @@ func file_acquired_v1_people_proto_init() {
 		return
 	}
 	file_acquired_v1_options_proto_init()
+	file_acquired_v1_people_erasure_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

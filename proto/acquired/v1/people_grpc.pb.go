@@ -19,11 +19,15 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	People_Find_FullMethodName        = "/acquired.v1.People/Find"
-	People_Search_FullMethodName      = "/acquired.v1.People/Search"
-	People_SetTerms_FullMethodName    = "/acquired.v1.People/SetTerms"
-	People_Terms_FullMethodName       = "/acquired.v1.People/Terms"
-	People_AcceptTerms_FullMethodName = "/acquired.v1.People/AcceptTerms"
+	People_Find_FullMethodName           = "/acquired.v1.People/Find"
+	People_Search_FullMethodName         = "/acquired.v1.People/Search"
+	People_SetTerms_FullMethodName       = "/acquired.v1.People/SetTerms"
+	People_Terms_FullMethodName          = "/acquired.v1.People/Terms"
+	People_AcceptTerms_FullMethodName    = "/acquired.v1.People/AcceptTerms"
+	People_Export_FullMethodName         = "/acquired.v1.People/Export"
+	People_PreviewErasure_FullMethodName = "/acquired.v1.People/PreviewErasure"
+	People_Erase_FullMethodName          = "/acquired.v1.People/Erase"
+	People_Erasures_FullMethodName       = "/acquired.v1.People/Erasures"
 )
 
 // PeopleClient is the client API for People service.
@@ -47,6 +51,18 @@ type PeopleClient interface {
 	Terms(ctx context.Context, in *TermsRequest, opts ...grpc.CallOption) (*TermsResponse, error)
 	// AcceptTerms records that the caller accepts the terms of use. Nobody can do that for another user.
 	AcceptTerms(ctx context.Context, in *AcceptTermsRequest, opts ...grpc.CallOption) (*AcceptTermsResponse, error)
+	// Export returns the records about a user, who may have been removed. Each call searches a part of the
+	// state, so a page can be empty without being the last. Requires Admin on "/".
+	Export(ctx context.Context, in *ExportPersonRequest, opts ...grpc.CallOption) (*ExportPersonResponse, error)
+	// PreviewErasure counts the records that Erase would change, and those that would still name the user.
+	// Add up the counts of all pages. Requires Admin on "/".
+	PreviewErasure(ctx context.Context, in *PreviewErasureRequest, opts ...grpc.CallOption) (*PreviewErasureResponse, error)
+	// Erase removes a user, and starts to replace the user's names in all records. It cannot be undone, not
+	// even by a restore. Erasing a user again changes nothing. Requires Admin on "/", and the permissions
+	// to remove the user.
+	Erase(ctx context.Context, in *ErasePersonRequest, opts ...grpc.CallOption) (*ErasePersonResponse, error)
+	// Erasures lists the erasures and their progress, by id. Requires Admin on "/".
+	Erasures(ctx context.Context, in *ErasuresRequest, opts ...grpc.CallOption) (*ErasuresResponse, error)
 }
 
 type peopleClient struct {
@@ -107,6 +123,46 @@ func (c *peopleClient) AcceptTerms(ctx context.Context, in *AcceptTermsRequest, 
 	return out, nil
 }
 
+func (c *peopleClient) Export(ctx context.Context, in *ExportPersonRequest, opts ...grpc.CallOption) (*ExportPersonResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ExportPersonResponse)
+	err := c.cc.Invoke(ctx, People_Export_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *peopleClient) PreviewErasure(ctx context.Context, in *PreviewErasureRequest, opts ...grpc.CallOption) (*PreviewErasureResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PreviewErasureResponse)
+	err := c.cc.Invoke(ctx, People_PreviewErasure_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *peopleClient) Erase(ctx context.Context, in *ErasePersonRequest, opts ...grpc.CallOption) (*ErasePersonResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ErasePersonResponse)
+	err := c.cc.Invoke(ctx, People_Erase_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *peopleClient) Erasures(ctx context.Context, in *ErasuresRequest, opts ...grpc.CallOption) (*ErasuresResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ErasuresResponse)
+	err := c.cc.Invoke(ctx, People_Erasures_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // PeopleServer is the server API for People service.
 // All implementations must embed UnimplementedPeopleServer
 // for forward compatibility.
@@ -128,6 +184,18 @@ type PeopleServer interface {
 	Terms(context.Context, *TermsRequest) (*TermsResponse, error)
 	// AcceptTerms records that the caller accepts the terms of use. Nobody can do that for another user.
 	AcceptTerms(context.Context, *AcceptTermsRequest) (*AcceptTermsResponse, error)
+	// Export returns the records about a user, who may have been removed. Each call searches a part of the
+	// state, so a page can be empty without being the last. Requires Admin on "/".
+	Export(context.Context, *ExportPersonRequest) (*ExportPersonResponse, error)
+	// PreviewErasure counts the records that Erase would change, and those that would still name the user.
+	// Add up the counts of all pages. Requires Admin on "/".
+	PreviewErasure(context.Context, *PreviewErasureRequest) (*PreviewErasureResponse, error)
+	// Erase removes a user, and starts to replace the user's names in all records. It cannot be undone, not
+	// even by a restore. Erasing a user again changes nothing. Requires Admin on "/", and the permissions
+	// to remove the user.
+	Erase(context.Context, *ErasePersonRequest) (*ErasePersonResponse, error)
+	// Erasures lists the erasures and their progress, by id. Requires Admin on "/".
+	Erasures(context.Context, *ErasuresRequest) (*ErasuresResponse, error)
 	mustEmbedUnimplementedPeopleServer()
 }
 
@@ -152,6 +220,18 @@ func (UnimplementedPeopleServer) Terms(context.Context, *TermsRequest) (*TermsRe
 }
 func (UnimplementedPeopleServer) AcceptTerms(context.Context, *AcceptTermsRequest) (*AcceptTermsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method AcceptTerms not implemented")
+}
+func (UnimplementedPeopleServer) Export(context.Context, *ExportPersonRequest) (*ExportPersonResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Export not implemented")
+}
+func (UnimplementedPeopleServer) PreviewErasure(context.Context, *PreviewErasureRequest) (*PreviewErasureResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PreviewErasure not implemented")
+}
+func (UnimplementedPeopleServer) Erase(context.Context, *ErasePersonRequest) (*ErasePersonResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Erase not implemented")
+}
+func (UnimplementedPeopleServer) Erasures(context.Context, *ErasuresRequest) (*ErasuresResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Erasures not implemented")
 }
 func (UnimplementedPeopleServer) mustEmbedUnimplementedPeopleServer() {}
 func (UnimplementedPeopleServer) testEmbeddedByValue()                {}
@@ -264,6 +344,78 @@ func _People_AcceptTerms_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _People_Export_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ExportPersonRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeopleServer).Export(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: People_Export_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeopleServer).Export(ctx, req.(*ExportPersonRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _People_PreviewErasure_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PreviewErasureRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeopleServer).PreviewErasure(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: People_PreviewErasure_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeopleServer).PreviewErasure(ctx, req.(*PreviewErasureRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _People_Erase_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ErasePersonRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeopleServer).Erase(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: People_Erase_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeopleServer).Erase(ctx, req.(*ErasePersonRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _People_Erasures_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ErasuresRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeopleServer).Erasures(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: People_Erasures_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeopleServer).Erasures(ctx, req.(*ErasuresRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // People_ServiceDesc is the grpc.ServiceDesc for People service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -290,6 +442,22 @@ var People_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "AcceptTerms",
 			Handler:    _People_AcceptTerms_Handler,
+		},
+		{
+			MethodName: "Export",
+			Handler:    _People_Export_Handler,
+		},
+		{
+			MethodName: "PreviewErasure",
+			Handler:    _People_PreviewErasure_Handler,
+		},
+		{
+			MethodName: "Erase",
+			Handler:    _People_Erase_Handler,
+		},
+		{
+			MethodName: "Erasures",
+			Handler:    _People_Erasures_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -1,0 +1,233 @@
+package erasure
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/internal/personal"
+	"acquired/fsm/internal/tenure"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/proto/fault"
+)
+
+// census lists who has had which path below /user.
+type census struct {
+	tx      *command.Tx
+	holders []holder
+}
+
+// holder is a user at one path.
+type holder struct {
+	tree.Ref
+	isPresent bool
+	// version is the node in the history. Its Record is nil if the history does not have it.
+	version kv.PastRow
+	// These are the log times and indexes of a former holder, as far as they are known without the version.
+	since, until           int64
+	sinceIndex, untilIndex uint64
+}
+
+func readCensus(tx *command.Tx) *census {
+	c := &census{tx: tx}
+	inHistory := make(map[tree.Ref]bool)
+	for n, version := range tree.FormerNodes(tx.Tx, string(tree.Users)+"/") {
+		if identity.IsPrincipal(n) {
+			ref := tree.Ref{Path: n.Path, Born: n.Born}
+			c.holders = append(c.holders, holder{Ref: ref, version: version, until: version.Until.Time})
+			inHistory[ref] = true
+		}
+	}
+	for period := range tenure.All(tx) { // these outlast the retention of the history
+		if ref := period.Holder; tree.Users.Covers(ref.Path) && period.Name == string(ref.Path) && !inHistory[ref] {
+			c.holders = append(c.holders, holder{Ref: ref, since: period.Since, until: period.Until, sinceIndex: period.SinceIndex, untilIndex: period.UntilIndex})
+		}
+	}
+	for n := range tree.Subtree(tx, tree.Users, "") {
+		if identity.IsPrincipal(n) {
+			c.holders = append(c.holders, holder{Ref: tree.Ref{Path: n.Path, Born: n.Born}, isPresent: true})
+		}
+	}
+	return c
+}
+
+func plainAlias(id uint64) string { return personal.AliasPrefix + strconv.FormatUint(id, 10) }
+
+// maxCandidates is how many users the refusal of an ambiguous name lists.
+const maxCandidates = 20
+
+// find returns the id of the one user who has had a path or a login, or the id in an alias.
+func (c *census) find(name string) (id uint64, err error) {
+	if digits, ok := strings.CutPrefix(name, personal.AliasPrefix); ok {
+		if id, err := strconv.ParseUint(digits, 10, 64); err == nil {
+			return id, nil
+		}
+	}
+	var found []holder
+	for _, h := range slices.Backward(c.holders) {
+		isListed := func(other holder) bool { return other.Born == h.Born }
+		if (string(h.Path) == name || h.Path.Base() == name) && !slices.ContainsFunc(found, isListed) {
+			found = append(found, h)
+		}
+	}
+	switch len(found) {
+	case 0:
+		return 0, fault.NotFound.New("no present or former user has the path or login %s", fault.Quote(name))
+	case 1:
+		return found[0].Born, nil
+	}
+	var candidates []string
+	for _, h := range found[:min(len(found), maxCandidates)] {
+		when := "now"
+		if !h.isPresent {
+			when = "until " + calendar.Format(h.until)
+		}
+		candidates = append(candidates, fmt.Sprintf("%s (%s %s)", plainAlias(h.Born), h.Path, when))
+	}
+	return 0, fault.Conflict.New("%d users have had the name %s: name one of %s", len(found), name, strings.Join(candidates, ", "))
+}
+
+// identify collects the names of a present or former user.
+func (c *census) identify(id uint64) (*personal.Person, error) {
+	p := &personal.Person{ID: id, Alias: c.aliasFor(id), Tenures: c.tenuresOf(id)}
+	if len(p.Tenures) == 0 {
+		return nil, fault.NotFound.New("no present or former user has the id %d", id)
+	}
+	for _, at := range p.Paths() {
+		p.AddLogin(at.Base())
+	}
+	for period := range tenure.OfHolder(c.tx, id) {
+		if !tenure.IsPath(period.Name) {
+			p.AddLogin(period.Name)
+		}
+	}
+	if n := nodeOf(c.tx, p); n != nil {
+		p.AddLogin(identity.UnixName(c.tx, n.Path))
+		for _, text := range tree.Texts(c.tx, n.Path) {
+			p.AddAnnotation(text.Tag, text.Text)
+		}
+	}
+	for _, hook := range hooks() {
+		if hook.Identify != nil {
+			hook.Identify(c.tx, p)
+		}
+	}
+	noteSuccessors(c.tx, p)
+	words := p.Words()
+	for _, h := range c.holders {
+		if h.Born != id {
+			noteShared(c.tx, p, words, h)
+		}
+	}
+	for _, login := range p.Logins {
+		if other := identity.ByUnixName(c.tx, login); other != "" && tree.RefTo(c.tx, other).Born != id {
+			share(p, login)
+		}
+		for period := range tenure.OfName(c.tx, login) {
+			if period.Name != "" && period.Holder.Born != 0 && period.Holder.Born != id {
+				share(p, login)
+			}
+		}
+	}
+	return p, nil
+}
+
+// aliasFor returns a name that no other user has had.
+func (c *census) aliasFor(id uint64) string {
+	alias := plainAlias(id)
+	for slices.ContainsFunc(c.holders, func(h holder) bool { return h.Born != id && h.Path.Base() == alias }) {
+		alias += "~"
+	}
+	return alias
+}
+
+func (c *census) tenuresOf(id uint64) (tenures []personal.Tenure) {
+	for _, h := range c.holders {
+		if h.Born == id {
+			tenures = append(tenures, c.tenureOf(h))
+		}
+	}
+	if len(tenures) == 0 {
+		return nil
+	}
+	// Renames from before the history have no times.
+	for _, at := range (tree.Ref{Path: tenures[0].Path, Born: id}).Paths(c.tx) {
+		if !slices.ContainsFunc(tenures, func(t personal.Tenure) bool { return t.Path == at }) {
+			tenures = append(tenures, personal.Tenure{Path: at})
+		}
+	}
+	slices.SortStableFunc(tenures, func(a, b personal.Tenure) int {
+		return cmp.Or(cmp.Compare(a.UntilIndex, b.UntilIndex), cmp.Compare(a.Until, b.Until))
+	})
+	return tenures
+}
+
+func (c *census) tenureOf(h holder) personal.Tenure {
+	t := personal.Tenure{Path: h.Path, From: h.since, Until: h.until, UntilIndex: h.untilIndex}
+	t.FromIndex = max(h.sinceIndex, tree.IndexOfBirth(h.Born))
+	var since kv.Moment
+	switch {
+	case h.isPresent:
+		t.Until, t.UntilIndex = c.tx.Time, c.tx.Index
+		t.From = tenure.At(c.tx, string(h.Path), math.MaxInt64).Since
+		since = tree.LastChange(c.tx.Tx, h.Path)
+	case h.version.Record != nil:
+		end, _ := kv.CauseAt(c.tx, h.version.Until)
+		t.UntilIndex = end.Index
+		since = h.version.Since(c.tx.Tx)
+	}
+	if start, ok := kv.CauseAt(c.tx, since); ok {
+		t.From, t.FromIndex = since.Time, start.Index
+	}
+	return t
+}
+
+// noteShared records which of the person's paths and words could also mean another user.
+func noteShared(r kv.Reader, p *personal.Person, words []string, other holder) {
+	if p.Held(other.Path) {
+		share(p, string(other.Path))
+	}
+	names := other.Path.Base()
+	if other.isPresent {
+		for _, text := range tree.Texts(r, other.Path) {
+			if text.Tag == personal.TagName || text.Tag == personal.TagAddress {
+				names += "\n" + text.Text
+			}
+		}
+	}
+	kv.MeterOf(r).Charge(len(words))
+	for _, word := range words {
+		if len(personal.FindWord(names, word)) > 0 {
+			share(p, word)
+		}
+	}
+}
+
+func share(p *personal.Person, name string) {
+	if !slices.Contains(p.Shared, name) {
+		p.Shared = append(slices.Clip(p.Shared), name)
+	}
+}
+
+// noteSuccessors protects whatever has taken one of the person's paths, even since the erasure began.
+func noteSuccessors(tx *command.Tx, p *personal.Person) {
+	note := func(at path.Path, n *tree.Node, isPresent bool) {
+		if n != nil && n.Born != p.ID {
+			noteShared(tx, p, p.Words(), holder{Ref: tree.Ref{Path: at, Born: n.Born}, isPresent: isPresent})
+		}
+	}
+	for _, at := range p.Paths() {
+		note(at, tree.Find(tx, at), true)
+		for n := range tree.FormerNodes(tx.Tx, string(keyOf(at))) {
+			note(at, n, false)
+		}
+	}
+}

@@ -1,0 +1,159 @@
+package erasure
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/internal/personal"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+// What it costs to look for one person in a record, and to examine a record that may concern the person.
+const (
+	costOfSearch       = 4
+	bytesPerSearchUnit = 32
+	costOfMatch        = 100
+	bytesPerMatchUnit  = 2
+)
+
+// matcher finds and erases one person in records.
+type matcher struct {
+	*personal.Person
+	// needles are the person's id as records have it, and names, all after personal.Fold.
+	needles [][]byte
+	buffer  []byte
+}
+
+func newMatcher(p *personal.Person) *matcher {
+	m := &matcher{Person: p, needles: [][]byte{personal.FoldBytes(kv.AppendUint(nil, p.ID))}}
+	for _, word := range p.Words() {
+		m.needles = append(m.needles, personal.FoldBytes([]byte(word)))
+	}
+	return m
+}
+
+// mayConcern is a quick test that most records fail.
+func (m *matcher) mayConcern(r kv.Reader, row kv.Row, rule *personal.TableRule) bool {
+	m.buffer = personal.FoldBytes(row.Append(m.buffer[:0]))
+	kv.MeterOf(r).Charge(costOfSearch + (1+len(m.needles)/8)*len(m.buffer)/bytesPerSearchUnit)
+	hasNeedle := slices.ContainsFunc(m.needles, func(needle []byte) bool { return bytes.Contains(m.buffer, needle) })
+	if !hasNeedle && (rule.Owns == nil || !rule.Owns(r, m.Person, row.Record)) {
+		return false
+	}
+	kv.MeterOf(r).Charge(costOfMatch + len(m.buffer)/bytesPerMatchUnit)
+	return true
+}
+
+// isReference reports whether the first of some values is a path that means the person.
+func (m *matcher) isReference(values []kv.Value) bool {
+	at := path.Path(values[0].Text)
+	if values[0].Kind != kv.PathValue || at == tree.Users || !tree.Users.Covers(at) {
+		return false
+	}
+	return len(values) > 1 && values[1] == kv.Value{Number: m.ID} || m.HeldAlone(at)
+}
+
+// owns reports whether a record belongs into the person's export.
+func (m *matcher) owns(r kv.Reader, row kv.Row, rule *personal.TableRule) bool {
+	if rule.Owns != nil && rule.Owns(r, m.Person, row.Record) {
+		return true
+	}
+	if n := nodeOf(r, m.Person); n != nil && hasKeyAt(row, n.Path) {
+		return true
+	}
+	values := row.Values()
+	for i := range values {
+		if m.isReference(values[i:]) {
+			return true
+		}
+	}
+	return false
+}
+
+func keyOf(p path.Path) kv.RawKey { return kv.RawKey(p.AppendKey(nil)) }
+
+func hasKeyAt(row kv.Row, p path.Path) bool {
+	return strings.HasPrefix(string(row.Key()), string(keyOf(p)))
+}
+
+// erased returns what a record becomes, without storing that.
+func (m *matcher) erased(tx *command.Tx, row kv.Row, rule *personal.TableRule) (result kv.Row, keep bool) {
+	result, keep = row.Copy(), true
+	if rule.Erase != nil {
+		keep = rule.Erase(tx, m.Person, result.Record)
+	}
+	if rule.Immutable {
+		return result, keep
+	}
+	values := result.Values()
+	for i := range values {
+		if m.isReference(values[i:]) {
+			values[i].Text = string(m.AliasOf(path.Path(values[i].Text)))
+		}
+	}
+	return result.WithValues(values), keep
+}
+
+func isSame(a, b kv.Row) bool { return bytes.Equal(a.Append(nil), b.Append(nil)) }
+
+// eraseRow erases the person in the record that tx has under a row's key. It returns whether that has
+// changed, and the text around a name that remains in it.
+func (m *matcher) eraseRow(tx *command.Tx, row kv.Row, rule *personal.TableRule) (changed bool, remaining string) {
+	row, exists := row.Stored(tx) // a scan does not show what has changed since it began
+	if !exists {
+		return true, ""
+	}
+	result, keep := m.erased(tx, row, rule)
+	if !keep {
+		row.Delete(tx.Tx)
+		return true, ""
+	}
+	if isSame(row, result) || !replace(tx, row, result, rule) {
+		return false, m.mention(row)
+	}
+	return true, m.mention(result)
+}
+
+// replace stores an erased record, unless it would collide with another.
+func replace(tx *command.Tx, row, result kv.Row, rule *personal.TableRule) (stored bool) {
+	if result.BreaksUniqueIndex(tx, row) {
+		return false
+	}
+	if result.Key() == row.Key() {
+		result.Put(tx.Tx)
+		return true
+	}
+	if other, taken := result.Stored(tx); taken {
+		if rule.Merge == nil {
+			return false
+		}
+		merged := other.Copy()
+		rule.Merge(merged.Record, result.Record)
+		result = merged
+	}
+	row.Delete(tx.Tx)
+	result.Put(tx.Tx)
+	return true
+}
+
+// mention returns a name of the person that a record has, with the path or id that it is a part of, or "".
+func (m *matcher) mention(row kv.Row) string {
+	words := slices.DeleteFunc(m.Words(), m.Shares)
+	for _, value := range row.Values() {
+		if value.Kind != kv.TextValue && value.Kind != kv.PathValue {
+			continue
+		}
+		for _, word := range words {
+			if offsets := personal.FindWord(value.Text, word); len(offsets) > 0 {
+				endsToken := func(c rune) bool { return c <= ' ' || c == '"' }
+				start := strings.LastIndexFunc(value.Text[:offsets[0]], endsToken) + 1
+				return strings.ToValidUTF8(value.Text[start:offsets[0]+len(word)], "")
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,42 @@
+package fsm
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/internal/erasure"
+	"acquired/fsm/internal/personal"
+	"acquired/fsm/kv"
+)
+
+func init() {
+	erasure.Domains = func() []erasure.Domain {
+		all := []erasure.Domain{{Schema: &schema, Hook: storedResponses}, {Schema: &kv.HistorySchema}}
+		for _, d := range Domains {
+			all = append(all, erasure.Domain{Schema: d.Schema, Hook: d.Personal})
+		}
+		return all
+	}
+}
+
+// storedResponses are masked and not deleted, because a retry would then run its command again.
+var storedResponses = &personal.Hook{Rules: []personal.TableRule{
+	personal.For(pages, personal.Rule[page]{Kind: "responses kept for retries", Erase: maskPage}),
+}}
+
+// maskPage keeps the size of each reply, which the position has counted.
+func maskPage(_ *command.Tx, p *personal.Person, pg *page) (keep bool) {
+	for i, r := range pg.answers {
+		a, err := r.answer(pg.id)
+		if err != nil {
+			panic("a stored response: " + err.Error())
+		}
+		p.MaskMessage(a.response, pg.id.Index)
+		if a.refusal != nil {
+			a.refusal.Message = p.Mask(a.refusal.Message, pg.id.Index)
+			for _, key := range a.refusal.DetailKeys() {
+				a.refusal.Details[key] = p.Mask(a.refusal.Details[key], pg.id.Index)
+			}
+		}
+		pg.answers[i] = appendReply(nil, r.asker(), &a)
+	}
+	return true
+}
