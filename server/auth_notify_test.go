@@ -16,7 +16,9 @@ func notifyAccess() map[string]access {
 	return map[string]access{
 		pb.Notify_PutMailServer_FullMethodName:     operators(&pb.PutMailServerRequest{Address: "localhost:1", From: "a@localhost", Events: []string{"bill"}}, served),
 		pb.Notify_PutWebhook_FullMethodName:        operators(&pb.PutWebhookRequest{Name: "a", Url: "http://localhost:1", Events: []string{"bill"}}, served),
-		pb.Notify_Destinations_FullMethodName:      operators(&pb.DestinationsRequest{}, served),
+		pb.Notify_Destinations_FullMethodName:      {request: fixed(&pb.DestinationsRequest{}), operation: "Admin", path: "/"},
+		pb.Notify_SetCentre_FullMethodName:         {request: fixed(&pb.SetCentreRequest{Name: new("North")}), operation: "Admin", path: "/"},
+		pb.Notify_Centre_FullMethodName:            {request: fixed(&pb.CentreRequest{})},
 		pb.Notify_RemoveDestination_FullMethodName: operators(&pb.RemoveDestinationRequest{Name: "none"}, missing),
 		pb.Notify_SendTest_FullMethodName:          operators(&pb.SendTestRequest{Name: "none"}, missing),
 		pb.Notify_Messages_FullMethodName:          operators(&pb.NotificationsRequest{Name: "none"}, missing),

@@ -5,26 +5,26 @@ import (
 	"strconv"
 	"strings"
 
-	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 )
 
 // The calls with which operators inspect the queues and retry failed messages. Administrators can list
 // the destinations too.
 var (
-	Destinations = command.DefineQuery(&Commands, "notify.destinations", command.Public, listDestinations)
+	Destinations = command.DefineQuery(&Commands, "notify.destinations", mayListDestinations, listDestinations)
 	Messages     = command.DefineQuery(&Commands, "notify.messages", command.Public, listMessages)
 	Retry        = command.Since(3, command.AuditedSince(4,
 		command.Define(&Commands, "notify.retry", command.Public, retry), noteRetry))
 )
 
+func mayListDestinations(kv.Reader, *pb.DestinationsRequest) ([]command.Need, error) {
+	return []command.Need{{Operation: command.Admin, Path: path.Root}}, nil
+}
+
 func listDestinations(v *command.Reading, _ *pb.DestinationsRequest) (*pb.DestinationsResponse, error) {
-	if !v.Caller.Operator && !acl.MayOne(v, &v.Caller, v.Time, command.Admin)(path.Root) {
-		return nil, fault.Denied.New("only operators and administrators of / may list notification destinations")
-	}
 	res := &pb.DestinationsResponse{}
 	for d := range destinations.All(v) {
 		if !v.Caller.Operator && d.Name != Mail {

@@ -226,7 +226,6 @@ func TestOnlyOperatorsManageDestinations(t *testing.T) {
 		errorOf(fsmtest.Do(s.admin, notify.PutWebhook, &pb.PutWebhookRequest{Name: "chat"})),
 		errorOf(fsmtest.Do(s.admin, notify.RemoveDestination, &pb.RemoveDestinationRequest{Name: notify.Mail})),
 		errorOf(fsmtest.Do(s.admin, notify.Retry, &pb.RetryNotificationsRequest{Name: notify.Mail})),
-		errorOf(fsmtest.Ask(s.admin, notify.Destinations, &pb.DestinationsRequest{})),
 		errorOf(fsmtest.Ask(s.admin, notify.Messages, &pb.NotificationsRequest{Name: notify.Mail})),
 	} {
 		if !errors.Is(err, fault.Denied) {

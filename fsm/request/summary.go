@@ -42,6 +42,7 @@ var phrases = map[protoreflect.Name]string{
 	"SetUserLimitRequest":        "change the per-user limit {name}",
 	"RemoveClientRequest":        "remove the OpenID client {id}",
 	"RevokeConsentRequest":       "revoke the access of {client}",
+	"SetCentreRequest":           "change the centre's name or help address",
 	"SetContactRequest":          "change the contact details of {principal}",
 	"RemoveDestinationRequest":   "remove the notification destination {name}",
 	"RetryNotificationsRequest":  "retry the failed notifications of {name}",

@@ -7,13 +7,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/emptyflag"
 	pb "acquired/proto/acquired/v1"
 )
 
 // Command is the noun "notify".
 func Command(g *cli.Globals) *cobra.Command {
 	return cli.Noun("notify", "Send mail and webhooks about requests, budgets and jobs",
-		append([]*cobra.Command{putMailCommand(g), putWebhookCommand(g)}, cli.Commands(g, verbs)...)...)
+		append([]*cobra.Command{putMailCommand(g), putWebhookCommand(g), setCentreCommand(g)}, cli.Commands(g, verbs)...)...)
 }
 
 const eventHelp = "send only this event type, such as request.waiting, or group, such as request; may be repeated (default: all)"
@@ -67,6 +68,19 @@ events of all projects, so only operators may do this. Replacing one keeps its s
 	return cmd
 }
 
+func setCentreCommand(g *cli.Globals) *cobra.Command {
+	cmd := cli.Verb{
+		Method:  pb.Notify_SetCentre_FullMethodName,
+		Use:     "set-centre",
+		Short:   "Set the centre's name and help address, for mail and the console",
+		Example: "  acquired notify set-centre --name 'Northfield Research Computing' --help-address help@example.org",
+		Flags:   map[string]string{"name": "the name of the centre; empty removes it", "help-address": "an e-mail address, or the URL of a help desk; empty removes it"},
+		Says:    "Saved the centre's name and help address",
+	}.Command(g)
+	emptyflag.Allow(cmd, "name", "help-address")
+	return cmd
+}
+
 func addCAFlag(cmd *cobra.Command, ca *[]byte) {
 	file := cmd.Flags().String("ca-file", "", "PEM certificates to trust instead of the system's")
 	cli.Check(cmd, func(cmd *cobra.Command, _ []string) (err error) {
@@ -78,6 +92,12 @@ func addCAFlag(cmd *cobra.Command, ca *[]byte) {
 }
 
 var verbs = []cli.Verb{
+	{
+		Method:  pb.Notify_Centre_FullMethodName,
+		Use:     "centre",
+		Short:   "Show the centre's name and help address",
+		Example: "  acquired notify centre",
+	},
 	{
 		Method:  pb.Notify_SendTest_FullMethodName,
 		Use:     "test NAME",

@@ -241,6 +241,7 @@ func sourceRequests(w *world) {
 func notifyRequests(w *world) {
 	simple(w, operator, notify.RecordMailServer, &statev1.RecordMailServerRequest{Address: "mail.example.org:587", From: "hpc@example.org", Tls: "starttls"})
 	simple(w, operator, notify.PutWebhook, &pb.PutWebhookRequest{Name: "hook", Url: "https://example.org/events"})
+	simple(w, operator, notify.SetCentre, &pb.SetCentreRequest{Name: new("Research Computing"), HelpAddress: new("help@example.org")})
 	simple(w, member, notify.SetContact, &pb.SetContactRequest{Principal: mia, Email: new("mia@example.org")})
 	for range w.most(request.MaxOpen) { // each makes an event
 		prepare(w, member, request.Make, w.askFor(changes(create("/data/asked"))))
