@@ -138,7 +138,7 @@ func TestTheMachineImportsNothingImpure(t *testing.T) {
 const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/facts fsm/internal/past fsm/internal/pause fsm/internal/tenure fsm/internal/personal fsm/internal/userlimit "
 
 // billingBase is what every package of billing may import.
-const billingBase = base + "fsm/internal/admission fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project "
+const billingBase = base + "fsm/internal/pool fsm/internal/admission fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project "
 
 // billing returns billingBase with some of the packages in fsm/usage/internal.
 func billing(names ...string) string {
@@ -183,6 +183,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/notify", base + "fsm/tree fsm/identity fsm/acl", "other domains emit events, and it knows none of them"},
 	{"fsm/notify/notifytest", "proto/... fsm/...", "it records events in tests"},
 	{"fsm/ledger", base + "fsm/tree fsm/identity fsm/acl fsm/audit", "what a step of an op needs depends on what the steps before it made: the ledger asks acl, and knows of nobody else"},
+	{"fsm/internal/pool", base + "fsm/tree fsm/ledger", "grants and requests both read pools with it"},
 	{"fsm/project", base + "fsm/internal/admission fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger", domainRule},
 	{"fsm/claim", base + "fsm/internal/admission fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/usage", domainRule},
 	{"fsm/usage/internal/schema", billing(), billingRule},
@@ -206,8 +207,8 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/job", base + "fsm/internal/admission fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/claim fsm/usage", domainRule},
 	{"fsm/drive", base + "fsm/internal/admission fsm/system fsm/bucket fsm/tree fsm/identity fsm/acl fsm/ledger fsm/project fsm/claim fsm/usage", domainRule},
 	{"fsm/source", base + "fsm/system fsm/tree fsm/identity fsm/acl fsm/audit fsm/project", domainRule},
-	{"fsm/request", base + "fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/internal/explain", "it runs any command, and leaves their meaning to fsm/internal/explain"},
-	{"fsm/internal/explain", base + "fsm/unit fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/claim fsm/usage fsm/source", "it words commands with the queries of their domains"},
+	{"fsm/request", base + "fsm/internal/pool fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/internal/explain", "it runs any command, and leaves their meaning to fsm/internal/explain"},
+	{"fsm/internal/explain", base + "fsm/internal/pool fsm/system fsm/unit fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project fsm/claim fsm/usage fsm/source", "it words commands with the queries of their domains"},
 	{"fsm/internal/people", base + "fsm/tree fsm/identity fsm/acl fsm/notify fsm/source", domainRule},
 	{"fsm/internal/erasure", base + "fsm/system fsm/tree fsm/identity fsm/acl fsm/audit fsm/notify fsm/internal/history fsm/internal/tenure", "other domains take part through a personal.Hook"},
 	{"fsm/fsmtest", "proto/... fsm/...", "it tests the machine without a server"},

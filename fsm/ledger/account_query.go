@@ -126,3 +126,21 @@ func listAccounts(v *command.Reading, req *pb.AccountsRequest) (*pb.AccountsResp
 func mayNow(v *command.Reading, o command.Operation, p path.Path) bool {
 	return acl.Allow(v, &v.Caller, v.Time, needs(o, p)) == nil
 }
+
+// PoolResourcesKey is the metadata that lists, with commas, the resources that allocations from an account pay for.
+const PoolResourcesKey = "pool-resources"
+
+// Metadatum returns a value of an account's metadata, or "". It checks no permission.
+func Metadatum(r kv.Reader, account path.Path, key string) string {
+	a, _, err := findAccount(r, account)
+	if err != nil {
+		return ""
+	}
+	stored, _ := metadata.Get(r, a.id)
+	for _, m := range stored.metadata {
+		if m.key == key {
+			return m.value
+		}
+	}
+	return ""
+}

@@ -7,6 +7,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/pool"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
@@ -109,11 +110,17 @@ func (r *request) checkJustified(tx *command.Tx) error {
 
 func showPolicy(v *command.Reading, _ *pb.RequestPolicyRequest) (*pb.RequestPolicy, error) {
 	p := policyOf(v)
+	names := acl.NamesFor(v, &v.Caller, v.Time)
 	res := &pb.RequestPolicy{
-		RequireReason: p.requireReason, ReasonHelp: p.reasonHelp, Pools: acl.NamesFor(v, &v.Caller, v.Time).Of(p.pools),
+		RequireReason: p.requireReason, ReasonHelp: p.reasonHelp, Pools: names.Of(p.pools),
 		AllocationCommands: slices.Clone(allocationCommands), Supported: system.CurrentFormat(v) >= 4,
 	}
 	res.Offered = appendPools(nil, v, p.pools, acl.MayOne(v, &v.Caller, v.Time, command.View))
+	for _, offered := range res.Offered {
+		for _, resource := range pool.Resources(v, system.CurrentFormat(v), offered.Account) {
+			offered.Resources = append(offered.Resources, names.In(resource))
+		}
+	}
 	return res, nil
 }
 

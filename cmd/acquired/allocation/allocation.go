@@ -32,7 +32,7 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 		Flags: map[string]string{
 			"from=source":        pool.Help,
 			"start":              "the start: " + cli.InstantForm + datehelp.Start + " (default: the start of this month)",
-			"resource=resources": "pay only for this resource and those below it; may be repeated (default: all)",
+			"resource=resources": "pay only for this resource and those below it; may be repeated (default: the pool's resources, or all)",
 			"at-end":             atEndHelp + " (default: return)",
 			"renew":              `grant the amount again each "month" or "year" from the start, until --end`,
 			"renews":             renewsHelp + " (default: inferred from the dates and amounts)",

@@ -13,6 +13,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/connector"
 	"acquired/cmd/acquired/internal/lazyregexp"
+	"acquired/internal/provision"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -40,6 +41,7 @@ func initCommand(g *cli.Globals) *cobra.Command {
 		Long: `init creates what is missing of: the resource, the asset (with 2 decimals), an account "pool" from
 which to grant allocations, an account "revenue" that jobs pay, and a plan. The plan has one price for
 an hour of one core. Slurm's TRESBillingWeights determine what memory, GPUs and other partitions cost.
+Allocations from a new pool pay only for this resource.
 
 Run it again with another --price to change the price from the next day on.`,
 		Example: "  acquired slurm init /resource/hpc\n  acquired slurm init /resource/hpc --asset EUR --price 0.02",
@@ -55,7 +57,7 @@ Run it again with another --price to change the price from the next day on.`,
 			if !validPrice().MatchString(s.Price) {
 				return cli.Usage("--price %q: expected a number such as 0.02, with at most 12 decimals", s.Price)
 			}
-			s.Pool, s.Revenue = path.Join(poolDirectory, name), path.Join("/account/centre/revenue", name)
+			s.Pool, s.Revenue = path.Join(poolDirectory, name), path.Join(provision.RevenueDirectory, name)
 			if s.CoreWeight == 0 {
 				if s.CoreWeight, err = connector.ReadCoreWeight(cmd.Context()); err != nil {
 					return err
@@ -85,34 +87,14 @@ func (s *setup) Table(w io.Writer) {
 }
 
 func (s *setup) create(ctx context.Context, c *client.Client) error {
-	if s.CoreWeight > 1<<32 {
+	if s.CoreWeight > provision.MaxCoreWeight {
 		return cli.Usage("--core-weight %d: at most 2^32 is allowed", s.CoreWeight)
 	}
-	if _, err := c.Ledger.CreateAsset(ctx, &pb.CreateAssetRequest{Code: s.Asset, Scale: 2}); ignoreExists(err) != nil {
-		return err
+	resource := provision.Resource{
+		Path: s.Resource, Plan: s.Plan, Asset: s.Asset, Pool: s.Pool, Revenue: s.Revenue,
+		Metrics: provision.SlurmMetrics(&pb.UsagePrice{Asset: s.Asset, Amount: s.Price}, s.CoreWeight),
 	}
-	for _, req := range []*pb.OpenAccountRequest{{Path: s.Pool, Asset: s.Asset, Overdraft: "unlimited"}, {Path: s.Revenue, Asset: s.Asset}} {
-		if _, err := c.Ledger.OpenAccount(ctx, req); ignoreExists(err) != nil {
-			return err
-		}
-	}
-	_, err := c.Acl.Describe(ctx, &pb.DescribeRequest{Path: s.Resource})
-	if errors.Is(err, fault.NotFound) {
-		_, err = c.Claim.PutResource(ctx, &pb.PutResourceRequest{Path: s.Resource})
-	}
-	if err != nil {
-		return err
-	}
-	_, err = c.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
-		Resource: s.Resource, Name: s.Plan, Revenue: []string{s.Revenue}, WithoutPrice: "fail",
-		Metrics: []*pb.UsageMetric{
-			{Name: connector.Measure, Unit: "billed core-hour", Function: "sum", Per: 3600 * s.CoreWeight, Prices: []*pb.UsagePrice{{Asset: s.Asset, Amount: s.Price}}},
-			{Name: "core", Unit: "core-hour", Function: "sum", Per: 3600},
-			{Name: "memory", Unit: "GiB-hour", Function: "sum", Per: 3600 * 1024},
-			{Name: "gpu", Unit: "GPU-hour", Function: "sum", Per: 3600},
-		},
-	}})
-	return err
+	return resource.Create(ctx, provision.API{ACL: c.Acl, Ledger: c.Ledger, Claim: c.Claim, Usage: c.Usage})
 }
 
 func ignoreExists(err error) error {

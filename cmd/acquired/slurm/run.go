@@ -11,11 +11,12 @@ import (
 	"acquired/cmd/acquired/internal/connector"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/slurm/sacct"
+	"acquired/internal/provision"
 )
 
 // Defaults that several verbs share.
 const (
-	defaultPlan  = "basic"
+	defaultPlan  = provision.DefaultPlan
 	defaultTop   = "acquired"
 	defaultUsers = "/user"
 )

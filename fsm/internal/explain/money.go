@@ -6,9 +6,11 @@ import (
 	"strings"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/internal/pool"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/project"
+	"acquired/fsm/system"
 	"acquired/fsm/unit"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
@@ -61,6 +63,19 @@ func (e *Explainer) standing(a *pb.ProjectAllocation) string {
 		return ""
 	}
 	return " (" + unit.Amount(a.Left, "") + " of " + unit.Amount(a.Granted, "") + " left)"
+}
+
+// withPoolResources returns a grant with the resources that approving it now would give it.
+func (e *Explainer) withPoolResources(g *pb.GrantAllocationRequest) *pb.GrantAllocationRequest {
+	if _, ok := e.visible(g.Source); !ok {
+		return g
+	}
+	inherited, err := pool.Inherit(e.v, system.CurrentFormat(e.v), g, e.names.Known)
+	if err != nil {
+		e.warn(err.Error())
+		return g
+	}
+	return inherited
 }
 
 // newAllocation records an allocation that does not exist yet, and returns its amount and end in words.
@@ -122,6 +137,7 @@ func (e *Explainer) warnOfDebt(g *pb.GrantAllocationRequest) {
 }
 
 func (e *Explainer) grant(c *pb.GrantAllocationRequest) string {
+	c = e.withPoolResources(c)
 	e.warnOfOverlap(c, c.Renews)
 	wish := "for " + e.newAllocation(c) + " for " + e.title(c.Project)
 	e.warnOfDebt(c)

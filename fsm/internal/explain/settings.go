@@ -38,7 +38,7 @@ func (e *Explainer) createProject(c *pb.CreateProjectRequest) string {
 		wish += ", managed by " + e.Name(c.Manager) + ","
 	}
 	if c.Allocation != nil {
-		wish += " with " + e.newAllocation(c.Allocation)
+		wish += " with " + e.newAllocation(e.withPoolResources(c.Allocation))
 	}
 	return strings.TrimSuffix(wish, ",")
 }

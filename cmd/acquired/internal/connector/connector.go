@@ -14,12 +14,13 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/internal/accountmap"
+	"acquired/internal/provision"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
 // Measure is the measure that the plan charges for.
-const Measure = "billing"
+const Measure = provision.SlurmMeasure
 
 // connector keeps one Slurm cluster in step with acquired. All it remembers only saves work or
 // log lines: it can be killed at any time.

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/pool"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
@@ -22,7 +23,7 @@ import (
 // The commands that create and change allocations.
 var (
 	// GrantAllocation moves money from a source account into a new allocation.
-	GrantAllocation = command.Since(3, command.Audited(command.Define(&schema.Commands, "allocation.grant", mayGrant, grant), noteGrant))
+	GrantAllocation = command.Since(3, command.Audited(command.Define(&schema.Commands, "allocation.grant", mayGrant, grantFromPool), noteGrant))
 	// ChangeAllocation changes the amount, the period or the settings of an allocation.
 	ChangeAllocation = command.Since(3, command.Audited(
 		command.Define(&schema.Commands, "allocation.change", mayChangeAllocation, changeAllocation), noteChange))
@@ -79,6 +80,20 @@ func noteGrant(req *pb.GrantAllocationRequest) *command.Note {
 	}
 	what := "allocate " + amount + " from " + req.Source + " to " + req.Project + " until " + calendar.Format(req.EndUnixNanos)
 	return schema.NoteAbout(what+describeRenews(req.Renews), req.Project, req.Source)
+}
+
+// grantFromPool is grant with the pool's resources as the default.
+func grantFromPool(tx *command.Tx, req *pb.GrantAllocationRequest) (*pb.AllocationResponse, error) {
+	// MayOne reads the caller's roles, which older formats must not be charged for.
+	sees := func(p path.Path) bool { return acl.MayOne(tx, &tx.Caller, tx.Time, command.View)(p) }
+	req, err := pool.Inherit(tx, tx.Format, req, sees)
+	if err != nil {
+		return nil, err
+	}
+	if len(req.Resources) > project.MaxPaidFor {
+		return nil, fault.Conflict.New("the pool %s names %d resources: an allocation has at most %d", req.Source, len(req.Resources), project.MaxPaidFor)
+	}
+	return grant(tx, req)
 }
 
 func grant(tx *command.Tx, req *pb.GrantAllocationRequest) (*pb.AllocationResponse, error) {

@@ -33,21 +33,24 @@ func GrantFirst(tx *command.Tx, req *pb.CreateProjectRequest) error {
 	}
 	first := proto.CloneOf(asked)
 	first.Project = req.Path
-	_, err := performGrant(tx, first)
+	if err := authorizeGrant(tx, first); err != nil {
+		return err
+	}
+	_, err := grantFromPool(tx, first)
 	return err
 }
 
-// performGrant runs Allocation.Grant, with its rule and its audit text, as a part of another command.
-func performGrant(tx *command.Tx, req *pb.GrantAllocationRequest) (*pb.AllocationResponse, error) {
+// authorizeGrant applies the rule and the audit text of Allocation.Grant to a part of another command.
+func authorizeGrant(tx *command.Tx, req *pb.GrantAllocationRequest) error {
 	needs, err := mayGrant(tx, req)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := acl.Allow(tx, &tx.Caller, tx.Time, needs); err != nil {
-		return nil, err
+		return err
 	}
 	tx.Note(noteGrant(req))
-	return grant(tx, req)
+	return nil
 }
 
 // mayRenew leaves the permissions to the body, because they depend on the allocation.
@@ -83,7 +86,10 @@ func grantNext(tx *command.Tx, req *pb.RenewAllocationRequest) (*pb.AllocationRe
 	if tx.Format >= funds.LinkFormat {
 		next.Renews = a.Name()
 	}
-	return performGrant(tx, next)
+	if err := authorizeGrant(tx, next); err != nil {
+		return nil, err
+	}
+	return grant(tx, next) // with the predecessor's resources, whatever its pool names today
 }
 
 // CheckRenewable returns why an allocation cannot be renewed, or nil. It checks no permission.

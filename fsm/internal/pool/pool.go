@@ -1,0 +1,56 @@
+// Package pool reads which resources the allocations from an account pay for.
+package pool
+
+import (
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// inheritFormat makes grants inherit the resources of their pool.
+const inheritFormat = 5
+
+// Resources returns the resources that an account names, which need not exist. None means all.
+func Resources(r kv.Reader, format uint32, account string) (resources []string) {
+	p, err := path.Parse(account)
+	if err != nil || format < inheritFormat {
+		return nil
+	}
+	list := ledger.Metadatum(r, p, ledger.PoolResourcesKey)
+	if list == "" {
+		return nil
+	}
+	for name := range strings.SplitSeq(list, ",") {
+		name = strings.TrimSpace(name)
+		if !strings.HasPrefix(name, "/") {
+			name = string(tree.Resources) + "/" + name
+		}
+		resources = append(resources, name)
+	}
+	return resources
+}
+
+// Inherit returns a grant with the resources of its pool, unless it has its own. It refuses a pool with a
+// resource that is missing or that sees rejects, because leaving that out could make the grant pay for all.
+func Inherit(r kv.Reader, format uint32, req *pb.GrantAllocationRequest, sees func(path.Path) bool) (*pb.GrantAllocationRequest, error) {
+	if len(req.Resources) > 0 {
+		return req, nil
+	}
+	req = proto.CloneOf(req)
+	req.Resources = Resources(r, format, req.Source)
+	for _, name := range req.Resources {
+		p, err := path.Parse(name)
+		if err != nil || !tree.Resources.Covers(p) || tree.Find(r, p) == nil || !sees(p) {
+			return nil, fault.Conflict.New("the pool %s names a resource that does not exist or that you may not View: "+
+				"correct its metadata %s, or name the resources in the grant", req.Source, ledger.PoolResourcesKey).With("path", req.Source)
+		}
+	}
+	return req, nil
+}
