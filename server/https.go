@@ -12,6 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"acquired/fsm/command"
+	"acquired/fsm/notify"
+	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/abacus"
 	"acquired/server/internal/filestore"
@@ -142,7 +145,7 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 	mux.Handle("/dav/", webDAV)
 	mux.Handle("/s/", limitConsoleRequests(n.drives.Links()))
 	if site != nil {
-		pages, err := web.New(web.Config{URL: site, Provider: n.provider, API: n.rpc.REST(), Log: n.log, Upload: n.drives.Upload, Start: c.Start, Sample: c.Sample, Sources: n.sources})
+		pages, err := web.New(web.Config{URL: site, Provider: n.provider, API: n.rpc.REST(), Log: n.log, Upload: n.drives.Upload, Start: c.Start, Sample: c.Sample, Sources: n.sources, Centre: n.centre})
 		if err != nil {
 			return err
 		}
@@ -257,3 +260,10 @@ func (n *Node) webCertificateExpiry() (expires time.Time, ok bool) {
 
 // HTTPSAddress is the address of the REST API, or empty.
 func (n *Node) HTTPSAddress() string { return n.httpsAddress }
+
+// centre reads the centre's name and help address from this node's copy of the state.
+func (n *Node) centre() *pb.CentreResponse {
+	v := n.store.View(command.Caller{})
+	defer v.Close()
+	return notify.CentreOf(v)
+}

@@ -46,6 +46,13 @@ func TestEverydayTasks(t *testing.T) {
 	browse(t, "tasks.js", *screens, append(store.Env, directory.Env...)...)
 }
 
+// TestOfficeNeedsNoTerminal: in a real browser, an empty cluster gets its first allocation, and the office
+// does its weekly tasks.
+func TestOfficeNeedsNoTerminal(t *testing.T) {
+	t.Parallel()
+	browse(t, "office.js", *screens)
+}
+
 // TestScreens draws all pages.
 func TestScreens(t *testing.T) {
 	if *screens == "" {

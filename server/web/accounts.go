@@ -17,6 +17,8 @@ type accountsPage struct {
 	// NoTotals explains why there are no Totals although the user may Read them.
 	NoTotals string
 	Accounts list[*pb.AccountResponse]
+	// Opens reports that the user may open accounts.
+	Opens bool
 }
 
 // accountPage shows one account.
@@ -56,6 +58,9 @@ func accounts(v *visit) (err error) {
 		page.NoTotals = err.Error()
 	}
 	page.Totals = totals.GetAssets()
+	if page.Opens, err = v.canAny(need{"Write", page.Path}); err != nil {
+		return err
+	}
 	return v.show("accounts", "Accounts", "acquired ledger accounts "+page.Path, page)
 }
 

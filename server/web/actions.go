@@ -8,7 +8,8 @@ import (
 )
 
 // actions are all forms, by name.
-var actions = merged(projectActions, archiveActions, memberActions, fieldActions, requestActions, allocationActions, userActions, resourceActions, jobActions, fileActions)
+var actions = merged(projectActions, archiveActions, memberActions, requestActions, allocationActions, fundsActions,
+	refundActions, centreActions, userActions, resourceActions, jobActions, fileActions)
 
 func merged(sets ...map[string]action) map[string]action {
 	all := make(map[string]action)

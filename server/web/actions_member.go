@@ -19,6 +19,16 @@ var memberActions = map[string]action{
 		inputs: []input{inProject, personInput, memberUntil},
 		done:   "Added {principal} to {project}.", next: toProject,
 	},
+	"invite-guest": {
+		title: "Invite a guest to {project}", call: pb.Project_AddMembers_FullMethodName, allowed: requires("Admin", "project"), button: "Invite",
+		intro: "The guest gets a link by mail, and becomes a member by accepting it.",
+		inputs: []input{
+			inProject,
+			{field: "members.0.address", label: "E-mail address"},
+			{field: "members.0.end_unix_nanos", label: memberUntil.label, help: memberUntil.help, inclusive: true, optional: true},
+		},
+		done: "Invited {address} to {project}.", answer: warnIfNotMailed, next: toProject,
+	},
 	"change-member": {
 		title: "Membership of {principal}", call: pb.Project_ChangeMember_FullMethodName, allowed: requires("Admin", "project"),
 		inputs: []input{inProject, ofPrincipal, memberUntil}, current: currentEnd, facts: sourceFacts,
@@ -80,6 +90,13 @@ var memberActions = map[string]action{
 		},
 		done: "Saved the terms of use.", next: to(termsPath),
 	},
+}
+
+func warnIfNotMailed(_ *visit, _ values, res proto.Message) (done string, warnings []string) {
+	if res.(*pb.AddMembersResponse).NotMailed {
+		warnings = []string{"this site does not mail invitations, so pass on the link yourself: it is in the list of members"}
+	}
+	return "", warnings
 }
 
 func setDeputy(deputy bool) func(*visit, proto.Message) error {

@@ -26,19 +26,24 @@ var projectActions = map[string]action{
 		inputs: []input{
 			{field: "path", as: "project", label: "Name", help: "Such as climate, or climate/ocean for a subproject. It cannot be changed.", under: "/project", creates: true},
 			{field: "title", label: "Title", optional: true},
-			{field: "description", label: "Description", optional: true},
+			{field: "description", label: "Description", optional: true, multiline: true},
 			{field: "manager", label: "Manager", kind: personKind},
 			{field: "members", label: "Members", kind: peopleKind, optional: true},
 		},
 		done: "Created {project}.", next: to("/projects/"), answer: warnOfDisabled("manager"),
 	},
 	"change-project": {
-		title: "Edit {project}", call: pb.Project_Change_FullMethodName, allowed: requires("Admin", "project"), current: projectTexts,
+		title: "Edit {project}", call: pb.Project_Change_FullMethodName, allowed: requires("Admin", "project"), current: currentDetails,
 		inputs: []input{
 			{field: "path", as: "project", fixed: true, kind: projectKind},
 			{field: "title", label: "Title"},
-			{field: "description", label: "Description"},
+			{field: "description", label: "Description", optional: true, multiline: true},
 			{field: "manager", label: "New manager", help: "The current manager stays a member.", kind: personKind, optional: true},
+		},
+		moreInputs: fieldInputs,
+		complete: func(v *visit, vs values, req proto.Message) error {
+			req.(*pb.ChangeProjectRequest).Fields = typedFields(v, vs)
+			return nil
 		},
 		done: "Saved {project}.", next: toProject,
 	},
@@ -60,10 +65,10 @@ var (
 
 var allocationActions = map[string]action{
 	"grant-allocation": {
-		title: "New allocation for {project}", call: pb.Allocation_Grant_FullMethodName, allowed: mayGrant,
+		title: "New allocation for {project}", call: pb.Allocation_Grant_FullMethodName, allowed: mayGrant, initial: grantDefaults, facts: missingPoolFacts,
 		inputs: []input{
 			inProject,
-			{field: "source", label: "From account", help: "The account that funds the allocation.", under: "/account", suggest: suggestNodes("/account", isAllocationAccount), options: sourceOptions},
+			{field: "source", label: "From account", help: "An allocation from a resource's pool pays only for that resource.", under: "/account", suggest: suggestSources, options: sourceOptions},
 			{field: "amount", label: "Amount", help: "In the asset of that account.", kind: amountKind},
 			{field: "start_unix_nanos", label: "First day", help: "In UTC. The default is the start of this month.", optional: true},
 			lastDayInput,
@@ -76,6 +81,11 @@ var allocationActions = map[string]action{
 		title: "Increase allocation {allocation}", call: pb.Allocation_Change_FullMethodName, allowed: mayChangeAllocation, facts: allocationFacts,
 		inputs: []input{ofAllocation, inProject, {field: "add", label: "Amount to add", kind: amountKind}},
 		done:   "Added {add} to allocation {allocation}.", answer: allocationAnswer, next: toProject,
+	},
+	"reduce-allocation": {
+		title: "Reduce allocation {allocation}", call: pb.Allocation_Change_FullMethodName, allowed: mayChangeAllocation, facts: allocationFacts,
+		inputs: []input{ofAllocation, inProject, {field: "reduce", label: "Amount to take back", help: "It returns to the pool. Money that is used or reserved cannot be taken back.", kind: amountKind}},
+		done:   "Reduced allocation {allocation} by {reduce}.", next: toProject,
 	},
 	"extend-allocation": {
 		title: "Extend allocation {allocation}", call: pb.Allocation_Change_FullMethodName, allowed: mayChangeAllocation, facts: allocationFacts,
@@ -219,11 +229,3 @@ func renewalDefaults(v *visit, vs values) (values, error) {
 
 // dateInput returns the day of a time as a date input has it.
 func dateInput(nanos int64) string { return at(nanos, time.DateOnly) }
-
-func projectTexts(v *visit, vs values) (values, error) {
-	p, err := v.project.Describe(v.Context(), &pb.DescribeProjectRequest{Path: vs["project"]})
-	if err != nil {
-		return nil, err
-	}
-	return values{"title": p.Title, "description": p.Description}, nil
-}

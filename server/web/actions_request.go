@@ -2,7 +2,6 @@ package web
 
 import (
 	"cmp"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -80,15 +79,6 @@ func projectRequestInputs(v *visit) (inputs []input, err error) {
 		input{field: "allocation.amount", label: "Amount", help: "How much the project needs until its last day.", kind: amountKind},
 		input{field: "allocation.end_unix_nanos", label: "Last day", help: "In UTC.", inclusive: true},
 	), nil
-}
-
-// poolOptions names the pools without their directory.
-func poolOptions(policy *pb.RequestPolicy) (pools []option) {
-	for _, pool := range policy.GetOffered() {
-		name := cmp.Or(strings.Trim(strings.TrimPrefix(pool.Account, policy.Pools), "/"), path.Base(pool.Account))
-		pools = append(pools, option{pool.Account, name + " (in " + pool.Asset + ")"})
-	}
-	return pools
 }
 
 // sourceOptions lets a requester choose a pool. Those who open accounts can type any, and so can

@@ -83,12 +83,15 @@ type claimsPage struct {
 	Resources list[*pb.ClaimResource]
 	Quotas    list[quota]
 	Plans     []*pb.UsagePlan
+	Pools     []*pb.RequestPool
 	Failed    list[*pb.FailedUsage]
 	// Administers reports that the user has Admin on the resource, and Reads that they have Read.
 	Administers, Reads bool
 	// Staff reports that the user administers or audits the centre.
 	Staff bool
-	units map[string]unit.Unit
+	// Creates reports that the user may create resources.
+	Creates bool
+	units   map[string]unit.Unit
 }
 
 // unitOf returns the unit of a resource, also of one that does not exist yet.
@@ -158,6 +161,9 @@ func (p *claimsPage) addResource(v *visit) (err error) {
 	if p.Failed, err = fetchOptionalList(v, "failed_cursor", rows, v.failedUsage(p.Resource)); err != nil {
 		return err
 	}
+	if p.Pools, err = v.poolsFor(p.Resource); err != nil {
+		return err
+	}
 	if p.Reads, err = v.can("Read", p.Resource); err != nil {
 		return err
 	}
@@ -193,5 +199,8 @@ func claims(v *visit) (err error) {
 		return err
 	}
 	page.Staff = who.Administers || who.Audits
+	if page.Creates, err = v.canAny(need{"Write", "/resource"}); err != nil {
+		return err
+	}
 	return v.show("claims", "Resources", command, page)
 }

@@ -222,12 +222,12 @@ func TestTheDirectorReadsAnyYear(t *testing.T) {
 		c, must := startMeteredCentre(t), check(t)
 		api, manager, director := c.Operator(), logIn(t, c.Cluster, "/user/manager"), logIn(t, c.Cluster, "/user/director")
 		must(api.Project.PutField(t.Context(), &pb.PutFieldRequest{Name: "funder", Label: "Funder", Choices: []string{"DFG", "ERC"}}))
-		const details = "/do/project-details?project=/project/p"
-		manager.submit(manager.get(details), "field-department", "Physics", "field-award", "A-17", "field-funder", "ERC").
+		const details = "/do/change-project?project=/project/p"
+		manager.submit(manager.get(details), "title", "p", "field-department", "Physics", "field-award", "A-17", "field-funder", "ERC").
 			says(t, "Department Physics Award number A-17 Funder ERC")
 		stale := manager.get(details)
 		must(api.Project.Change(t.Context(), &pb.ChangeProjectRequest{Path: "/project/p", Fields: []*pb.ProjectField{{Name: "award", Value: "A-18"}}}))
-		manager.submit(stale, "field-department", "Physics", "field-award", "A-17", "field-funder", "").
+		manager.submit(stale, "title", "p", "field-department", "Physics", "field-award", "A-17", "field-funder", "").
 			says(t, "Department Physics Award number A-18", "!Funder")
 
 		must(api.Project.Create(t.Context(), &pb.CreateProjectRequest{Path: "/project/q", Manager: "/user/other"}))

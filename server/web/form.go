@@ -16,10 +16,12 @@ import (
 	"acquired/proto/fault"
 )
 
-// An action is a form that makes one API call. It is served at /do/NAME, where the query fills in
+// An action is a form that makes an API call. It is served at /do/NAME, where the query fills in
 // its inputs. In its texts, {name} stands for the value of an input.
 type action struct {
 	title string
+	// intro says what the form is for, if its title does not.
+	intro string
 	// call is the full name of the gRPC method.
 	call   string
 	inputs []input
@@ -44,6 +46,8 @@ type action struct {
 	prepare func(*visit, proto.Message) error
 	// complete is prepare with the values of the inputs.
 	complete func(*visit, values, proto.Message) error
+	// perform replaces the call by several. Such an action cannot be requested.
+	perform func(v *visit, vs values, req proto.Message) (warnings []string, err error)
 	// answer words the response. An empty done keeps the action's.
 	answer func(v *visit, vs values, res proto.Message) (done string, warnings []string)
 	// done confirms the action, on the page whose address next returns.
@@ -71,9 +75,9 @@ type form struct {
 	// values have the API's texts once the form is read, and typed keeps the user's.
 	values, typed values
 
-	Title, Address, Button, Warning, Back string
-	Facts                                 []field
-	Controls                              []control
+	Title, Intro, Address, Button, Warning, Back string
+	Facts                                        []field
+	Controls                                     []control
 	// SaferAddress and SaferButton lead to the safer action, if there is one.
 	SaferAddress, SaferButton string
 	// Once identifies this copy of the form, so that submitting it twice has one effect.
@@ -119,7 +123,7 @@ func (v *visit) openForm(given url.Values) (*form, error) {
 // newForm fills in an action from a query or a submitted form.
 func newForm(name string, a action, given url.Values) (*form, error) {
 	f := &form{
-		action: a, values: values{}, typed: values{}, Address: "/do/" + name, Once: cmp.Or(given.Get("once"), rand.Text()), Unseen: given.Get("unseen"),
+		action: a, Intro: a.intro, values: values{}, typed: values{}, Address: "/do/" + name, Once: cmp.Or(given.Get("once"), rand.Text()), Unseen: given.Get("unseen"),
 		Reason: control{Name: "why", Label: "Justification", Type: "textarea", Value: plainText(given.Get("why"))},
 	}
 	fixed := values{}
@@ -168,7 +172,7 @@ func (a *action) newRequest() protoreflect.Message {
 // requestable reports whether the call can be stored until somebody approves it.
 func (a *action) requestable() bool {
 	call, _ := api.Find(a.call)
-	return !call.Read && !call.Alone
+	return !call.Read && !call.Alone && a.perform == nil
 }
 
 func showForm(v *visit) error {

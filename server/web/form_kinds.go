@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"strings"
 
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
@@ -15,7 +16,7 @@ func sayProject(v *visit, _ values, at string) string {
 	return cmp.Or(p.GetTitle(), at)
 }
 
-// amountKind is money in the asset of the form's allocation or source account.
+// amountKind is money in the form's asset, or in that of its allocation or source account.
 var amountKind = &kind{
 	read: func(v *visit, vs values, typed string) (string, error) {
 		asset, err := v.assetOfForm(vs)
@@ -36,6 +37,9 @@ var amountKind = &kind{
 
 // assetOfForm returns "" while the asset is not known.
 func (v *visit) assetOfForm(vs values) (string, error) {
+	if vs["asset"] != "" {
+		return vs["asset"], nil
+	}
 	if vs["allocation"] != "" {
 		a, err := v.allocationByID(vs["allocation"])
 		return a.GetAsset(), err
@@ -44,12 +48,11 @@ func (v *visit) assetOfForm(vs values) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, pool := range policy.Offered {
-		if pool.Account == vs["source"] {
-			return pool.Asset, nil
-		}
+	source, _, _ := strings.Cut(vs["source"], ",") // a payer's accounts have one asset
+	if pool := offeredPool(policy, source); pool != nil {
+		return pool.Asset, nil
 	}
-	account, err := v.ledger.Account(v.Context(), &pb.AccountRequest{Path: vs["source"]})
+	account, err := v.ledger.Account(v.Context(), &pb.AccountRequest{Path: source})
 	if isHidden(err) || isInvalid(err) {
 		return "", nil
 	}

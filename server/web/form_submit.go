@@ -30,7 +30,7 @@ func submitForm(v *visit) error {
 	if err != nil {
 		return err
 	}
-	f.Request = v.PostFormValue("mode") == "request"
+	f.Request = v.PostFormValue("mode") == "request" && f.perform == nil
 	err = f.submit(v)
 	refusal, ok := errors.AsType[*fault.Fault](err)
 	if !ok || refusal.Kind == fault.Unauthenticated {
@@ -96,6 +96,13 @@ func (f *form) submit(v *visit) error {
 	}
 	if f.Request {
 		return f.ask(v, req)
+	}
+	if f.perform != nil {
+		warnings, err := f.perform(v, f.values, req)
+		if err != nil {
+			return err
+		}
+		return v.confirmWith(f.say(v, f.done), warnings, f.next(f.values))
 	}
 	method, _ := api.Method(f.call)
 	res := api.MessageType(method.Output()).New().Interface()
@@ -173,7 +180,10 @@ func (f *form) ask(v *visit, req proto.Message) error {
 
 // once returns a context whose request id is the same whenever this copy of a form is submitted with
 // the same values. Passwords are left out, because request ids appear in the audit log.
-func (v *visit) once() context.Context {
+func (v *visit) once() context.Context { return v.onceFor("") }
+
+// onceFor is once for one of several calls of a form.
+func (v *visit) onceFor(step string) context.Context {
 	if v.PostFormValue("once") == "" {
 		return v.Context()
 	}
@@ -183,6 +193,6 @@ func (v *visit) once() context.Context {
 			public[name] = texts
 		}
 	}
-	sum := sha256.Sum256([]byte(v.URL.Path + "?" + public.Encode()))
+	sum := sha256.Sum256([]byte(step + v.URL.Path + "?" + public.Encode()))
 	return metadata.AppendToOutgoingContext(v.Context(), "acquired-request-id", "console-"+hex.EncodeToString(sum[:16]))
 }

@@ -14,6 +14,8 @@ type centreStatus struct {
 	TroubledCount, DebtCount int
 	// Owed has the sum of all debts in each asset.
 	Owed map[string]*total
+	// Steps are what a new centre does first.
+	Steps []setupStep
 	health
 }
 
@@ -36,6 +38,9 @@ func centreStatusOf(v *visit) (*centreStatus, error) {
 	slices.SortStableFunc(c.Debts, func(a, b *funding) int { return cmp.Compare(approximate(b.Owed), approximate(a.Owed)) })
 	c.TroubledCount, c.DebtCount = len(c.Troubled), len(c.Debts)
 	c.Troubled, c.Debts = c.Troubled[:min(len(c.Troubled), overviewRows)], c.Debts[:min(len(c.Debts), overviewRows)]
+	if c.Steps, err = v.setupSteps(); err != nil && !isHidden(err) && !needsUpgrade(err) {
+		return nil, err
+	}
 	return c, c.check(v, c.pollConnectors)
 }
 

@@ -220,6 +220,8 @@ type jobPage struct {
 	Size string
 	// Unsuccessful counts the tasks of an array that can be retried.
 	Unsuccessful uint64
+	// Refundable reports that the job has cost something, and that the user is an administrator.
+	Refundable bool
 }
 
 func jobSize(spec *pb.JobSpec) string {
@@ -252,5 +254,10 @@ func job(v *visit) error {
 		}
 		page.Why = why.GetText()
 	}
+	who, err := v.audience()
+	if err != nil {
+		return err
+	}
+	page.Refundable = who.Administers && one.State == "ended" && one.Asset != "" && !isZero(one.Cost)
 	return v.show("job", "Job "+one.Id, "acquired job show "+one.Id, page)
 }

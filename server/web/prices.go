@@ -21,11 +21,6 @@ var (
 )
 
 var resourceActions = map[string]action{
-	"create-resource": {
-		title: "New resource", call: pb.Claim_PutResource_FullMethodName, allowed: requiresOnParent("Write", "resource", "/resource"),
-		inputs: []input{{field: "path", as: "resource", label: "Name", help: "Such as cluster, or cluster/gpu.", under: "/resource", creates: true}},
-		done:   "Created {resource}.", next: toResource,
-	},
 	"add-price": {
 		title: "Add a price for {resource}", call: pb.Usage_PutPlan_FullMethodName, allowed: requires("Admin", "resource"), complete: mergePrice,
 		inputs: []input{

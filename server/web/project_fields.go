@@ -5,31 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 )
 
 // fieldPrefix and the name of a project's field are the name of its input.
 const fieldPrefix = "field-"
-
-var fieldActions = map[string]action{
-	"project-details": {
-		title: "Edit the details of {project}", call: pb.Project_Change_FullMethodName, allowed: requires("Admin", "project"),
-		inputs: []input{{field: "path", as: "project", fixed: true, kind: projectTitle}}, moreInputs: fieldInputs, current: currentFields,
-		complete: func(v *visit, vs values, req proto.Message) error {
-			change := req.(*pb.ChangeProjectRequest)
-			if change.Fields = typedFields(v, vs); len(change.Fields) == 0 {
-				return fault.Conflict.New("projects have no fields until an administrator has run acquired cluster upgrade")
-			}
-			return nil
-		},
-		done: "Saved the details of {project}.", next: toProject,
-	},
-}
-
-var projectTitle = &kind{say: func(v *visit, _ values, project string) string { return v.titleOf(project) }}
 
 // fieldDefinitions returns the fields that projects can have. An older format has none.
 func (v *visit) fieldDefinitions() ([]*pb.ProjectFieldDefinition, error) {
@@ -77,7 +57,8 @@ func typedFields(v *visit, vs values) (fields []*pb.ProjectField) {
 	return fields
 }
 
-func currentFields(v *visit, vs values) (values, error) {
+// currentDetails returns the texts and the fields of a project.
+func currentDetails(v *visit, vs values) (values, error) {
 	defined, err := v.fieldDefinitions()
 	if err != nil {
 		return nil, err
@@ -86,7 +67,7 @@ func currentFields(v *visit, vs values) (values, error) {
 	if err != nil {
 		return nil, err
 	}
-	stored := values{}
+	stored := values{"title": p.Title, "description": p.Description}
 	for _, d := range defined {
 		stored[fieldPrefix+d.Name] = fieldOf(p, d.Name)
 	}

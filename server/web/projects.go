@@ -20,12 +20,19 @@ type projectPage struct {
 	// NoSpending explains why there are no charges although the user may Read them.
 	NoSpending string
 	Quotas     list[quota]
+	// Caps are those of all members, for a user who manages the project.
+	Caps list[*pb.MemberCap]
 	// Grants reports that the user can allocate to the project, and Staff that they administer or audit the centre.
 	Grants, Staff bool
 	// Asks reports that the user has a part in a project that is not archived, and so a reason to ask for changes.
 	Asks bool
 	// Source is the account that funded the newest allocation.
 	Source string
+}
+
+// HasOwnPayer reports whether a payer is set on the project itself, and not only above it.
+func (p projectPage) HasOwnPayer() bool {
+	return slices.ContainsFunc(p.Payers, func(payer *pb.Payer) bool { return payer.Project == p.Path })
 }
 
 // projectsPage lists projects.
@@ -87,6 +94,11 @@ func project(v *visit, path string) (err error) {
 	}
 	if page.Quotas, err = fetchProjectQuotas(v, path); err != nil {
 		return err
+	}
+	if page.Manages {
+		if page.Caps, err = fetchOptionalList(v, "caps_cursor", rows, v.capsOf(path)); err != nil {
+			return err
+		}
 	}
 	if err := page.addCharges(v); isTooLarge(err) {
 		page.NoSpending = err.Error()

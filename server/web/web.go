@@ -43,6 +43,8 @@ type Config struct {
 	// Start, for development mode, returns the credential with which /start/KEY logs the browser in.
 	// Nil disables that page.
 	Start func(ctx context.Context, key string) (credential string, err error)
+	// Centre returns the centre's name and help address, without a login or a leader. It may be nil.
+	Centre func() *pb.CentreResponse
 	// Sample makes every page say that it shows sample data.
 	Sample bool
 }
@@ -288,6 +290,7 @@ func (s *site) page(show func(*visit) error) http.HandlerFunc {
 // content is what a template is given.
 type content struct {
 	Style, Title string
+	Centre       branding
 	// At is the current entry of Menu.
 	At   string
 	Menu []part
@@ -345,6 +348,7 @@ func (v *visit) remember() { v.site.setCookie(v.w, seenCookie, v.Index, 60) }
 
 func (s *site) write(w http.ResponseWriter, status int, name string, c content) {
 	c.Style, c.Sample = s.styleName, s.Sample
+	c.Centre = brandingOf(s.centre())
 	var b strings.Builder
 	if err := s.pages[name+".html"].ExecuteTemplate(&b, "layout.html", c); err != nil {
 		s.Log.Error("page", slog.String("name", name), slog.Any("error", err))

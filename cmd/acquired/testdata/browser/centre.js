@@ -8,7 +8,7 @@ import { join } from 'node:path';
 export const password = 'correct horse battery staple';
 
 // acquired runs the command line as the operator. Only the words in extra may contain spaces.
-const acquired = (words, extra = [], input = '') => execFileSync('acquired', [...words.split(' '), ...extra], { input, encoding: 'utf8' });
+export const acquired = (words, extra = [], input = '') => execFileSync('acquired', [...words.split(' '), ...extra], { input, encoding: 'utf8' });
 
 export const dateIn = (days) => new Date(Date.now() + days * 86_400_000).toISOString().slice(0, 10);
 

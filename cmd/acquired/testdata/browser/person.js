@@ -55,8 +55,8 @@ export class Person {
     await Promise.all([this.page.waitForEvent('load'), element.click()]);
   }
 
-  async download(link) {
-    const [download] = await Promise.all([this.page.waitForEvent('download'), this.page.getByRole('link', { name: link, exact: true }).click()]);
+  async download(name, role = 'link') {
+    const [download] = await Promise.all([this.page.waitForEvent('download'), this.page.getByRole(role, { name, exact: true }).click()]);
     return readFileSync(await download.path(), 'utf8');
   }
 

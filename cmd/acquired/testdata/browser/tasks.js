@@ -30,7 +30,7 @@ const manager = {
     await user.follow('Climate models');
     await user.sees('Left 3800.00 EUR', 'Used 1200.00', 'Runs out', 'Charges by month 1200.00 EUR in total');
     await user.sees(/by resource .* cluster 1200.00/, /by person .* sam 1200.00/);
-    await user.follow('Edit details');
+    await user.follow('Edit');
     await user.submit('Save', { Department: 'Earth sciences', 'Award number': 'EAR-17' });
     await user.sees('Department Earth sciences Award number EAR-17');
     await user.inspect('project');

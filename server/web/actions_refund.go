@@ -1,0 +1,58 @@
+package web
+
+import (
+	"cmp"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/unit"
+	pb "acquired/proto/acquired/v1"
+)
+
+var (
+	refundReason  = input{field: "reason", label: "Reason", help: "Such as a node failure. The project's members can see it."}
+	refundAccount = input{
+		field: "refund_to", label: "Fallback account", help: "Receives the refund if the account that paid is frozen or closed.", under: "/account", optional: true,
+	}
+)
+
+var refundActions = map[string]action{
+	"refund-job": {
+		title: "Refund job {id}", call: pb.Job_Refund_FullMethodName, facts: jobFacts, button: "Refund",
+		inputs: []input{
+			{field: "id", fixed: true}, {as: "asset", fixed: true, optional: true},
+			{field: "amount", label: "Amount", help: "The default is all that has not been refunded yet.", kind: amountKind, optional: true},
+			refundReason, refundAccount,
+		},
+		done: "Refunded the job.", next: toJob,
+	},
+	"refund-slurm-job": {
+		title: "Refund a Slurm job", call: pb.Usage_RefundSlurmJobs_FullMethodName, allowed: requires("Admin", "resource"), facts: slurmRunFacts, button: "Refund",
+		inputs: []input{
+			ofResource, {field: "cluster", fixed: true, optional: true}, {field: "jobs", as: "run", fixed: true},
+			refundReason, refundAccount,
+		},
+		warning: "The whole cost returns to the funds that paid it, and the job is never charged again.",
+		done:    "Refunded the job.", answer: slurmRefundAnswer,
+		next: func(vs values) string { return address("/jobs/", "all", "on", "q", vs["run"]) },
+	},
+}
+
+func slurmRunFacts(v *visit, vs values) ([]field, error) {
+	res, err := v.usage.SlurmJobs(v.Context(), &pb.SlurmJobsRequest{Resource: vs["resource"], Cluster: vs["cluster"], Job: vs["run"], All: true})
+	if len(res.GetJobs()) == 0 {
+		return nil, err
+	}
+	j := res.Jobs[0]
+	return []field{
+		{"Job", cmp.Or(j.Task, j.Id) + " on " + resourceName(j.Resource)}, {"Project", v.titleOf(j.Project)}, {"User", j.User},
+		{"Ended", timeText(j.EndUnixNanos)}, {"Cost", unit.Amount(j.Cost, j.Asset)},
+	}, nil
+}
+
+func slurmRefundAnswer(_ *visit, _ values, res proto.Message) (done string, warnings []string) {
+	if len(res.(*pb.CorrectSlurmJobsResponse).Runs) == 0 {
+		return "Nothing was changed: the job had already been refunded.", nil
+	}
+	return "", nil
+}

@@ -1,0 +1,124 @@
+package web
+
+import (
+	"cmp"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/internal/provision"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+var newResource = action{
+	title: "New resource", call: pb.Claim_PutResource_FullMethodName, perform: createResource,
+	intro: "A resource is a cluster or service that projects use. It gets a price, and a pool from which you grant allocations that pay only for it.",
+	inputs: []input{
+		{field: "path", as: "resource", label: "Name", help: "Such as hpc. Applicants choose the resource by this name.", under: "/resource", creates: true},
+		{as: "kind", label: "Kind", options: func(*visit, values) ([]option, error) {
+			return []option{
+				{"slurm", "Slurm cluster, priced per core-hour"},
+				{"queue", "Built-in job queue, priced per core-hour"},
+				{"service", "Other service, priced per unit"},
+				{"free", "Quotas only, with no price or pool"},
+			}, nil
+		}},
+		{as: "price", label: "Price", help: "Of one core-hour or unit."},
+		{as: "asset", label: "Currency", help: "Such as EUR, or SU for service units. A new one gets two decimals."},
+		{as: "weight", label: "Slurm's billing for one core", help: "The CPU weight in TRESBillingWeights. The default is 1.", optional: true},
+	},
+	initial: func(*visit, values) (values, error) { return values{"price": "1", "asset": "SU"}, nil },
+	done:    "Created {resource}.", next: toResource,
+}
+
+// createResource checks all that it can first, because its calls are not one transaction.
+func createResource(v *visit, vs values, req proto.Message) (warnings []string, err error) {
+	if vs["kind"] == "free" {
+		_, err := v.claim.PutResource(v.once(), req.(*pb.PutResourceRequest))
+		return nil, err
+	}
+	policy, err := v.requestPolicy()
+	if err != nil {
+		return nil, err
+	}
+	name := strings.ReplaceAll(resourceName(vs["resource"]), "/", "-") // an account below a pool is not offered
+	r := &provision.Resource{
+		Path: vs["resource"], Plan: provision.DefaultPlan, Asset: vs["asset"],
+		Pool: path.Join(policy.Pools, name), Revenue: path.Join(provision.RevenueDirectory, name),
+	}
+	if r.Metrics, err = typedMetrics(vs); err != nil {
+		return nil, err
+	}
+	if err := v.checkNewResource(r, policy); err != nil {
+		return nil, err
+	}
+	if err := r.Create(v.Context(), provision.API{ACL: v.acl, Ledger: v.ledger, Claim: v.claim, Usage: v.usage}); err != nil {
+		return nil, err
+	}
+	if offeredPool(policy, policy.Pools) != nil {
+		warnings = append(warnings, "applicants cannot choose the new pool "+r.Pool+", because "+policy.Pools+" is a pool itself and not a directory")
+	}
+	return warnings, nil
+}
+
+var validPrice = regexp.MustCompile(`^[0-9]{1,18}(\.[0-9]{1,12})?$`)
+
+// typedMetrics returns the metrics of a new resource's plan.
+func typedMetrics(vs values) (metrics []*pb.UsageMetric, _ error) {
+	price := &pb.UsagePrice{Asset: vs["asset"], Amount: vs["price"]}
+	per := "core-hour"
+	switch vs["kind"] {
+	case "slurm":
+		weight, err := strconv.ParseUint(cmp.Or(vs["weight"], "1"), 10, 64)
+		if err != nil || weight == 0 || weight > provision.MaxCoreWeight {
+			return nil, fault.Invalid.New("%.30q is not a whole number from 1 to 2^32", vs["weight"]).With("field", "weight")
+		}
+		metrics = provision.SlurmMetrics(price, weight)
+	case "queue":
+		const coreHour = 3_600_000_000 // in thousandths of a core, multiplied by milliseconds
+		metrics = []*pb.UsageMetric{{Name: "core", Unit: per, Function: "sum", Per: coreHour, Prices: []*pb.UsagePrice{price}}}
+	case "service":
+		per = "unit"
+		metrics = []*pb.UsageMetric{{Name: "amount", Unit: per, Function: "sum", Prices: []*pb.UsagePrice{price}}}
+	default:
+		return nil, fault.Invalid.New("%.30q is not a kind of resource", vs["kind"]).With("field", "kind")
+	}
+	if vs["kind"] != "slurm" && vs["weight"] != "" {
+		return nil, fault.Invalid.New("only a Slurm cluster has a billing weight").With("field", "weight")
+	}
+	if err := readPrice(vs, price, per); err != nil {
+		return nil, err
+	}
+	if !validPrice.MatchString(price.Amount) {
+		return nil, fault.Invalid.New("a price has at most 18 digits before the point, and 12 after it").With("field", "price")
+	}
+	return metrics, nil
+}
+
+// checkNewResource accepts a resource that exists without a price, such as one whose creation was interrupted.
+func (v *visit) checkNewResource(r *provision.Resource, policy *pb.RequestPolicy) error {
+	hasPrices, err := hasItems(v.plansOf(r.Path, ""))
+	if err != nil {
+		return aboutInput(err, "resource")
+	}
+	if hasPrices {
+		return fault.Exists.New("%s already exists: change its prices on its page", r.Path).With("field", "resource")
+	}
+	allowed, err := v.canAny(need{"Write", "/resource"}, need{"Write", path.Dir(r.Path)})
+	if err != nil {
+		return err
+	}
+	if !allowed {
+		return fault.Denied.New("creating %s requires Write on %s", r.Path, path.Dir(r.Path))
+	}
+	pool := offeredPool(policy, r.Pool)
+	if pool != nil && (pool.Asset != r.Asset || !slices.Equal(pool.Resources, []string{r.Path})) {
+		return fault.Exists.New("the pool %s already exists for other resources or another currency: choose another name", r.Pool).With("field", "resource")
+	}
+	return nil
+}
