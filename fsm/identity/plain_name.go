@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/personal"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 )
@@ -12,7 +13,7 @@ import (
 // plainName records who was given a user name at OpenID clients. Applications keep accounts and files
 // under such a name, so it stays reserved when its principal is renamed or removed.
 type plainName struct {
-	// name is in lower case, because many applications ignore case.
+	// name is in lower case, because many applications ignore case. After an erasure it is a digest.
 	name string
 	born uint64
 }
@@ -28,6 +29,9 @@ func reservePlainName(tx *command.Tx, user tree.Ref) string {
 	name := wantedPlainName(tx, user)
 	key := strings.ToLower(name)
 	owner, taken := plainNames.Get(tx, kv.StringKey(key))
+	if !taken && tx.Format >= personal.Format {
+		owner, taken = plainNames.Get(tx, kv.StringKey(personal.Digest(key)))
+	}
 	switch {
 	case name == "":
 	case taken && owner.born == user.Born:

@@ -102,7 +102,7 @@ func proofStands(r kv.Reader, caller *command.Caller, resource *tree.Node, now i
 // issuedSince refuses what names a principal and no epoch of it, and was made
 // before everything of the principal was revoked.
 func issuedSince(r kv.Reader, caller *command.Caller) error {
-	if at := recordOf(r, caller.Principal).revokedAt; at != 0 && caller.Issued <= at {
+	if at := max(recordOf(r, caller.Principal).revokedAt, erasedAt(r, caller.Principal)); at != 0 && caller.Issued <= at {
 		return ended("everything that was issued to the principal until then was revoked")
 	}
 	return nil

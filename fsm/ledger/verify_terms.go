@@ -120,7 +120,7 @@ func (c *verifier) readParties(d *document, text []term) {
 
 func (c *verifier) readDelegate(d *document, hold string) {
 	h, ok := findHold(c.v, hold)
-	if ok && len(d.parties) > 1 && d.parties[1] != h.delegate {
+	if ok && len(d.parties) > 1 && !h.delegate.isSameAs(d.parties[1]) {
 		c.find("document %s: its principals are %s, the delegate of its hold is %s", fault.Quote(d.name), textOf(d.parties), textOf([]party{h.delegate}))
 	}
 }

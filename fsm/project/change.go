@@ -92,7 +92,9 @@ func (p *project) appoint(tx *command.Tx, name string) error {
 	if !m.deputy {
 		roles = append(roles, acl.RoleChange{Principal: next, Role: role(p.path, manager)})
 	}
-	roles = append(roles, acl.RoleChange{Principal: before, Role: role(p.path, manager), Take: true})
+	if before != "" { // a backup's manager may have been erased since
+		roles = append(roles, acl.RoleChange{Principal: before, Role: role(p.path, manager), Take: true})
+	}
 	m.forget(tx) // a manager is no deputy, and has no end date
 	if !isMember(tx, next, p.path) {
 		if err := p.admit(tx); err != nil {

@@ -196,7 +196,7 @@ func (m *matcher) create() error {
 	s, name := m.source, m.user.Name
 	p, err := m.pathOf(name)
 	switch {
-	case err != nil || m.user.Locked:
+	case err != nil || m.user.Locked || s.wasErased(m.tx, m.user.Id):
 		return err
 	case m.user.UntrustedName && !s.create:
 		return fault.Denied.New("the name %s could come from any provider of the federation: ask %s", name, m.contact("an admin to use scoped user names"))

@@ -21,6 +21,7 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 		r.Count(sourceKind, restoreSource(tx, r, saved))
 	}
 	restoreLinks(tx, r)
+	restoreErasedEntries(tx, r)
 	restoreLastLogins(tx, r)
 	for login := range usedLogins.All(r.Cluster) {
 		usedLogins.Put(tx.Tx, login)

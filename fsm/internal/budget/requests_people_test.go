@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/internal/erasure"
 	"acquired/fsm/internal/people"
 	"acquired/fsm/notify"
 	"acquired/fsm/project"
@@ -39,4 +40,7 @@ func peopleRequests(w *world) {
 
 	terms := fits(w, "the longest", operator, people.SetTerms, &pb.SetTermsRequest{Text: strings.Repeat("t", 64<<10)})
 	simple(w, member, people.AcceptTerms, &pb.AcceptTermsRequest{Version: terms.GetVersion()})
+
+	fits(w, "one of a class", administrator, erasure.Erase, &pb.ErasePersonRequest{Id: w.born(students[0])})
+	w.wait("a user is erased", 0)
 }

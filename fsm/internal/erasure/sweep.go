@@ -37,12 +37,7 @@ var sweeps = kv.NewTable(&Schema, "erasure/sweep", (*sweep).fields, func(s sweep
 // Due asks for log entries while an erasure runs.
 func Due(r kv.Reader, now int64) (nanos int64, ok bool) { return now, isRunning(r) }
 
-func isRunning(r kv.Reader) bool {
-	for range sweeps.All(r) {
-		return true
-	}
-	return false
-}
+func isRunning(r kv.Reader) bool { return !sweeps.Untyped().IsEmpty(r) }
 
 // Step continues the erasures, and reports whether there are any. The history must have been saved.
 func Step(tx *command.Tx) (ran bool) {

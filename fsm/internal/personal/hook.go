@@ -50,6 +50,9 @@ type Rule[V any] struct {
 	Immutable bool
 }
 
+// Omit is the Export of records that only repeat or count others.
+func Omit[V any](kv.Reader, *Person, *V, *Record) {}
+
 // TableRule is a Rule without its type. Records are passed by pointer.
 type TableRule struct {
 	Tables             []string
@@ -88,7 +91,7 @@ func Named(kind string, tables ...interface{ Name() string }) TableRule {
 	return rule
 }
 
-// Skip declares tables that are not read, because they are large and name nobody.
+// Skip declares tables that are not read, because they name nobody, or follow from other tables.
 func Skip(tables ...interface{ Name() string }) TableRule {
 	rule := Named("", tables...)
 	rule.Skipped = true

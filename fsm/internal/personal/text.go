@@ -1,6 +1,8 @@
 package personal
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -35,6 +37,18 @@ func (p *Person) ScrubOwn(text string) string {
 		text = replaceWord(text, name, p.Alias)
 	}
 	return text
+}
+
+// IsNamedIn reports whether a text has a login, name or address that only the person has.
+func (p *Person) IsNamedIn(text string) bool {
+	return slices.ContainsFunc(p.Words(), func(word string) bool { return !p.Shares(word) && len(FindWord(text, word)) > 0 })
+}
+
+// Digest stands for an erased name that must be recognized if it comes again. It can confirm a guess, so
+// docs/manage/personal-data.md lists each use. No login or path begins as it does.
+func Digest(name string) string {
+	sum := sha256.Sum256([]byte(name))
+	return "#" + hex.EncodeToString(sum[:16])
 }
 
 // Words returns the person's addresses, names and logins.

@@ -19,8 +19,8 @@ import (
 
 // Command has the verbs of users.
 func Command(g *cli.Globals) *cobra.Command {
-	noun := cli.Noun("user", "Find, add and disable users, and set the terms of use",
-		append(cli.Commands(g, verbs), showCommand(g), addCommand(g), termsCommand(g))...)
+	noun := cli.Noun("user", "Find, add, disable and erase users, and set the terms of use",
+		append(cli.Commands(g, verbs), showCommand(g), addCommand(g), exportCommand(g), eraseCommand(g), termsCommand(g))...)
 	noun.Long = `Wherever a command takes a person, you can give a login, an e-mail address, a full name or a path.
 Passwords, keys and workloads are under "acquired identity".`
 	return noun
@@ -70,7 +70,7 @@ var verbs = []cli.Verb{{
 	Example: "  acquired user enable ada",
 	Says:    "Enabled {principal}",
 	Hint:    cli.HintVisible,
-}}
+}, erasuresVerb}
 
 func showCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{

@@ -1,0 +1,30 @@
+package bucket
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/internal/personal"
+	"acquired/fsm/kv"
+)
+
+// Personal exports and erases the keys that were lent to a person.
+var Personal = &personal.Hook{Rules: []personal.TableRule{
+	personal.For(loans, personal.Rule[loan]{Kind: "keys for datasets", Export: exportLoan, Erase: moveLoanCount}),
+	personal.Skip(loanCounts), // they follow the loans
+}}
+
+func exportLoan(_ kv.Reader, _ *personal.Person, l *loan, out *personal.Record) {
+	out.Time("issued", l.issued).Time("expires", l.expires).Text("operation", l.operations...)
+	out.Text("access_key_id", l.accessKeyID).Number("urls", uint64(l.urls))
+}
+
+// moveLoanCount counts a loan under the alias. The count of a path may include the loans of a namesake.
+func moveLoanCount(tx *command.Tx, p *personal.Person, l *loan) (keep bool) {
+	alias := p.AliasOf(l.borrower.Path)
+	isPersons := l.borrower.Born == p.ID || p.HeldAlone(l.borrower.Path)
+	stored, _ := loans.Get(tx, l.loanKey) // a version in the history is not counted
+	if isPersons && stored.borrower == l.borrower && l.borrower.Path != alias {
+		countLoan(tx, l.borrower.Path, -1)
+		countLoan(tx, alias, 1)
+	}
+	return true
+}

@@ -1,0 +1,137 @@
+package identity
+
+import (
+	"strconv"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/internal/personal"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+// Personal exports and erases a person's logins and credentials. Most are deleted with the person's node.
+var Personal = &personal.Hook{Begin: revokeErasedPaths, Rules: []personal.TableRule{
+	personal.Named("roles", roles),
+	personal.Named("account settings", disabled, unixNames),
+	personal.Named(credentialsKind, keyPairs),
+	personal.For(passwords, personal.Rule[Password]{Kind: credentialsKind, Export: exportPassword}),
+	personal.For(accessKeys, personal.Rule[AccessKey]{
+		Kind: credentialsKind,
+		Owns: func(r kv.Reader, p *personal.Person, k *AccessKey) bool {
+			return p.Held(k.Principal) && tree.RefTo(r, k.Principal).Born == p.ID
+		},
+	}),
+	personal.For(renewals, personal.Rule[renewal]{
+		Kind: credentialsKind,
+		Erase: func(_ *command.Tx, p *personal.Person, n *renewal) bool {
+			return n.born != p.ID && !p.HeldAlone(n.path)
+		},
+	}),
+	personal.For(principals, personal.Rule[principal]{Kind: revocationsKind, Erase: eraseRevocation, Merge: mergeRevocations}),
+	personal.For(sessions, personal.Rule[session]{
+		Kind:  revocationsKind,
+		Erase: func(_ *command.Tx, p *personal.Person, s *session) bool { return !p.HeldAlone(s.path) },
+	}),
+	personal.For(vacatedPaths, personal.Rule[vacatedPath]{
+		Kind:  revocationsKind,
+		Erase: func(_ *command.Tx, p *personal.Person, v *vacatedPath) bool { return !p.HeldAlone(v.path) },
+	}),
+	personal.For(lastLogins, personal.Rule[lastLogin]{
+		Kind: loginsKind,
+		Owns: func(_ kv.Reader, p *personal.Person, l *lastLogin) bool { return l.born == p.ID },
+		Export: func(_ kv.Reader, _ *personal.Person, l *lastLogin, out *personal.Record) {
+			out.Time("last_login", l.at)
+		},
+	}),
+	personal.For(loginFailures, personal.Rule[failures]{
+		Kind: loginsKind, Owns: ownsFailures, Export: exportFailures,
+		Erase: func(tx *command.Tx, p *personal.Person, c *failures) bool { return !ownsFailures(tx, p, c) },
+	}),
+	personal.For(askedLogins, personal.Rule[AskedLogin]{Kind: loginsKind, Export: exportAskedLogin, Erase: eraseAskedLogin}),
+	personal.For(consents, personal.Rule[consentList]{
+		Kind: applicationsKind, Export: exportConsents,
+		Owns: func(_ kv.Reader, p *personal.Person, l *consentList) bool { return l.born == p.ID },
+	}),
+	personal.For(grants, personal.Rule[Grant]{Kind: applicationsKind, Export: exportGrant, Erase: eraseGrant}),
+	personal.For(plainNames, personal.Rule[plainName]{
+		Kind: applicationsKind, Erase: erasePlainName,
+		Owns: func(_ kv.Reader, p *personal.Person, n *plainName) bool { return n.born == p.ID },
+		Export: func(_ kv.Reader, _ *personal.Person, n *plainName, out *personal.Record) {
+			out.Text("user_name", n.name)
+		},
+		Merge: func(_, _ *plainName) {}, // the name is reserved already
+	}),
+}}
+
+const (
+	credentialsKind  = "passwords and keys"
+	revocationsKind  = "revocations"
+	loginsKind       = "logins"
+	applicationsKind = "logins to applications"
+)
+
+func exportPassword(_ kv.Reader, _ *personal.Person, password *Password, out *personal.Record) {
+	out.Text("type", "password").Time("changed", password.Changed).Text("two_factor", strconv.FormatBool(password.Codes != ""))
+	for _, device := range password.Devices {
+		out.Text("device", device.Label).Time("device_since", device.Since)
+	}
+}
+
+func eraseRevocation(tx *command.Tx, p *personal.Person, record *principal) (keep bool) {
+	if p.HeldAlone(record.path) {
+		erasedPath{personal.Digest(string(record.path)), record.revokedAt}.raise(tx)
+	}
+	return true
+}
+
+func mergeRevocations(into, from *principal) {
+	into.epoch = max(into.epoch, from.epoch)
+	into.revokedAt = max(into.revokedAt, from.revokedAt)
+}
+
+func ownsFailures(_ kv.Reader, p *personal.Person, c *failures) bool {
+	at, _, _ := strings.Cut(c.key, " ")
+	return p.HeldAt(path.Path(at), c.last)
+}
+
+func exportFailures(_ kv.Reader, _ *personal.Person, c *failures, out *personal.Record) {
+	out.Number("failures", uint64(c.count)).Time("last_failure", c.last)
+}
+
+func exportAskedLogin(_ kv.Reader, _ *personal.Person, a *AskedLogin, out *personal.Record) {
+	out.Time("time", a.Asked).Text("device", a.Label).Text("address", a.Source).Text("application", a.Client)
+}
+
+func eraseAskedLogin(_ *command.Tx, p *personal.Person, a *AskedLogin) (keep bool) {
+	return a.Born != p.ID
+}
+
+func exportConsents(r kv.Reader, _ *personal.Person, list *consentList, out *personal.Record) {
+	for _, one := range list.all {
+		application, _ := clients.Get(r, kv.Uint64Key(one.clientBorn))
+		out.Path("application", application.Workload.Current(r)).Text("scope", one.scopes...).Time("last_login", one.lastLogin)
+	}
+}
+
+func exportGrant(r kv.Reader, _ *personal.Person, g *Grant, out *personal.Record) {
+	application, _ := clients.Get(r, kv.Uint64Key(g.clientBorn))
+	out.Path("application", application.Workload.Current(r)).Text("user_name", g.UserName).Text("scope", g.Scopes...)
+	out.Time("started", g.Started).Time("expires", g.Expires)
+}
+
+func eraseGrant(_ *command.Tx, p *personal.Person, g *Grant) (keep bool) {
+	if g.Principal.Born == p.ID {
+		g.UserName = p.Alias
+	}
+	return true
+}
+
+// erasePlainName keeps the name reserved, or a newcomer would get the person's files in applications.
+func erasePlainName(_ *command.Tx, p *personal.Person, n *plainName) (keep bool) {
+	if n.born == p.ID {
+		*n = plainName{name: personal.Digest(n.name)}
+	}
+	return true
+}
