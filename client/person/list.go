@@ -3,14 +3,12 @@ package person
 import (
 	"cmp"
 	"context"
-	"encoding/csv"
 	"errors"
-	"io"
 	"slices"
 	"strings"
-	"time"
 	"unicode"
 
+	"acquired/internal/sheet"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -37,21 +35,39 @@ type List struct {
 	Entries []Entry
 	// HeaderLine is the line of the table's header, or 0 if there is none. Lines above it are not read.
 	HeaderLine int
+	// Dropped are left out of Entries, because their rows have a status such as "dropped" or "withdrawn".
+	Dropped []Entry
+}
+
+// A ListFormat says how to read a table. The zero value goes by its headings and dates.
+type ListFormat struct {
+	// DateOrder is "dmy" or "mdy", for a date such as 01/02/2027.
+	DateOrder string
+	// Columns maps headings to "login", "email", "name", "end" or "status", or to "-" to ignore them.
+	Columns map[string]string
 }
 
 // ParseList reads a table whose header names a column of logins, e-mail addresses or names. Without a
 // header, it reads people separated by lines, commas or semicolons.
-func ParseList(text string) (list List, err error) {
+func ParseList(text string) (List, error) { return ListFormat{}.Parse(text) }
+
+// Parse is ParseList with a format.
+func (f ListFormat) Parse(text string) (list List, err error) {
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u00a0", " ", "\ufeff", "", "\u200b", "").Replace(text)
-	if t, ok := findTable(text); ok {
-		list.HeaderLine = t.headerLine
-		list.Entries, err = t.entries()
-	} else {
+	table, err := sheet.Format{Columns: columns, Renamed: f.Columns, IsHeader: isHeader}.Read(text)
+	switch {
+	case errors.Is(err, sheet.ErrNoHeader):
 		list.Entries, err = parsePasted(text)
+	case err != nil:
+		err = fault.Invalid.New("the list is not valid CSV: %v", err)
+	default:
+		list, err = f.listIn(table)
 	}
 	switch {
 	case err != nil:
 		return List{}, err
+	case len(list.Entries) == 0 && len(list.Dropped) > 0:
+		return List{}, fault.Invalid.New("everybody in the list is marked as dropped or inactive")
 	case len(list.Entries) == 0:
 		return List{}, fault.Invalid.New("the list names nobody")
 	case len(list.Entries) > maxEntries:
@@ -63,154 +79,6 @@ func ParseList(text string) (list List, err error) {
 		}
 	}
 	return list, nil
-}
-
-// column is what a column of a table holds.
-type column int
-
-const (
-	otherColumn column = iota
-	loginColumn
-	addressColumn
-	nameColumn
-	givenNameColumn
-	familyNameColumn
-	endColumn
-)
-
-// headings are in lower case, and have only letters.
-var headings = [...]string{
-	loginColumn:      "login logins loginname loginid sisloginid username usernames user uid netid account principal",
-	addressColumn:    "email emails emailaddress emailaddresses mail mailaddress",
-	nameColumn:       "name names fullname displayname student studentname person member",
-	givenNameColumn:  "firstname givenname first forename",
-	familyNameColumn: "lastname surname familyname last",
-	endColumn:        "end enddate ends lastday until expires expiry expirydate",
-}
-
-func columnOf(heading string) column {
-	if strings.ContainsAny(heading, "@/0123456789") { // such as the login user1
-		return otherColumn
-	}
-	letters := strings.Join(strings.FieldsFunc(strings.ToLower(heading), func(r rune) bool { return !unicode.IsLetter(r) }), "")
-	for c, words := range headings {
-		if slices.Contains(strings.Fields(words), letters) {
-			return column(c)
-		}
-	}
-	return otherColumn
-}
-
-// table is a CSV file that has been read up to its header.
-type table struct {
-	reader     *csv.Reader
-	columns    []column
-	headerLine int
-}
-
-// maxTitleRows is how many rows may come before a header.
-const maxTitleRows = 10
-
-// findTable returns the reading of the text that gives the first header with the most columns.
-func findTable(text string) (best table, found bool) {
-	for _, separator := range ",;\t|" {
-		t, ok := findHeader(text, separator)
-		if ok && (!found || t.headerLine < best.headerLine || t.headerLine == best.headerLine && len(t.columns) > len(best.columns)) {
-			best, found = t, true
-		}
-	}
-	return best, found
-}
-
-func findHeader(text string, separator rune) (table, bool) {
-	t := table{reader: csv.NewReader(strings.NewReader(text))}
-	t.reader.Comma, t.reader.FieldsPerRecord, t.reader.LazyQuotes = separator, -1, true
-	t.reader.TrimLeadingSpace = separator != '\t'
-	for above := range maxTitleRows {
-		row, err := t.reader.Read()
-		if err != nil {
-			break
-		}
-		t.columns = nil
-		known := 0
-		for _, cell := range row {
-			c := columnOf(cell)
-			if t.columns = append(t.columns, c); c != otherColumn {
-				known++
-			}
-		}
-		// Further down a pasted list, one word such as "student" may be a login.
-		certain := above == 0 || known > 1 || t.has(addressColumn) || len(row) > 1 && t.has(loginColumn)
-		if certain && (t.has(loginColumn) || t.has(addressColumn) || t.has(nameColumn) || t.has(givenNameColumn) && t.has(familyNameColumn)) {
-			t.headerLine, _ = t.reader.FieldPos(0)
-			t.reader.LazyQuotes = false // or an open quote would swallow the rows after it
-			return t, true
-		}
-	}
-	return table{}, false
-}
-
-func (t table) has(c column) bool { return slices.Contains(t.columns, c) }
-
-// cell returns the first value that a row has in a kind of column.
-func (t table) cell(row []string, c column) string {
-	for i, value := range row[:min(len(row), len(t.columns))] {
-		if value = strings.TrimPrefix(strings.TrimSpace(value), "'"); t.columns[i] == c && value != "" {
-			return value
-		}
-	}
-	return ""
-}
-
-func (t table) entries() (entries []Entry, _ error) {
-	for {
-		row, err := t.reader.Read()
-		if errors.Is(err, io.EOF) {
-			return entries, nil
-		}
-		if err != nil {
-			return nil, fault.Invalid.New("the list is not valid CSV: %v", err)
-		}
-		if isBlank(row) || slices.EqualFunc(row, t.columns, func(cell string, c column) bool { return columnOf(cell) == c }) && len(row) > 1 {
-			continue // or the header again, as in joined files
-		}
-		line, _ := t.reader.FieldPos(0)
-		if len(t.columns) == 1 {
-			row = []string{strings.Join(row, ", ")} // "Lovelace, Ada"
-		}
-		if len(row) > len(t.columns) && !isBlank(row[len(t.columns):]) {
-			return nil, fault.Invalid.New("line %d has %d columns, and the header has %d: put values that contain %q in quotes", line, len(row), len(t.columns), t.reader.Comma)
-		}
-		e := Entry{Line: line, Address: t.cell(row, addressColumn)}
-		joined := strings.TrimSpace(t.cell(row, givenNameColumn) + " " + t.cell(row, familyNameColumn))
-		if e.Name = cmp.Or(t.cell(row, loginColumn), e.Address, t.cell(row, nameColumn), joined); e.Name == "" {
-			return nil, fault.Invalid.New("line %d has no login, e-mail address or name", line)
-		}
-		if e.End, err = parseLastDay(t.cell(row, endColumn)); err != nil {
-			return nil, fault.Invalid.New("line %d: %v", line, err)
-		}
-		entries = append(entries, e)
-	}
-}
-
-func isBlank(cells []string) bool { return strings.TrimSpace(strings.Join(cells, "")) == "" }
-
-// dayLayouts leave out 01/02/2027, which is read in two ways.
-var dayLayouts = []string{"2006-1-2", "2006/1/2", "2.1.2006", "2 Jan 2006", "2 January 2006", "2-Jan-2006", "Jan 2, 2006", "January 2, 2006"}
-
-// parseLastDay returns the end of a day in UTC, or 0 for an empty text.
-func parseLastDay(text string) (int64, error) {
-	if text == "" {
-		return 0, nil
-	}
-	for _, midnight := range []string{"", " 00:00", " 00:00:00", "T00:00:00"} {
-		for _, layout := range dayLayouts {
-			if day, err := time.Parse(layout, strings.TrimSuffix(text, midnight)); err == nil && day.Year() > 1970 && day.Year() <= 2200 {
-				return day.AddDate(0, 0, 1).UnixNano(), nil
-			}
-		}
-	}
-	return 0, fault.Invalid.New("the last day %s is ambiguous or not a date: write it as 2027-01-31", fault.Quote(text))
 }
 
 // pastedLine is a line of a list without a header.

@@ -25,6 +25,15 @@ func TestParseList(t *testing.T) {
 		"sep=;\nName;E-Mail\n\"Berg; Bo\";b@x.org\n;": "b@x.org",
 		"Physics 101,,\n,,\nName,Login,Last day\nAda,ada,2027-01-31\nBo,,31.07.2027": "ada until 2027-02-01|Bo until 2027-08-01",
 
+		"login,End date\nada,12/31/2027 0:00\nbo,1/2/2027":               "ada until 2028-01-01|bo until 2027-01-03",
+		"login,State,Enrollment Status\nada,NY,Enrolled\nbo,NY,Web Drop": "ada",
+		"login,status,end\nada,Senior,\nbo,Withdrawn,n/a":                "ada",
+		"login;Dropped?\nada;no\nbo;Yes":                                 "ada",
+		strings.Repeat("Physics 101\n", 15) + "Student Email\na@x.org":   "a@x.org",
+
+		"login,status\nbo,Dropped":                        "error: everybody in the list",
+		"login,end\na,13/1/2027\nb,1/13/2027\nc,1/2/2027": "error: line 4: the last day",
+
 		"\n , \n":                        "error: names nobody",
 		"Ada\tLovelace\nBo\tBerg":        "error: line 1 looks like a row of a table",
 		"login,end\nada,01/02/2027":      "error: line 2: the last day",

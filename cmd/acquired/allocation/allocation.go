@@ -53,6 +53,7 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 			"add": "move this amount from the source to the allocation", "reduce": "move this amount back to the source",
 			"start": "the start: " + cli.InstantForm + datehelp.Start, "at-end": atEndHelp,
 			"renew": `"none" stops the renewals after this period`, "renews": renewsHelp,
+			"description": "a new note, such as the number of the award",
 		},
 		Print: printResult("Changed"),
 	}

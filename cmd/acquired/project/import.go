@@ -20,15 +20,16 @@ func importCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import",
 		Short: "Load projects, members and allocations from CSV files",
-		Long: `import checks every row first, and changes nothing if one has an error. It only adds what is missing,
-so you can repeat it, or resume it after an interruption. Columns are found by their headings:
+		Long: `import checks every row first, and changes nothing if one has an error. It adds what is missing, and
+lists the other differences. With --update it applies those too: it changes or archives projects, removes
+members, and changes or cancels allocations. You can repeat it at any time. Columns go by their headings:
 
   --projects     project, manager; optionally title, description, department, award and the site's fields
   --members      project, user; optionally role, end
   --allocations  project, amount, end; optionally start, used, resource, pool, asset, description
 
-People are named by login, e-mail address or full name, and must exist. Rows that have ended, or whose
-status is one such as expired, are skipped.`,
+People are named by login, e-mail address or full name. Rows that have ended are skipped. In a file with
+a status column, so are rows with a status such as expired, and people who are no users here.`,
 		Example: "  acquired project import --projects projects.csv --members members.csv --allocations allocations.csv --dry-run",
 		Args:    cli.Arguments(0, 0, "no arguments: name the files with --projects, --members and --allocations"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -53,11 +54,18 @@ status is one such as expired, are skipped.`,
 	flags.StringVar(&config.Members.Name, "members", "", "a CSV file with a row for each member of a project")
 	flags.StringVar(&config.Allocations.Name, "allocations", "", "a CSV file with a row for each allocation")
 	flags.StringVar(&config.Pool, "from", "", pool.Help)
-	flags.Var(&cli.Choice[string]{Value: &config.DateOrder, Allowed: []string{"dmy", "mdy"}}, "date-order", "dmy or mdy: how to read a date such as 01/02/2027")
 	flags.Var(&cli.Choice[string]{Value: &config.Decimal, Allowed: []string{"point", "comma"}}, "decimal", "point or comma: the decimal mark, for an amount such as 1,500")
-	flags.StringToStringVar(&config.Columns, "column", nil, "what a heading means, as HEADING=NAME, or HEADING=- to ignore it; may be repeated")
+	addTableFlags(cmd, &config.DateOrder, &config.Columns)
+	flags.BoolVar(&config.Update, "update", false, "also change and remove, so that the projects in the files match them")
 	flags.BoolVar(&dryRun, "dry-run", false, "show the changes without making them")
 	return cmd
+}
+
+// addTableFlags adds the flags that imports and class lists share.
+func addTableFlags(cmd *cobra.Command, dateOrder *string, columns *map[string]string) {
+	flags := cmd.Flags()
+	flags.Var(&cli.Choice[string]{Value: dateOrder, Allowed: []string{"dmy", "mdy"}}, "date-order", "dmy or mdy: how to read a date such as 01/02/2027")
+	flags.StringToStringVar(columns, "column", nil, "what a heading means, as HEADING=NAME, or HEADING=- to ignore it; may be repeated")
 }
 
 func runImport(cmd *cobra.Command, g *cli.Globals, config portal.Config, dryRun bool) error {
@@ -74,7 +82,7 @@ func runImport(cmd *cobra.Command, g *cli.Globals, config portal.Config, dryRun 
 		cli.Warn(cmd, warning)
 	}
 	report := importReport{
-		Rows:    append([]portal.Outcome{}, plan.Rows...),
+		Rows: append([]portal.Outcome{}, plan.Rows...), Differences: plan.Differences(),
 		Changes: plan.Count("change"), Unchanged: plan.Count("unchanged"), Skipped: plan.Count("skipped"), Errors: plan.Count("error"),
 	}
 	if report.Errors == 0 && !dryRun {
@@ -96,21 +104,29 @@ type importReport struct {
 	Skipped   int              `json:"skipped"`
 	Errors    int              `json:"errors"`
 	Rows      []portal.Outcome `json:"rows" csv:"rows"`
+	// Differences are what --update would also change.
+	Differences []portal.Outcome `json:"differences,omitempty"`
 }
 
 // Table shows only the errors, if there are any.
 func (r importReport) Table(w io.Writer) {
 	for _, o := range r.Rows {
-		if o.Result == "error" || r.Errors == 0 && o.Result != "unchanged" {
-			cli.Row(w, fmt.Sprintf("%s:%d", o.File, o.Line), o.Result, o.Detail)
+		if o.Result == "error" || r.Errors == 0 && o.Result != "unchanged" && !o.Differs() {
+			cli.Row(w, o.Place(), o.Result, o.Detail)
 		}
 	}
 	if r.Errors > 0 {
 		return
+	}
+	for _, o := range r.Differences {
+		cli.Row(w, o.Place(), "differs", o.Detail)
 	}
 	done := "Dry run: would make"
 	if r.Applied {
 		done = "Made"
 	}
 	fmt.Fprintf(w, "%s %s; %s unchanged, %d skipped\n", done, cli.Count(r.Changes, "change"), cli.Count(r.Unchanged, "row"), r.Skipped)
+	if len(r.Differences) > 0 {
+		fmt.Fprintf(w, "To apply %s, add --update\n", cli.Count(len(r.Differences), "difference"))
+	}
 }

@@ -29,6 +29,7 @@ type adding struct {
 	invite, quiet, dryRun bool
 	request               cli.RequestFlag
 	entries               []person.Entry
+	format                person.ListFormat
 }
 
 func addMemberCommand(g *cli.Globals) *cobra.Command {
@@ -40,7 +41,8 @@ func addMemberCommand(g *cli.Globals) *cobra.Command {
 it lists the candidates and adds nobody.
 
 --file has one person on each line, or is a CSV file with a column headed login, email or name, and
-optionally one headed "last day". A list can extend an existing membership, but never shortens it.`,
+optionally one headed "last day". A list can extend an existing membership, but never shortens it.
+Rows with a status such as dropped or withdrawn are left out.`,
 		Example: `  acquired project member add /project/physics bo
   acquired project member add /project/course --file class.csv --end 2027-07-31 --invite`,
 		Args: cli.Arguments(1, 1+person.MaxList, "PROJECT, and people or --file"),
@@ -60,6 +62,7 @@ optionally one headed "last day". A list can extend an existing membership, but 
 	cmd.Flags().BoolVar(&a.invite, "invite", false, "mail an invitation to each address that no user has")
 	cmd.Flags().BoolVar(&a.quiet, "quiet", false, "send no welcome mail")
 	cmd.Flags().BoolVar(&a.dryRun, "dry-run", false, "show who would be added, and change nothing")
+	addTableFlags(cmd, &a.format.DateOrder, &a.format.Columns)
 	a.request.Register(cmd.Flags())
 	return endflag.Add(cmd, &a.end)
 }
@@ -79,12 +82,15 @@ func (a *adding) read(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	list, err := person.ParseList(text)
+	list, err := a.format.Parse(text)
 	if err != nil {
 		return cli.Usage("%s: %v", a.file, err)
 	}
 	if list.HeaderLine > 1 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "%s: the header is on line %d, and the lines above it were not read\n", a.file, list.HeaderLine)
+	}
+	for _, e := range list.Dropped {
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s:%d: left out %s, who is marked as dropped or inactive\n", a.file, e.Line, cli.Printable(e.Name))
 	}
 	a.entries = list.Entries
 	return nil

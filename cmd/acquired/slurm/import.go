@@ -16,6 +16,7 @@ import (
 	"acquired/cmd/acquired/internal/accountmap"
 	"acquired/cmd/acquired/internal/connector"
 	"acquired/cmd/acquired/internal/endflag"
+	"acquired/cmd/acquired/internal/portal"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -53,13 +54,19 @@ type importedAccount struct {
 	Balance *int64 `json:"balance_minutes,omitempty"`
 	// Granted is the allocation that this import has given for it.
 	Granted string `json:"granted,omitempty"`
+	// Difference is the change that gives existing allocations the balance. Only --update makes it.
+	Difference string `json:"difference,omitempty"`
 }
 
-func importCommand(g *cli.Globals) *cobra.Command {
-	im := &importer{
+func newImporter() *importer {
+	return &importer{
 		known: make(map[string]bool), bound: make(map[string]string), boundTo: make(map[string]string),
 		managed: make(map[string]bool), byUnixName: make(map[string]string), unixNames: make(map[string]string), Accounts: []importedAccount{},
 	}
+}
+
+func importCommand(g *cli.Globals) *cobra.Command {
+	im := newImporter()
 	cmd := &cobra.Command{
 		Use:   "import",
 		Short: "Create projects and members from Slurm's accounts and users",
@@ -71,7 +78,8 @@ Running it again adds what is missing. It removes nothing, and does not change S
 
 BALANCE is what an account has left of its GrpTRESMins=billing limit, less the balances below it. With
 --allocations, its project gets that as an allocation, once, at the plan's price and rounded down.
-Other limits are not imported: "slurm check" lists them.`,
+If an earlier import or "project import" has funded the project, it lists the difference instead, and
+--update applies that. Other limits are not imported: "slurm check" lists them.`,
 		Example: `  acquired slurm import --into /project --dry-run
   acquired slurm import --users /user/uni --manager /user/uni/ada
   acquired slurm import --allocations /resource/hpc --end 2040-12-31`,
@@ -105,12 +113,13 @@ Other limits are not imported: "slurm check" lists them.`,
 	flags := cmd.Flags()
 	flags.StringVar(&im.into, "into", "/project", "where to create the projects")
 	flags.StringVar(&im.users, "users", defaultUsers, "the directory of the users' principals")
-	flags.StringVar(&im.manager, "manager", "/workload/slurm-import", "the manager of projects whose account has no coordinator; created if missing")
+	flags.StringVar(&im.manager, "manager", portal.PlaceholderManager, "the manager of projects whose account has no coordinator; created if missing")
 	flags.StringVar(&im.top, "top", defaultTop, "the connector's own account, which gets no project")
 	flags.BoolVar(&im.DryRun, "dry-run", false, "show what would be created, and change nothing")
 	flags.StringVar(&im.grants.resource, "allocations", "", "grant the accounts' balances as allocations for this resource, until --end")
 	flags.StringVar(&im.grants.from, "from", "", "the account that funds the allocations (default: the pool of \"slurm init\")")
 	flags.StringVar(&im.grants.plan, "plan", defaultPlan, "the plan whose price converts the balances")
+	flags.BoolVar(&im.grants.update, "update", false, "also change existing allocations, so that they have the balances")
 	return endflag.Add(cmd, &im.grants.end)
 }
 
@@ -125,6 +134,7 @@ func (im *importer) Table(w io.Writer) {
 		cli.Row(w, cli.Printable(a.Account), cli.Printable(a.Project), cli.YesNo(a.Created), cli.Number(uint64(a.AddedMembers)),
 			balance, cli.OrDash(a.Granted), cli.OrDash(cli.Printable(a.Problem)))
 	}
+	im.printDifferences(w)
 	if hasBalances && im.grants.resource == "" {
 		fmt.Fprintln(w, "To grant the balances as allocations, add: --allocations RESOURCE --end DATE")
 	}
@@ -136,11 +146,28 @@ func (im *importer) Table(w io.Writer) {
 	}
 }
 
+func (im *importer) printDifferences(w io.Writer) {
+	count := 0
+	for _, a := range im.Accounts {
+		if a.Difference != "" {
+			fmt.Fprintf(w, "%s: %s\n", a.Account, a.Difference)
+			count++
+		}
+	}
+	if count > 0 && !im.grants.update {
+		fmt.Fprintf(w, "To apply %s, add --update\n", cli.Count(count, "difference"))
+	}
+}
+
 func (im *importer) run(ctx context.Context) error {
 	cluster, accounts, err := connector.ListAccounts(ctx, im.readOriginals)
 	if err != nil {
 		return err
 	}
+	return im.importAccounts(ctx, cluster, accounts)
+}
+
+func (im *importer) importAccounts(ctx context.Context, cluster string, accounts []connector.Account) (err error) {
 	im.cluster = cluster
 	if err := im.readExisting(ctx); err != nil {
 		return err
@@ -158,7 +185,10 @@ func (im *importer) run(ctx context.Context) error {
 			im.Accounts = append(im.Accounts, importedAccount{Account: name, Project: owners[0]})
 			continue
 		}
-		paths[name] = cmp.Or(im.bound[name], paths[a.Parent]+"/"+strings.TrimPrefix(name, a.Parent+"."))
+		paths[name], err = im.projectFor(ctx, name, paths[a.Parent]+"/"+strings.TrimPrefix(name, a.Parent+"."))
+		if err != nil {
+			return err
+		}
 		result := importedAccount{Account: name, Project: paths[name]}
 		// Below the top, an account that is not bound yet can have the limit of a connector before format 4.
 		belowTop[name] = a.Parent == im.top && im.top != "root" || belowTop[a.Parent]
@@ -259,7 +289,7 @@ func (im *importer) importAccount(ctx context.Context, result *importedAccount, 
 		failures = append(failures, err)
 	}
 	if result.Balance != nil && im.grants.resource != "" {
-		failures = append(failures, im.grant(ctx, result))
+		failures = append(failures, im.importBalance(ctx, result))
 	}
 	// Last, because a running connector blocks the users who are no members yet.
 	if im.bound[result.Account] == "" && !im.DryRun {

@@ -1,7 +1,9 @@
 package slurm
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"math/big"
 	"path"
 	"slices"
@@ -10,14 +12,17 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/award"
 	"acquired/cmd/acquired/internal/connector"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // balanceGrants turns what is left of Slurm's billing limits into allocations.
 type balanceGrants struct {
 	resource, plan, from string
 	end                  int64
+	update               bool
 
 	asset string
 	// price is that of a billing minute, and scale the number of the asset's decimals.
@@ -26,7 +31,7 @@ type balanceGrants struct {
 }
 
 func (b *balanceGrants) checkFlags() (err error) {
-	if b.resource == "" && b.end == 0 && b.from == "" {
+	if b.resource == "" && b.end == 0 && b.from == "" && !b.update {
 		return nil
 	}
 	if b.resource == "" || b.end == 0 {
@@ -73,42 +78,56 @@ func (b *balanceGrants) readPrice(ctx context.Context, c *client.Client) error {
 	return cli.Usage("the plan %s of %s has no price for the metric %s in %s, the asset of %s", b.plan, b.resource, connector.Measure, b.asset, b.from)
 }
 
-// amountFor returns the price of billing minutes, rounded down to the asset's decimals. It is empty if that is 0.
-func (b *balanceGrants) amountFor(minutes int64) string {
+// amountFor returns the price of billing minutes, rounded down to the asset's decimals.
+func (b *balanceGrants) amountFor(minutes int64) *big.Rat {
 	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(b.scale)), nil)
 	exact := new(big.Rat).Mul(b.price, new(big.Rat).SetInt(new(big.Int).Mul(big.NewInt(minutes), unit)))
 	minor := new(big.Int).Quo(exact.Num(), exact.Denom())
-	if minor.Sign() == 0 {
-		return ""
-	}
-	return new(big.Rat).SetFrac(minor, unit).FloatString(b.scale)
+	return new(big.Rat).SetFrac(minor, unit)
 }
 
-// grant gives a project the balance of its account, unless an earlier import has.
-func (im *importer) grant(ctx context.Context, result *importedAccount) error {
-	b := &im.grants
-	amount, description := b.amountFor(*result.Balance), "Balance of the Slurm account "+result.Account+" on "+im.cluster
-	if amount == "" {
-		return nil
-	}
+// importBalance gives a project the balance of its account, or reports how its allocations differ.
+func (im *importer) importBalance(ctx context.Context, result *importedAccount) (err error) {
+	var allocations []*pb.ProjectAllocation
 	if !result.Created {
-		for page, err := range client.Pages(ctx, im.client.Allocation.List, &pb.ListAllocationsRequest{Project: result.Project}) {
-			if err != nil {
-				return err
-			}
-			if slices.ContainsFunc(page.Allocations, func(a *pb.ProjectAllocation) bool { return a.Description == description }) {
-				return nil
-			}
-		}
-	}
-	if !im.DryRun {
-		_, err := im.client.Allocation.Grant(ctx, &pb.GrantAllocationRequest{
-			Project: result.Project, Amount: amount, Source: b.from, EndUnixNanos: b.end, Resources: []string{b.resource}, Description: description,
-		})
+		allocations, err = award.List(ctx, im.client, result.Project)
 		if err != nil {
 			return err
 		}
 	}
-	result.Granted = amount + " " + b.asset
+	b := &im.grants
+	balance := &award.Award{
+		Project: result.Project, Source: b.from, Asset: b.asset, Resources: []string{b.resource}, End: b.end,
+		Amount: b.amountFor(*result.Balance), Used: new(big.Rat), Text: award.BalanceText(result.Account, im.cluster),
+	}
+	finding := award.CompareBalance(balance, allocations)
+	if !im.DryRun && (finding.Kind == award.Missing || b.update) {
+		if err := finding.Apply(ctx, im.client); err != nil {
+			return err
+		}
+	}
+	switch finding.Kind {
+	case award.Missing:
+		result.Granted = balance.Amount.FloatString(b.scale) + " " + b.asset
+	case award.Differs:
+		result.Difference = finding.Detail
+	}
 	return nil
+}
+
+// projectFor returns the path for an account's project, which is normally nested as the account is. A portal's
+// export has no nesting, so "project import" may already have given the account's awards to a project at the top.
+func (im *importer) projectFor(ctx context.Context, account, nested string) (string, error) {
+	flat := "/project/" + account
+	if im.bound[account] != "" || flat == nested || im.boundTo[flat] != "" || !connector.IsValidAccount(account) {
+		return cmp.Or(im.bound[account], nested), nil
+	}
+	allocations, err := award.List(ctx, im.client, flat)
+	if errors.Is(err, fault.Unavailable) {
+		return "", err
+	}
+	if slices.ContainsFunc(allocations, award.FromPortal) {
+		return flat, nil
+	}
+	return nested, nil
 }

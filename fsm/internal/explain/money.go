@@ -210,6 +210,10 @@ func (e *Explainer) changeAllocation(c *pb.ChangeAllocationRequest) string {
 		e.change("Renews allocation", cmp.Or(a.Renews, "none"), c.Renews)
 		wishes = append(wishes, "allocation "+a.Id+" to count as "+kindOfAward(c.Renews))
 	}
+	if c.Description != "" {
+		e.change("Description", a.Description, c.Description)
+		wishes = append(wishes, "another description")
+	}
 	if a.State == "ended" && c.EndUnixNanos == 0 {
 		e.warn("the allocation ended on " + lastDay(a.EndUnixNanos) + ", so an increase only pays for usage until then")
 	}

@@ -16,7 +16,11 @@ func CheckNote(req proto.Message) error {
 	if create, ok := req.(*pb.CreateProjectRequest); ok {
 		grant = create.Allocation
 	}
-	if usage.ParseImportNote(grant.GetDescription()).Award != "" {
+	description := grant.GetDescription()
+	if change, ok := req.(*pb.ChangeAllocationRequest); ok {
+		description = change.Description
+	}
+	if usage.ParseImportNote(description).Award != "" {
 		return fault.Invalid.New(`the description of a requested allocation cannot end in "(imported: ...)": that marks those of project import`).
 			With("field", "description")
 	}

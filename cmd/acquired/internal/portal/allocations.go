@@ -6,33 +6,27 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"slices"
+	"path"
 	"strings"
 	"time"
 
+	"acquired/cmd/acquired/internal/award"
 	"acquired/cmd/acquired/internal/pool"
-	"acquired/fsm/usage"
+	"acquired/internal/sheet"
 	pb "acquired/proto/acquired/v1"
 )
 
-// awardOf returns the amount and the period of the row from which an allocation was imported, or "".
-// They identify the allocation after it has been increased or extended.
-func awardOf(description string) string { return usage.ParseImportNote(description).Award }
-
-// maxDescription is the cluster's limit for the description of an allocation, in bytes.
-const maxDescription = 255
-
-func allocationColumns() []column {
-	return []column{
+func allocationColumns() []sheet.Column {
+	return []sheet.Column{
 		projectColumn(),
-		{name: "amount", headings: []string{"granted", "quantity"}, required: true},
-		{name: "end", headings: []string{"enddate", "until", "lastday", "expires"}, required: true},
-		{name: "start", headings: []string{"startdate", "firstday"}},
-		{name: "used", headings: []string{"usage"}},
-		{name: "resource"},
-		{name: "pool", headings: []string{"source"}},
-		{name: "asset", headings: []string{"unit", "units", "currency"}},
-		{name: "description", headings: []string{"note"}},
+		{Name: "amount", Headings: []string{"granted", "quantity"}, Required: true},
+		{Name: "end", Headings: []string{"enddate", "until", "lastday", "expires"}, Required: true},
+		{Name: "start", Headings: []string{"startdate", "firstday"}},
+		{Name: "used", Headings: []string{"usage"}},
+		{Name: "resource"},
+		{Name: "pool", Headings: []string{"source"}},
+		{Name: "asset", Headings: []string{"unit", "units", "currency"}},
+		{Name: "description", Headings: []string{"note"}},
 	}
 }
 
@@ -44,14 +38,17 @@ type source struct {
 	available *big.Rat
 }
 
-type plannedGrant struct {
-	// row is the position of its outcome in the plan.
-	row     int
-	request *pb.GrantAllocationRequest
+// sourceOf falls back on the only pool, and then on the pool with the name of the row's resource.
+func (p *planner) sourceOf(ctx context.Context, r row) (*source, error) {
+	name := cmp.Or(r.Cells["pool"], p.Pool)
+	found, err := p.findSource(ctx, name)
+	if err != nil && name == "" && r.Cells["resource"] != "" {
+		return p.findSource(ctx, path.Base(r.Cells["resource"]))
+	}
+	return found, err
 }
 
-func (p *planner) sourceOf(ctx context.Context, r row) (*source, error) {
-	name := cmp.Or(r.cells["pool"], p.Pool)
+func (p *planner) findSource(ctx context.Context, name string) (*source, error) {
 	if p.pools[name] != nil {
 		return p.pools[name], nil
 	}
@@ -75,34 +72,42 @@ func (p *planner) sourceOf(ctx context.Context, r row) (*source, error) {
 	return p.pools[name], nil
 }
 
-func (p *planner) amountIn(r row, column string, from *source) (*big.Rat, error) {
-	if column == "used" && r.cells[column] == "" {
-		return new(big.Rat), nil
-	}
-	amount, err := parseAmount(r.cells[column], p.Decimal, from.asset)
+func (p *planner) amountIn(r row, from *source) (*big.Rat, error) {
+	amount, err := parseAmount(r.Cells["amount"], p.Decimal, from.asset)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", column, err)
+		return nil, fmt.Errorf("amount: %w", err)
 	}
 	if decimals, _ := amount.FloatPrec(); decimals > from.decimals {
-		return nil, fmt.Errorf("%s: %q has more than the %d decimals of %s", column, r.cells[column], from.decimals, from.asset)
+		return nil, fmt.Errorf("amount: %q has more than the %d decimals of %s", r.Cells["amount"], from.decimals, from.asset)
 	}
 	return amount, nil
 }
 
-func (p *planner) resourcesIn(ctx context.Context, r row) ([]string, error) {
-	if r.cells["resource"] == "" {
+func resourcesIn(r row) ([]string, error) {
+	if r.Cells["resource"] == "" {
 		return nil, nil
 	}
-	resource, err := pathBelow("/resource", "resource", r.cells["resource"])
-	if err == nil {
-		_, err = p.client.Acl.Describe(ctx, &pb.DescribeRequest{Path: resource})
-	}
+	resource, err := pathBelow("/resource", "resource", r.Cells["resource"])
 	return []string{resource}, err
 }
 
+func (p *planner) existingResourcesIn(ctx context.Context, r row) ([]string, error) {
+	resources, err := resourcesIn(r)
+	if err == nil && len(resources) > 0 {
+		_, err = p.client.Acl.Describe(ctx, &pb.DescribeRequest{Path: resources[0]})
+	}
+	return resources, err
+}
+
+// planAllocation checks a row. compareAwards fills in the outcome of a valid one.
 func (p *planner) planAllocation(ctx context.Context, r row) (Outcome, error) {
 	if hasStatus(r, "new") {
 		return Outcome{Result: skipped, Detail: "its status is New, so nobody has approved it"}, nil
+	}
+	for _, column := range []string{"amount", "end"} {
+		if r.isExported() && r.Cells[column] == "" {
+			return Outcome{Result: skipped, Detail: "the allocation has no " + column}, nil
+		}
 	}
 	firstDay, errStart := p.dayIn(r, "start")
 	lastDay, errEnd := p.dayIn(r, "end")
@@ -116,68 +121,49 @@ func (p *planner) planAllocation(ctx context.Context, r row) (Outcome, error) {
 		return Outcome{Result: skipped, Detail: "the allocation ended on " + lastDay.Format(time.DateOnly)}, nil
 	}
 	of, errProject := p.projectOf(ctx, r)
-	resources, errResource := p.resourcesIn(ctx, r)
-	problems := errors.Join(errProject, errStart, errEnd, errResource, checkText("description", r.cells["description"], 160))
+	resources, errResource := p.existingResourcesIn(ctx, r)
+	problems := errors.Join(errProject, errStart, errEnd, errResource, checkText("description", r.Cells["description"], 160))
 	from, err := p.sourceOf(ctx, r)
 	if err != nil {
 		return Outcome{}, errors.Join(problems, err)
 	}
-	if asset := r.cells["asset"]; asset != "" && !strings.EqualFold(asset, from.asset) {
+	if asset := r.Cells["asset"]; asset != "" && !strings.EqualFold(asset, from.asset) {
 		problems = errors.Join(problems, fmt.Errorf("the row is in %s, and %s holds %s", asset, from.path, from.asset))
 	}
-	amount, errAmount := p.amountIn(r, "amount", from)
-	used, errUsed := p.amountIn(r, "used", from)
+	amount, errAmount := p.amountIn(r, from)
+	used, errUsed := p.usedIn(r, from.asset)
 	if err := errors.Join(problems, errAmount, errUsed); err != nil {
 		return Outcome{}, err
 	}
 
-	left := new(big.Rat).Sub(amount, used)
-	req := &pb.GrantAllocationRequest{
-		Project: of.path, Source: from.path, Resources: resources, Amount: formatAmount(left), EndUnixNanos: lastDay.AddDate(0, 0, 1).UnixNano(),
+	w := award.Award{
+		Project: of.path, Source: from.path, Asset: from.asset, Resources: resources,
+		End: lastDay.AddDate(0, 0, 1).UnixNano(), Amount: amount, Used: used, Text: r.Cells["description"],
 	}
-	period := "until " + lastDay.Format(time.DateOnly)
 	if !firstDay.IsZero() {
-		req.StartUnixNanos, period = firstDay.UnixNano(), "from "+firstDay.Format(time.DateOnly)+" "+period
+		w.Start = firstDay.UnixNano()
 	}
-	awarded := formatAmount(amount) + " " + period
-	if err := p.checkFirst(r, fmt.Sprintf("%s for %s from %s", awarded, strings.Join(append([]string{of.path}, resources...), " on "), from.path)); err != nil {
-		return Outcome{}, err
+	return Outcome{}, p.addAward(r, of, &awardRow{Award: w, outcome: len(p.Rows), from: from})
+}
+
+func (p *planner) addAward(r row, of *project, w *awardRow) error {
+	rounded, _ := new(big.Rat).SetString(w.Used.FloatString(w.from.decimals))
+	if rounded.Cmp(w.Used) != 0 {
+		w.rounding = fmt.Sprintf(" (%s used, rounded to %s)", r.Cells["used"], award.Format(rounded))
+		w.Used = rounded
 	}
-	note := usage.ImportNote{Text: r.cells["description"], Award: awarded}
-	if used.Sign() > 0 {
-		note.Used = formatAmount(used)
+	subject := fmt.Sprintf("%s for %s from %s", w.Terms(), strings.Join(append([]string{of.path}, w.Resources...), " on "), w.Source)
+	if w.Text != "" {
+		subject += " (" + w.Text + ")"
 	}
-	req.Description = note.String()
-	if err := checkLength("description with the amounts and the period", req.Description, maxDescription); err != nil {
-		return Outcome{}, err
-	}
-	if at := slices.IndexFunc(of.imported, func(a *pb.ProjectAllocation) bool {
-		return hasSameFunds(a, req) && awardOf(a.Description) == awarded
-	}); at >= 0 {
-		id := of.imported[at].Id
-		of.imported = slices.Delete(of.imported, at, at+1)
-		return Outcome{Result: unchanged, Detail: "it was imported as allocation " + id}, nil
-	}
-	for _, a := range of.others {
-		if hasSameFunds(a, req) && a.EndUnixNanos == req.EndUnixNanos && (firstDay.IsZero() || a.StartUnixNanos == req.StartUnixNanos) {
-			return Outcome{Result: skipped, Detail: fmt.Sprintf("%s already has allocation %s for this period", of.path, a.Id)}, nil
-		}
-	}
-	if left.Sign() < 0 {
-		overdraft := formatAmount(new(big.Rat).Neg(left))
-		return Outcome{Result: skipped, Detail: fmt.Sprintf("the allocation is overdrawn by %s %s, and this debt is not imported", overdraft, from.asset)}, nil
-	}
-	if left.Sign() == 0 {
-		return Outcome{Result: skipped, Detail: "nothing is left of the allocation"}, nil
-	}
-	if err := from.take(left); err != nil {
-		return Outcome{}, err
-	}
-	of.granted = append(of.granted, plannedGrant{len(p.Rows), req})
-	return Outcome{Result: toChange, Detail: fmt.Sprintf("grant %s %s to %s %s", req.Amount, from.asset, of.path, period), write: func(ctx context.Context) error {
-		_, err := p.client.Allocation.Grant(ctx, req)
+	if err := p.checkFirst(r, subject); err != nil {
 		return err
-	}}, nil
+	}
+	if err := checkLength("description with the amounts and the period", w.Description(), award.MaxDescription); err != nil {
+		return err
+	}
+	of.awards = append(of.awards, w)
+	return nil
 }
 
 func (s *source) take(amount *big.Rat) error {
@@ -185,34 +171,8 @@ func (s *source) take(amount *big.Rat) error {
 		return nil
 	}
 	if s.available.Cmp(amount) < 0 {
-		return fmt.Errorf("after the rows above, %s has only %s %s left", s.path, formatAmount(s.available), s.asset)
+		return fmt.Errorf("after the rows above, %s has only %s %s left", s.path, award.Format(s.available), s.asset)
 	}
 	s.available.Sub(s.available, amount)
 	return nil
-}
-
-func hasSameFunds(a *pb.ProjectAllocation, req *pb.GrantAllocationRequest) bool {
-	return a.Source == req.Source && slices.Equal(a.Resources, req.Resources)
-}
-
-// refuseEditedAllocations finds the rows that were edited after their import, and would be granted
-// a second time: they resemble an imported allocation for which the file has no row any more.
-func (p *planner) refuseEditedAllocations() {
-	for _, of := range p.projects {
-		if of == nil {
-			continue
-		}
-		for _, grant := range of.granted {
-			req := grant.request
-			for _, a := range of.imported {
-				overlaps := a.StartUnixNanos < req.EndUnixNanos && req.StartUnixNanos < a.EndUnixNanos
-				isEdited := overlaps && hasSameFunds(a, req) || awardOf(a.Description) == awardOf(req.Description)
-				if isEdited && a.State != "cancelled" && a.State != "ended" {
-					o := &p.Rows[grant.row]
-					o.Result, o.write = failed, nil
-					o.Detail = fmt.Sprintf("allocation %s was imported with another amount, period, pool or resource: cancel it, or keep its row in the file to grant both", a.Id)
-				}
-			}
-		}
-	}
 }

@@ -4,38 +4,8 @@ import (
 	"fmt"
 	"math/big"
 	"regexp"
-	"strconv"
 	"strings"
-	"time"
 )
-
-var (
-	midnight    = regexp.MustCompile(`(?i)[ T](0?0:00(:00(\.0+)?)?|12:00(:00)? AM)(Z|\+00:00)?$`)
-	yearLast    = regexp.MustCompile(`^(\d{1,2})([./-])(\d{1,2})[./-](\d{4})$`)
-	dateLayouts = []string{"2006-1-2", "2006/1/2", "2006.1.2", "2-Jan-2006", "2 Jan 2006", "2 January 2006", "Jan 2, 2006", "Jan. 2, 2006", "January 2, 2006"}
-)
-
-// parseDay returns the start of a day in UTC. order is "dmy", "mdy", or empty if it is not known.
-func parseDay(cell, order string) (time.Time, error) {
-	text := midnight.ReplaceAllString(cell, "")
-	if m := yearLast.FindStringSubmatch(text); m != nil {
-		day, _ := strconv.Atoi(m[1])
-		month, _ := strconv.Atoi(m[3])
-		switch {
-		case order == "mdy", order == "" && m[2] != "." && month > 12:
-			day, month = month, day
-		case order == "" && m[2] != "." && day <= 12 && day != month:
-			return time.Time{}, fmt.Errorf("%q can be read in two ways: give --date-order dmy or mdy", cell)
-		}
-		text = fmt.Sprintf("%s-%d-%d", m[4], month, day)
-	}
-	for _, layout := range dateLayouts {
-		if day, err := time.Parse(layout, text); err == nil && day.Year() > 1970 && day.Year() < 2262 {
-			return day, nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("%q is not a day from 1971 to 2261, such as 2027-12-31", cell)
-}
 
 var (
 	numberAndAsset = regexp.MustCompile(`^([0-9][0-9.,' ]{0,60}?) ?([A-Za-z][A-Za-z0-9_-]*)?$`)
@@ -74,8 +44,24 @@ func parseAmount(cell, decimal, asset string) (*big.Rat, error) {
 	return amount, nil
 }
 
-// formatAmount writes a decimal number without needless zeros.
-func formatAmount(amount *big.Rat) string {
-	decimals, _ := amount.FloatPrec()
-	return amount.FloatString(decimals)
+// floatNumber is how databases print usage. A spreadsheet's 1.2E+06 has lost digits, and does not match.
+var floatNumber = regexp.MustCompile(`^\d{1,30}(\.\d{1,30})?(e[+-]?\d{1,2})?$`)
+
+// usedIn reads the usage of a row, with all its decimals.
+func (p *planner) usedIn(r row, asset string) (*big.Rat, error) {
+	cell := r.Cells["used"]
+	if cell == "" {
+		return new(big.Rat), nil
+	}
+	// An export that does not group the digits of its amount means a fraction by 123.456.
+	isFromDatabase := r.isExported() && r.delimiter != ';' && strings.Trim(r.Cells["amount"], "0123456789") == ""
+	if floatNumber.MatchString(cell) && (p.Decimal == "point" || p.Decimal == "" && isFromDatabase) {
+		used, _ := new(big.Rat).SetString(cell)
+		return used, nil
+	}
+	used, err := parseAmount(cell, p.Decimal, asset)
+	if err != nil {
+		return nil, fmt.Errorf("used: %w", err)
+	}
+	return used, nil
 }

@@ -3,7 +3,8 @@ package portal
 import (
 	"strings"
 	"testing"
-	"time"
+
+	"acquired/cmd/acquired/internal/award"
 )
 
 func TestParseAmount(t *testing.T) {
@@ -16,27 +17,10 @@ func TestParseAmount(t *testing.T) {
 	} {
 		got := ""
 		if amount, err := parseAmount(c.cell, c.decimal, "SU"); err == nil {
-			got = formatAmount(amount)
+			got = award.Format(amount)
 		}
 		if got != c.want {
 			t.Errorf("%q with the decimal %q: got %q, want %q", c.cell, c.decimal, got, c.want)
-		}
-	}
-}
-
-func TestParseDay(t *testing.T) {
-	for _, c := range []struct{ cell, order, want string }{
-		{"2027-02-01", "", "2027-02-01"}, {"2027-02-01 00:00:00", "", "2027-02-01"}, {"1.2.2027", "", "2027-02-01"},
-		{"31/12/2027", "", "2027-12-31"}, {"12/31/2027 0:00", "", "2027-12-31"}, {"1/1/2027", "", "2027-01-01"},
-		{"01/02/2027", "dmy", "2027-02-01"}, {"01/02/2027", "mdy", "2027-01-02"}, {"1-Feb-2027", "", "2027-02-01"}, {"Feb. 1, 2027", "", "2027-02-01"},
-		{"01/02/2027", "", ""}, {"31/12/2027", "mdy", ""}, {"1/2/27", "dmy", ""}, {"46419", "", ""}, {"2027-02-30", "", ""}, {"9999-12-31", "", ""},
-	} {
-		got := ""
-		if day, err := parseDay(c.cell, c.order); err == nil {
-			got = day.Format(time.DateOnly)
-		}
-		if got != c.want {
-			t.Errorf("%q in the order %q: got %q, want %q", c.cell, c.order, got, c.want)
 		}
 	}
 }
@@ -48,12 +32,12 @@ func TestReadTable(t *testing.T) {
 		"Members, 2027\n\n\tProject Name\tLogin\n\n\tphysics \tNair, Priya\n": 5,
 		"project, user,,\nproject, user,,\nphysics, \"Nair, Priya\",,":        3,
 	} {
-		table, err := readTable("f", text, memberColumns(), nil)
-		if err != nil || len(table.rows) != 1 {
-			t.Errorf("%q: got %+v, %v, want one row", text, table, err)
+		rows, err := new(planner).read(File{"f", text}, memberColumns())
+		if err != nil || len(rows) != 1 {
+			t.Errorf("%q: got %+v, %v, want one row", text, rows, err)
 			continue
 		}
-		if r := table.rows[0]; r.line != line || r.cells["project"] != "physics" || r.cells["user"] != "Nair, Priya" {
+		if r := rows[0]; r.Line != line || r.Cells["project"] != "physics" || r.Cells["user"] != "Nair, Priya" {
 			t.Errorf("%q: got %+v, want physics and Nair, Priya in line %d", text, r, line)
 		}
 	}
@@ -62,7 +46,7 @@ func TestReadTable(t *testing.T) {
 		"project,user,login\n":              "both mean user",
 		"title\nproject,user\na,\"b\nc,d\n": "f:3: ",
 	} {
-		if _, err := readTable("f", text, memberColumns(), nil); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := new(planner).read(File{"f", text}, memberColumns()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want an error with %q", text, err, want)
 		}
 	}

@@ -19,7 +19,7 @@ func (p *planner) warnOfDepartments(ctx context.Context, projects []row) {
 	var created []row
 	for _, r := range projects {
 		planned := p.projects[projectPath(r)]
-		if planned != nil && planned.stored == nil && !isInactive(r) && r.cells[column] != "" {
+		if planned != nil && planned.stored == nil && !isInactive(r) && r.Cells[column] != "" {
 			created = append(created, r)
 		}
 	}
@@ -31,13 +31,13 @@ func (p *planner) warnOfDepartments(ctx context.Context, projects []row) {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("the departments were not compared with those of existing projects: %v", err))
 	}
 	for _, r := range created {
-		department := r.cells[column]
+		department := r.Cells[column]
 		if slices.Contains(known, department) {
 			continue
 		}
 		if at := slices.IndexFunc(known, func(other string) bool { return strings.EqualFold(other, department) }); at >= 0 {
 			p.Warnings = append(p.Warnings, fmt.Sprintf("%s:%d: department %q differs from %q only by letter case, and reports will list both",
-				r.file, r.line, department, known[at]))
+				r.file, r.Line, department, known[at]))
 		}
 		known = append(known, department)
 	}

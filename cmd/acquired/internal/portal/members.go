@@ -4,24 +4,28 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"path"
 	"slices"
+	"strings"
 	"time"
 
+	"acquired/internal/sheet"
 	pb "acquired/proto/acquired/v1"
 )
 
-func memberColumns() []column {
-	return []column{
+func memberColumns() []sheet.Column {
+	return []sheet.Column{
 		projectColumn(),
-		{name: "user", headings: []string{"username", "login", "member", "person"}, required: true},
-		{name: "role"},
-		{name: "end", headings: []string{"enddate", "until", "lastday", "expires"}},
+		{Name: "user", Headings: []string{"username", "login", "member", "person"}, Required: true},
+		{Name: "role"},
+		{Name: "end", Headings: []string{"enddate", "until", "lastday", "expires"}},
 	}
 }
 
 // managesProject reports whether a role is that of the manager or a deputy.
 func managesProject(role string) (bool, error) {
-	switch normalize(role) {
+	switch sheet.Normalize(role) {
 	case "", "member", "user":
 		return false, nil
 	case "deputy", "manager", "pi":
@@ -33,7 +37,10 @@ func managesProject(role string) (bool, error) {
 func (p *planner) planMember(ctx context.Context, r row) (Outcome, error) {
 	of, errProject := p.projectOf(ctx, r)
 	user, errUser := p.personIn(r, "user")
-	deputy, errRole := managesProject(r.cells["role"])
+	if p.hasLeft(r, "user") {
+		return Outcome{Result: skipped, Detail: errUser.Error()}, nil
+	}
+	deputy, errRole := managesProject(r.Cells["role"])
 	lastDay, errEnd := p.dayIn(r, "end")
 	if errEnd == nil && !lastDay.IsZero() && !lastDay.AddDate(0, 0, 1).After(p.now) {
 		return Outcome{Result: skipped, Detail: "the membership ended on " + lastDay.Format(time.DateOnly)}, nil
@@ -41,8 +48,7 @@ func (p *planner) planMember(ctx context.Context, r row) (Outcome, error) {
 	if err := errors.Join(errProject, errUser, errRole, errEnd); err != nil {
 		return Outcome{}, err
 	}
-	subject := fmt.Sprintf("%s in %s", user.Path, of.path)
-	if err := p.checkFirst(r, subject); err != nil {
+	if err := p.checkFirst(r, membership(user.Path, of.path)); err != nil {
 		return Outcome{}, err
 	}
 	var end int64
@@ -63,7 +69,9 @@ func (p *planner) planMember(ctx context.Context, r row) (Outcome, error) {
 		return Outcome{Result: unchanged, Detail: user.Login + " manages " + of.path}, nil
 	case user.Disabled:
 		return Outcome{Result: skipped, Detail: user.Login + " is disabled"}, nil
-	case deputy && !slices.Contains(existing.GetRoles(), "deputy"):
+	case existing == nil && !deputy:
+		return Outcome{Result: toChange, Detail: detail, write: add}, nil
+	case deputy && !isDeputy(existing) && (existing == nil || !p.Update):
 		return Outcome{Result: toChange, Detail: detail + " as a deputy", write: func(ctx context.Context) error {
 			if err := add(ctx); err != nil { // ChangeMember would add the member too, but with a mail
 				return err
@@ -71,10 +79,57 @@ func (p *planner) planMember(ctx context.Context, r row) (Outcome, error) {
 			_, err := p.client.Project.ChangeMember(ctx, &pb.ChangeMemberRequest{Project: of.path, Principal: user.Path, Deputy: new(true)})
 			return err
 		}}, nil
-	case existing == nil:
-		return Outcome{Result: toChange, Detail: detail, write: add}, nil
-	case existing.EndUnixNanos != end:
-		return Outcome{Result: skipped, Detail: fmt.Sprintf("%s is in %s, and keeps another end", user.Login, of.path)}, nil
 	}
-	return Outcome{Result: unchanged, Detail: user.Login + " is in " + of.path}, nil
+	change := &pb.ChangeMemberRequest{Project: of.path, Principal: user.Path}
+	if r.hasColumn("role") && deputy != isDeputy(existing) {
+		change.Deputy = &deputy
+	}
+	if r.hasColumn("end") && end != existing.EndUnixNanos {
+		change.EndUnixNanos = &end
+	}
+	return p.changeMember(user.Login, change), nil
+}
+
+func membership(user, project string) string { return user + " in " + project }
+
+func isDeputy(m *pb.ProjectMember) bool { return slices.Contains(m.GetRoles(), "deputy") }
+
+func (p *planner) changeMember(login string, req *pb.ChangeMemberRequest) Outcome {
+	var differing []string
+	if req.GetDeputy() {
+		differing = append(differing, "a deputy")
+	} else if req.Deputy != nil {
+		differing = append(differing, "no longer a deputy")
+	}
+	if end := req.GetEndUnixNanos(); end != 0 {
+		differing = append(differing, "last day "+time.Unix(0, end-1).UTC().Format(time.DateOnly))
+	} else if req.EndUnixNanos != nil {
+		differing = append(differing, "no last day")
+	}
+	if len(differing) == 0 {
+		return Outcome{Result: unchanged, Detail: login + " is in " + req.Project}
+	}
+	return p.difference("change "+membership(login, req.Project)+": "+strings.Join(differing, ", "), func(ctx context.Context) error {
+		_, err := p.client.Project.ChangeMember(ctx, req)
+		return err
+	})
+}
+
+// planRemovals finds the members without an active row. Workloads, and members from a directory's groups,
+// never came from a portal.
+func (p *planner) planRemovals(projects []*project) {
+	for _, of := range projects {
+		for _, principal := range slices.Sorted(maps.Keys(of.members)) {
+			_, isListed := p.seen[membership(principal, of.path)]
+			isForeign := !isUser(principal) && principal != PlaceholderManager || of.members[principal].MappedBy != ""
+			if isListed || isForeign || principal == of.manager {
+				continue
+			}
+			detail := fmt.Sprintf("remove %s from %s: no active row lists this member", path.Base(principal), of.path)
+			p.addUnlisted(p.Members, p.difference(detail, func(ctx context.Context) error {
+				_, err := p.client.Project.RemoveMember(ctx, &pb.RemoveMemberRequest{Project: of.path, Principal: principal})
+				return err
+			}))
+		}
+	}
 }

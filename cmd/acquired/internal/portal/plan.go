@@ -16,9 +16,13 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/fsm/path"
+	"acquired/internal/sheet"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
+
+// PlaceholderManager manages the projects that "slurm import" creates for accounts without a coordinator.
+const PlaceholderManager = "/workload/slurm-import"
 
 // A File is a CSV file as UTF-8. The zero value is none.
 type File struct{ Name, Text string }
@@ -33,6 +37,8 @@ type Config struct {
 	DateOrder, Decimal string
 	// Columns maps headings to the names of columns, or to "-" to ignore them.
 	Columns map[string]string
+	// Update applies the differences. Without it, the import only adds what is missing.
+	Update bool
 }
 
 // The results of a row.
@@ -46,18 +52,38 @@ const (
 // An Outcome is what becomes of a row.
 type Outcome struct {
 	File string `json:"file"`
-	Line int    `json:"line"`
+	// Line is 0 for something that the file does not list.
+	Line int `json:"line"`
 	// Result is "change", "unchanged", "skipped" or "error".
 	Result string `json:"result"`
 	Detail string `json:"detail"`
 
-	write func(context.Context) error
+	write   func(context.Context) error
+	differs bool
+}
+
+// Differs reports whether the row is skipped only for lack of Config.Update.
+func (o Outcome) Differs() bool { return o.differs }
+
+// Place returns the file, with the line if there is one.
+func (o Outcome) Place() string {
+	if o.Line == 0 {
+		return o.File
+	}
+	return fmt.Sprintf("%s:%d", o.File, o.Line)
 }
 
 // A Plan has an outcome for each row, in the order of the writes.
 type Plan struct {
 	Rows     []Outcome
 	Warnings []string
+	// unlisted are the unapplied differences that have no row.
+	unlisted []Outcome
+}
+
+// Differences returns what Config.Update would also change.
+func (p *Plan) Differences() []Outcome {
+	return slices.DeleteFunc(slices.Concat(p.Rows, p.unlisted), func(o Outcome) bool { return !o.differs })
 }
 
 // Count returns the number of rows with a result.
@@ -78,7 +104,7 @@ func (p *Plan) Apply(ctx context.Context) error {
 			continue
 		}
 		if err := o.write(ctx); err != nil {
-			err = fmt.Errorf("%s:%d: %s: %w", o.File, o.Line, o.Detail, err)
+			err = fmt.Errorf("%s: %s: %w", o.Place(), o.Detail, err)
 			return cli.WithHint(err, "%d of %d changes were made; to continue, run the same command again", done, p.Count(toChange))
 		}
 		done++
@@ -95,12 +121,16 @@ type planner struct {
 	people map[string]*pb.PersonMatch
 	// projects has those that exist or that a row creates, and nil for the missing ones.
 	projects map[string]*project
-	// leftOut has the projects whose rows are skipped for their status, unless another row is not.
+	// leftOut has the projects whose rows are skipped, unless another row is not.
 	leftOut map[string]bool
 	// seen has the line of each row's subject, to find duplicates.
 	seen      map[string]int
 	permitted map[[2]string]bool
 	pools     map[string]*source
+	// everMember has each project and user that --members lists, with any status.
+	everMember map[[2]string]bool
+	// lookupErr is a failed call that belongs to no row.
+	lookupErr error
 }
 
 // NewPlan compares the files with the cluster, and changes nothing.
@@ -108,6 +138,7 @@ func NewPlan(ctx context.Context, c *client.Client, config Config) (*Plan, error
 	p := &planner{
 		Config: config, client: c, now: time.Now(), people: make(map[string]*pb.PersonMatch), projects: make(map[string]*project),
 		seen: make(map[string]int), permitted: make(map[[2]string]bool), pools: make(map[string]*source),
+		leftOut: make(map[string]bool), everMember: make(map[[2]string]bool),
 	}
 	defined, err := c.Project.Fields(ctx, &pb.FieldsRequest{})
 	if err != nil {
@@ -129,42 +160,97 @@ func NewPlan(ctx context.Context, c *client.Client, config Config) (*Plan, error
 	slices.SortStableFunc(projects, func(a, b row) int { // parents first
 		return cmp.Compare(strings.Count(projectPath(a), "/"), strings.Count(projectPath(b), "/"))
 	})
-	if err := p.planRows(ctx, projects, p.planProject); err != nil {
+	if err := p.planFiles(ctx, projects, members, allocations); err != nil {
 		return nil, err
 	}
-	p.warnOfDepartments(ctx, projects)
-	p.leftOut = make(map[string]bool)
-	for _, r := range projects {
-		if _, planned := p.seen[projectPath(r)]; !planned && projectPath(r) != "" && isInactive(r) {
-			p.leftOut[projectPath(r)] = true
-		}
-	}
-	if err := p.planRows(ctx, members, p.planMember); err != nil {
-		return nil, err
-	}
-	if err := p.planRows(ctx, allocations, p.planAllocation); err != nil {
-		return nil, err
-	}
-	p.refuseEditedAllocations()
 	return &p.Plan, nil
 }
 
-func (p *planner) read(file File, columns []column) ([]row, error) {
-	if file.Name == "" {
-		return nil, nil
+// planFiles plans the rows, and then what the cluster has beyond them.
+func (p *planner) planFiles(ctx context.Context, projects, members, allocations []row) error {
+	for _, r := range members {
+		if user := p.people[r.Cells["user"]].GetPerson(); user != nil {
+			p.everMember[[2]string{projectPath(r), user.Path}] = true
+		}
 	}
-	renamed := make(map[string]string)
-	for heading, name := range p.Columns {
-		renamed[normalize(heading)] = name
+	if err := p.planRows(ctx, projects, p.planProject); err != nil {
+		return err
 	}
-	t, err := readTable(file.Name, file.Text, append(columns, column{name: "status", headings: []string{"state"}}), renamed)
-	if err != nil {
-		return nil, err
+	p.warnOfDepartments(ctx, projects)
+	for _, r := range projects {
+		_, planned := p.seen[projectPath(r)]
+		if !planned && projectPath(r) != "" && (isInactive(r) || p.hasLeft(r, "manager")) {
+			p.leftOut[projectPath(r)] = true
+		}
 	}
-	if len(t.ignored) > 0 {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("%s: these columns are ignored: %s", file.Name, strings.Join(t.ignored, ", ")))
+	closed := p.closedProjects(ctx, projects)
+	if p.Members.Name != "" {
+		if err := p.planRows(ctx, members, p.planMember); err != nil {
+			return err
+		}
+		p.planRemovals(p.namedProjects(ctx, slices.Concat(projects, members)))
 	}
-	return t.rows, nil
+	if p.Allocations.Name != "" {
+		if err := p.planRows(ctx, allocations, p.planAllocation); err != nil {
+			return err
+		}
+		named := p.namedProjects(ctx, slices.Concat(projects, allocations))
+		p.compareAwards(append(named, closed...), allocations)
+	}
+	p.planArchiving(closed)
+	return p.lookupErr
+}
+
+// namedProjects returns the active projects that rows name, and that the caller may change. The files say
+// nothing about any others.
+func (p *planner) namedProjects(ctx context.Context, rows []row) (named []*project) {
+	done := make(map[string]bool)
+	for _, r := range rows {
+		name := projectPath(r)
+		if done[name] || p.leftOut[name] {
+			continue
+		}
+		done[name] = true
+		if of := p.changeableProject(ctx, r); of != nil {
+			named = append(named, of)
+		}
+	}
+	return named
+}
+
+// changeableProject returns nil if the row's project is missing or archived, or if the caller may not change it.
+func (p *planner) changeableProject(ctx context.Context, r row) *project {
+	of, err := p.projectOf(ctx, r)
+	if isFatal(ctx, err) {
+		p.lookupErr = cmp.Or(err, ctx.Err())
+	}
+	if err != nil || p.isArchived(ctx, of.path) {
+		return nil
+	}
+	return of
+}
+
+// isFatal reports whether an error is about the connection, and not about a row.
+func isFatal(ctx context.Context, err error) bool {
+	return errors.Is(err, fault.Unavailable) || errors.Is(err, fault.Unauthenticated) || ctx.Err() != nil
+}
+
+// difference returns the outcome for a write that changes or removes something.
+func (p *planner) difference(detail string, write func(context.Context) error) Outcome {
+	if p.Update {
+		return Outcome{Result: toChange, Detail: detail, write: write}
+	}
+	return Outcome{Result: skipped, Detail: detail, differs: true}
+}
+
+// addUnlisted records a difference that has no line in its file.
+func (p *planner) addUnlisted(file File, o Outcome) {
+	o.File = file.Name
+	if p.Update {
+		p.Rows = append(p.Rows, o)
+	} else {
+		p.unlisted = append(p.unlisted, o)
+	}
 }
 
 // planRows records an outcome for each row. It returns only the errors that are not about a row.
@@ -174,43 +260,35 @@ func (p *planner) planRows(ctx context.Context, rows []row, plan func(context.Co
 		var err error
 		switch {
 		case isInactive(r):
-			o = Outcome{Result: skipped, Detail: "its status is " + r.cells["status"]}
+			o = Outcome{Result: skipped, Detail: "its status is " + r.Cells["status"]}
 		case p.leftOut[projectPath(r)]:
 			o = Outcome{Result: skipped, Detail: "its project is skipped"}
 		case p.isArchived(ctx, projectPath(r)):
 			o = Outcome{Result: skipped, Detail: "its project is archived"}
-		case hasStatus(r, "", "active", "approved", "new", "ok", "renewalrequested"):
+		case isActive(r):
 			o, err = plan(ctx, r)
 		default:
-			err = fmt.Errorf("status %q: expected one such as active or expired", r.cells["status"])
+			err = fmt.Errorf("status %q: expected one such as active or expired", r.Cells["status"])
 		}
-		if r.surplus {
+		if len(r.Surplus) > 0 {
 			err = errors.New("the row has more cells than the header: put quotes around a value that contains the delimiter")
 		}
-		if errors.Is(err, fault.Unavailable) || errors.Is(err, fault.Unauthenticated) || ctx.Err() != nil {
+		if isFatal(ctx, err) {
 			return cmp.Or(err, ctx.Err())
 		}
 		if err != nil {
 			o = Outcome{Result: failed, Detail: strings.ReplaceAll(err.Error(), "\n", "; ")}
 		}
-		o.File, o.Line = r.file, r.line
+		o.File, o.Line = r.file, r.Line
 		p.Rows = append(p.Rows, o)
 	}
 	return nil
 }
 
-func hasStatus(r row, statuses ...string) bool {
-	return slices.Contains(statuses, normalize(r.cells["status"]))
-}
-
-func isInactive(r row) bool {
-	return hasStatus(r, "archived", "cancelled", "canceled", "denied", "ended", "expired", "inactive", "rejected", "removed", "revoked", "terminated")
-}
-
 func (p *planner) findPeople(ctx context.Context, rows []row) error {
 	var names []string
 	for _, r := range rows {
-		if name := cmp.Or(r.cells["manager"], r.cells["user"]); name != "" && len(name) <= 1024 {
+		if name := cmp.Or(r.Cells["manager"], r.Cells["user"]); name != "" && len(name) <= 1024 {
 			names = append(names, name)
 		}
 	}
@@ -227,9 +305,14 @@ func (p *planner) findPeople(ctx context.Context, rows []row) error {
 	return nil
 }
 
+// hasLeft reports whether an exported row names somebody who is no user here.
+func (p *planner) hasLeft(r row, column string) bool {
+	return r.isExported() && p.people[r.Cells[column]].GetReason() == "unknown"
+}
+
 // personIn returns the user whom a cell names.
 func (p *planner) personIn(r row, column string) (*pb.Person, error) {
-	match := p.people[r.cells[column]]
+	match := p.people[r.Cells[column]]
 	switch {
 	case match == nil:
 		return nil, fmt.Errorf("%s: expected a login, an e-mail address or a full name", column)
@@ -247,7 +330,7 @@ func (p *planner) checkFirst(r row, subject string) error {
 	if line, ok := p.seen[subject]; ok {
 		return fmt.Errorf("line %d has %s too", line, subject)
 	}
-	p.seen[subject] = r.line
+	p.seen[subject] = r.Line
 	return nil
 }
 
@@ -268,10 +351,10 @@ func (p *planner) checkPermission(ctx context.Context, operation, on string) err
 
 // dayIn returns the day in a cell, or the zero time if it is empty.
 func (p *planner) dayIn(r row, column string) (time.Time, error) {
-	if r.cells[column] == "" {
+	if r.Cells[column] == "" {
 		return time.Time{}, nil
 	}
-	day, err := parseDay(r.cells[column], p.DateOrder)
+	day, err := sheet.ParseDay(r.Cells[column], r.dateOrder)
 	if err != nil {
 		return day, fmt.Errorf("%s: %w", column, err)
 	}

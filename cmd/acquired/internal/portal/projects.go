@@ -11,38 +11,40 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/internal/accountmap"
+	"acquired/cmd/acquired/internal/award"
+	"acquired/internal/sheet"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
+
+// maxProjectDescription is the cluster's limit, in bytes.
+const maxProjectDescription = 4096
 
 // project is what the cluster has of a project, or will have once its row is applied.
 type project struct {
 	path, manager string
 	// stored is nil for a new project.
-	stored  *pb.ProjectDescription
-	members map[string]*pb.ProjectMember
-	// imported are the allocations of earlier imports that no row has matched yet, and granted the new ones.
-	imported []*pb.ProjectAllocation
-	granted  []plannedGrant
-	// others are its allocations that no import made.
-	others []*pb.ProjectAllocation
+	stored      *pb.ProjectDescription
+	members     map[string]*pb.ProjectMember
+	allocations []*pb.ProjectAllocation
+	awards      []*awardRow
 }
 
-func projectColumn() column {
-	return column{name: "project", headings: []string{"projectname", "shortname", "slug", "account", "slurmaccount"}, required: true}
+func projectColumn() sheet.Column {
+	return sheet.Column{Name: "project", Headings: []string{"projectname", "shortname", "slug", "account", "slurmaccount"}, Required: true}
 }
 
-func (p *planner) projectColumns() []column {
+func (p *planner) projectColumns() []sheet.Column {
 	name := projectColumn()
-	name.headings = append(name.headings, "name")
-	columns := []column{
+	name.Headings = append(name.Headings, "name")
+	columns := []sheet.Column{
 		name,
-		{name: "manager", headings: []string{"pi", "piusername", "principalinvestigator", "owner"}, required: true},
-		{name: "title", headings: []string{"projecttitle"}},
-		{name: "description", headings: []string{"abstract"}},
+		{Name: "manager", Headings: []string{"pi", "piusername", "principalinvestigator", "owner"}, Required: true},
+		{Name: "title", Headings: []string{"projecttitle"}},
+		{Name: "description", Headings: []string{"abstract"}},
 	}
 	for _, f := range p.fields {
-		columns = append(columns, column{name: fieldColumn(f), headings: []string{normalize(f.Name), normalize(f.Label)}})
+		columns = append(columns, sheet.Column{Name: fieldColumn(f), Headings: []string{sheet.Normalize(f.Name), sheet.Normalize(f.Label)}})
 	}
 	return columns
 }
@@ -52,7 +54,7 @@ func fieldColumn(f *pb.ProjectFieldDefinition) string { return "field " + f.Name
 
 // projectPath returns "" if the row names no valid path.
 func projectPath(r row) string {
-	name, _ := pathBelow("/project", "project", r.cells["project"])
+	name, _ := pathBelow("/project", "project", r.Cells["project"])
 	return name
 }
 
@@ -65,7 +67,7 @@ func (p *planner) resolveAccounts(ctx context.Context, projects, others []row) e
 	}
 	listed := listedProjects(projects, accounts)
 	for _, r := range slices.Concat(projects, others) {
-		owners := accounts.Projects(accountmap.AllClusters, r.cells["project"])
+		owners := accounts.Projects(accountmap.AllClusters, r.Cells["project"])
 		if len(owners) == 0 || projectPath(r) == "" || listed[projectPath(r)] {
 			continue
 		}
@@ -81,9 +83,9 @@ func (p *planner) resolveAccounts(ctx context.Context, projects, others []row) e
 		}
 		if len(owners) > 1 {
 			return fault.Invalid.New("%s, line %d: the Slurm account %s could be %s: write the project's path",
-				r.file, r.line, r.cells["project"], strings.Join(owners, " or "))
+				r.file, r.Line, r.Cells["project"], strings.Join(owners, " or "))
 		}
-		r.cells["project"] = owners[0]
+		r.Cells["project"] = owners[0]
 	}
 	return nil
 }
@@ -99,7 +101,7 @@ func listedProjects(rows []row, accounts *accountmap.Map) map[string]bool {
 	}
 	listed := make(map[string]bool)
 	for _, r := range rows {
-		if !assigned[strings.ToLower(r.cells["project"])] {
+		if !assigned[strings.ToLower(r.Cells["project"])] {
 			listed[projectPath(r)] = true
 		}
 	}
@@ -128,19 +130,9 @@ func (p *planner) find(ctx context.Context, name string) (*project, error) {
 			found.members[m.Principal] = m
 		}
 	}
-	for page, err := range client.Pages(ctx, p.client.Allocation.List, &pb.ListAllocationsRequest{Project: name, Limit: 1000}) {
-		if err != nil {
-			return nil, err
-		}
-		for _, a := range page.Allocations {
-			switch {
-			case a.Project != name:
-			case awardOf(a.Description) != "":
-				found.imported = append(found.imported, a)
-			case a.State != "cancelled":
-				found.others = append(found.others, a)
-			}
-		}
+	found.allocations, err = award.List(ctx, p.client, name)
+	if err != nil {
+		return nil, err
 	}
 	p.projects[name] = found
 	return found, nil
@@ -162,7 +154,7 @@ func (p *planner) isArchived(ctx context.Context, name string) bool {
 
 // projectOf returns the project of a member's or an allocation's row, if the caller may change it.
 func (p *planner) projectOf(ctx context.Context, r row) (*project, error) {
-	name, err := pathBelow("/project", "project", r.cells["project"])
+	name, err := pathBelow("/project", "project", r.Cells["project"])
 	if err != nil {
 		return nil, err
 	}
@@ -179,9 +171,12 @@ func (p *planner) projectOf(ctx context.Context, r row) (*project, error) {
 }
 
 func (p *planner) planProject(ctx context.Context, r row) (Outcome, error) {
-	name, err := pathBelow("/project", "project", r.cells["project"])
+	name, err := pathBelow("/project", "project", r.Cells["project"])
 	if err != nil {
 		return Outcome{}, err
+	}
+	if p.hasLeft(r, "manager") {
+		return Outcome{Result: skipped, Detail: fmt.Sprintf("its manager %s is no user here: add that user, or name another manager", r.Cells["manager"])}, nil
 	}
 	if err := p.checkFirst(r, name); err != nil {
 		return Outcome{}, err
@@ -191,13 +186,17 @@ func (p *planner) planProject(ctx context.Context, r row) (Outcome, error) {
 		return Outcome{}, err
 	}
 	manager, errManager := p.personIn(r, "manager")
-	req := &pb.CreateProjectRequest{Path: name, Manager: manager.GetPath(), Title: r.cells["title"], Description: r.cells["description"], Quiet: true}
-	problems := []error{errManager, checkText("title", req.Title, 256), checkLength("description", req.Description, 4096), p.addFields(r, req, existing == nil)}
+	req := &pb.CreateProjectRequest{Path: name, Manager: manager.GetPath(), Title: r.Cells["title"], Description: r.Cells["description"], Quiet: true}
+	if r.isExported() && len(req.Description) > maxProjectDescription {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%s:%d: the description is not imported, because it has over %d bytes", r.file, r.Line, maxProjectDescription))
+		req.Description = ""
+	}
+	problems := []error{errManager, checkText("title", req.Title, 256), checkLength("description", req.Description, maxProjectDescription), p.addFields(r, req, existing)}
 	if existing != nil {
 		if err := errors.Join(problems...); err != nil {
 			return Outcome{}, err
 		}
-		return compareProject(existing, req)
+		return p.compareProject(ctx, existing, req)
 	}
 	// Also after an error, so that the rows of its members are checked.
 	p.projects[name] = &project{path: name, manager: req.Manager, members: map[string]*pb.ProjectMember{req.Manager: {}}}
@@ -229,14 +228,15 @@ func (p *planner) checkPlace(ctx context.Context, name string) error {
 	return p.checkPermission(ctx, "Write", above)
 }
 
-// addFields checks choices only for a new project: an existing one is never changed, and may predate them.
-func (p *planner) addFields(r row, req *pb.CreateProjectRequest, isNew bool) (err error) {
+// addFields checks choices only for the values that will be written: a stored one may predate them.
+func (p *planner) addFields(r row, req *pb.CreateProjectRequest, existing *project) (err error) {
 	for _, f := range p.fields {
-		value := r.cells[fieldColumn(f)]
+		value := r.Cells[fieldColumn(f)]
 		if value == "" {
 			continue
 		}
-		if isNew && len(f.Choices) > 0 && !slices.Contains(f.Choices, value) {
+		isWritten := existing == nil || p.Update && value != existing.fieldValue(f.Name)
+		if isWritten && len(f.Choices) > 0 && !slices.Contains(f.Choices, value) {
 			err = errors.Join(err, fmt.Errorf("%s: %q is not one of its choices: see acquired project field list", f.Name, value))
 		}
 		err = errors.Join(err, checkText(f.Name, value, 255))
@@ -257,32 +257,4 @@ func checkLength(column, text string, most int) error {
 		return fmt.Errorf("%s: it has %d bytes, and at most %d are allowed", column, len(text), most)
 	}
 	return nil
-}
-
-// compareProject never changes a project. One that the row's manager is not in is probably a namesake,
-// which must not get the members and the money.
-func compareProject(existing *project, req *pb.CreateProjectRequest) (Outcome, error) {
-	if existing.members[req.Manager] == nil {
-		return Outcome{}, fmt.Errorf("%s exists, and %s is not in it: rename the row's project, or name its manager %s", req.Path, req.Manager, existing.manager)
-	}
-	var differing []string
-	compare := func(name, wanted, stored string) {
-		if wanted != "" && wanted != stored {
-			differing = append(differing, name)
-		}
-	}
-	compare("manager", req.Manager, existing.manager)
-	compare("title", req.Title, existing.stored.Title)
-	compare("description", req.Description, existing.stored.Description)
-	values := make(map[string]string)
-	for _, f := range existing.stored.Fields {
-		values[f.Name] = f.Value
-	}
-	for _, f := range req.Fields {
-		compare(f.Name, f.Value, values[f.Name])
-	}
-	if len(differing) > 0 {
-		return Outcome{Result: skipped, Detail: fmt.Sprintf("%s exists, and keeps its %s", req.Path, strings.Join(differing, ", "))}, nil
-	}
-	return Outcome{Result: unchanged, Detail: req.Path + " exists"}, nil
 }

@@ -1,138 +1,98 @@
 package portal
 
 import (
-	"encoding/csv"
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
-	"unicode"
+
+	"acquired/internal/sheet"
 )
 
-// maxTitleRows is how many rows may stand above the header.
-const maxTitleRows = 20
-
-// A column is found by its name or another usual heading.
-type column struct {
-	name     string
-	headings []string
-	required bool
-}
-
-// A row has the cells of one line, by the names of their columns.
+// A row is a line of a file, with what the rest of the file says about how to read it.
 type row struct {
-	file  string
-	line  int
-	cells map[string]string
-	// surplus is set if there are values to the right of the last heading.
-	surplus bool
+	sheet.Row
+	file      string
+	dateOrder string
+	delimiter rune
 }
 
-type table struct {
-	rows []row
-	// ignored are the headings that name no column.
-	ignored []string
+func (r row) hasColumn(name string) bool {
+	_, ok := r.Cells[name]
+	return ok
 }
 
-// normalize leaves the letters and digits of a heading, in lower case.
-func normalize(heading string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsLetter(r) || unicode.IsDigit(r) {
-			return unicode.ToLower(r)
-		}
-		return -1
-	}, heading)
+// isExported reports whether a row has a status, as those from a portal's database do. Such a row can name
+// somebody who has left, or have no amount. In a file that somebody typed, these are mistakes.
+func (r row) isExported() bool { return r.Cells["status"] != "" }
+
+func hasStatus(r row, statuses ...string) bool {
+	return slices.Contains(statuses, sheet.Normalize(r.Cells["status"]))
 }
 
-// clean removes the spaces around a cell, and the ="..." with which exports keep a cell as text.
-func clean(cell string) string {
-	cell = strings.TrimFunc(cell, func(r rune) bool { return unicode.IsSpace(r) || r == '\u200b' || r == '\ufeff' })
-	if len(cell) >= 3 && strings.HasPrefix(cell, `="`) && strings.HasSuffix(cell, `"`) {
-		return cell[2 : len(cell)-1]
+func isActive(r row) bool {
+	return hasStatus(r, "", "active", "approved", "enrolled", "new", "ok", "paid", "renewalrequested")
+}
+
+func isInactive(r row) bool {
+	return sheet.IsInactive(r.Cells["status"]) || hasStatus(r, "pending", "pendingadd")
+}
+
+func (p *planner) read(file File, columns []sheet.Column) (rows []row, _ error) {
+	if file.Name == "" {
+		return nil, nil
 	}
-	return cell
+	columns = append(columns, sheet.Column{Name: "status", Headings: []string{"state"}})
+	t, err := sheet.Format{Columns: columns, Renamed: p.Columns}.Read(file.Text)
+	if broken, ok := errors.AsType[*sheet.SyntaxError](err); ok {
+		return nil, fmt.Errorf("%s:%d: %v", file.Name, broken.Line, broken.Err)
+	}
+	if errors.Is(err, sheet.ErrNoHeader) {
+		return nil, errNoHeader(file.Name, columns)
+	}
+	if err != nil {
+		return nil, err
+	}
+	dateOrder := cmp.Or(p.DateOrder, t.DateOrder("start", "end"))
+	for _, r := range t.Rows {
+		clearNulls(r)
+		rows = append(rows, row{Row: r, file: file.Name, dateOrder: dateOrder, delimiter: t.Delimiter})
+	}
+	return rows, p.checkHeadings(file.Name, t)
 }
 
-// readTable finds the delimiter and the header, and reads the rows below it. renamed maps normalized
-// headings to column names, or to "-" for those to ignore.
-func readTable(file, text string, columns []column, renamed map[string]string) (*table, error) {
-	lines := strings.SplitAfterN(text, "\n", maxTitleRows+2)
-	offset := 0
-	for above, line := range lines[:min(len(lines), maxTitleRows+1)] {
-		for _, delimiter := range ",;\t|" {
-			reader := csv.NewReader(strings.NewReader(text[offset:]))
-			reader.Comma, reader.FieldsPerRecord, reader.TrimLeadingSpace = delimiter, -1, delimiter != '\t'
-			header, err := reader.Read()
-			if err != nil {
-				continue
-			}
-			names := columnNames(header, columns, renamed)
-			if !slices.ContainsFunc(columns, func(c column) bool { return c.required && !slices.Contains(names, c.name) }) {
-				return readRows(file, above, reader, header, names)
-			}
+// clearNulls empties the numbers and dates that MySQL's clients print as missing.
+func clearNulls(r sheet.Row) {
+	for _, column := range []string{"amount", "used", "start", "end"} {
+		if cell := r.Cells[column]; cell == "NULL" || cell == `\N` {
+			r.Cells[column] = ""
 		}
-		offset += len(line)
 	}
+}
+
+func errNoHeader(file string, columns []sheet.Column) error {
 	var required []string
 	for _, c := range columns {
-		if c.required {
-			required = append(required, c.name)
+		if c.Required {
+			required = append(required, c.Name)
 		}
 	}
-	return nil, fmt.Errorf("%s has no header with the columns %s: name them so, or use --column HEADING=NAME", file, strings.Join(required, ", "))
+	return fmt.Errorf("%s has no header with the columns %s: name them so, or use --column HEADING=NAME", file, strings.Join(required, ", "))
 }
 
-// columnNames returns the column of each heading, or "".
-func columnNames(header []string, columns []column, renamed map[string]string) []string {
-	names := make([]string, len(header))
-	for i, heading := range header {
-		heading = normalize(heading)
-		if name, ok := renamed[heading]; ok {
-			heading = normalize(name)
-		}
-		for _, c := range columns {
-			if heading != "" && names[i] == "" && (heading == normalize(c.name) || slices.Contains(c.headings, heading)) {
-				names[i] = c.name
-			}
-		}
-	}
-	return names
-}
-
-func readRows(file string, linesAbove int, reader *csv.Reader, header, names []string) (*table, error) {
-	t := &table{}
-	for i, name := range names {
-		switch first := slices.Index(names, name); {
-		case name == "" && clean(header[i]) != "":
-			t.ignored = append(t.ignored, clean(header[i]))
+func (p *planner) checkHeadings(file string, t *sheet.Table) error {
+	var ignored []string
+	for i, name := range t.Names {
+		switch first := slices.Index(t.Names, name); {
+		case name == "" && t.Headings[i] != "":
+			ignored = append(ignored, t.Headings[i])
 		case name != "" && first < i:
-			return nil, fmt.Errorf("%s: the headings %q and %q both mean %s: ignore one with --column HEADING=-", file, header[first], header[i], name)
+			return fmt.Errorf("%s: the headings %q and %q both mean %s: ignore one with --column HEADING=-", file, t.Headings[first], t.Headings[i], name)
 		}
 	}
-	for {
-		cells, err := reader.Read()
-		if errors.Is(err, io.EOF) {
-			return t, nil
-		}
-		if broken, ok := errors.AsType[*csv.ParseError](err); ok {
-			return nil, fmt.Errorf("%s:%d: %v", file, linesAbove+broken.StartLine, broken.Err)
-		}
-		if err != nil {
-			return nil, err
-		}
-		if clean(strings.Join(cells, "")) == "" || slices.Equal(cells, header) {
-			continue
-		}
-		line, _ := reader.FieldPos(0)
-		r := row{file: file, line: linesAbove + line, cells: make(map[string]string)}
-		for i, cell := range cells {
-			if i >= len(names) {
-				r.surplus = r.surplus || clean(cell) != ""
-			} else if names[i] != "" {
-				r.cells[names[i]] = clean(cell)
-			}
-		}
-		t.rows = append(t.rows, r)
+	if len(ignored) > 0 {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%s: these columns are ignored: %s", file, strings.Join(ignored, ", ")))
 	}
+	return nil
 }

@@ -178,9 +178,10 @@ func mayChangeAllocation(_ kv.Reader, req *pb.ChangeAllocationRequest) ([]comman
 		return nil, fault.Invalid.New("renew %s: a change can only stop the renewals, with %q", fault.Quote(req.Renew), funds.RenewNone)
 	case amount != "":
 		err = money.Check(amount)
-	case req.StartUnixNanos == 0 && req.EndUnixNanos == 0 && req.AtEnd == "" && req.Renew == "" && req.Renews == "":
+	case req.StartUnixNanos == 0 && req.EndUnixNanos == 0 && req.AtEnd == "" && req.Renew == "" && req.Renews == "" && req.Description == "":
 		return nil, fault.Invalid.New("nothing to change: name an amount, a start, an end, or what happens at the end")
 	}
+	err = cmp.Or(err, schema.CheckLabel("description", req.Description, 0))
 	if err := cmp.Or(err, checkRenews(req.Renews), checkAllocationTerms(req.StartUnixNanos, req.EndUnixNanos, req.AtEnd)); err != nil {
 		return nil, err
 	}
@@ -200,6 +201,9 @@ func noteChange(req *pb.ChangeAllocationRequest) *command.Note {
 	}
 	if req.Renew != "" {
 		what += ", renew " + req.Renew
+	}
+	if req.Description != "" {
+		what += ", new description"
 	}
 	return &command.Note{What: what + describeRenews(req.Renews)}
 }
@@ -257,6 +261,7 @@ func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.Allo
 	if err != nil {
 		return nil, err
 	}
+	a.Description = cmp.Or(req.Description, a.Description)
 	if req.AtEnd != "" {
 		a.CarryOver = req.AtEnd == funds.AtEndCarryOver
 	}

@@ -1,0 +1,91 @@
+package person
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"acquired/internal/sheet"
+	"acquired/proto/fault"
+)
+
+var columns = []sheet.Column{
+	{Name: "login", Headings: strings.Fields("logins loginname loginid sisloginid username usernames user uid netid account principal")},
+	{Name: "email", Headings: strings.Fields("emails emailaddress emailaddresses mail mailaddress studentemail campusemail universityemail primaryemail")},
+	{Name: "name", Headings: strings.Fields("names fullname displayname student studentname person member")},
+	{Name: "first name", Headings: strings.Fields("givenname first forename")},
+	{Name: "last name", Headings: strings.Fields("surname familyname last")},
+	{Name: "end", Headings: strings.Fields("enddate ends lastday until expires expiry expirydate")},
+	// A list can have several of these, and its "State" may be part of a postal address.
+	{Name: "status", Headings: strings.Fields("studentstatus")},
+	{Name: "state"},
+	{Name: "enrollment", Headings: strings.Fields("enrolment enrollmentstatus enrolmentstatus enrollmentstate registrationstatus regstatus")},
+	{Name: "dropped", Headings: strings.Fields("withdrawn")},
+}
+
+func isHeader(names []string, isFirstLine bool) bool {
+	has := func(name string) bool { return slices.Contains(names, name) }
+	known := 0
+	for _, name := range names {
+		if name != "" {
+			known++
+		}
+	}
+	// Further down a pasted list, one word such as "student" may be a login.
+	isCertain := isFirstLine || known > 1 || has("email") || len(names) > 1 && has("login")
+	namesPeople := has("login") || has("email") || has("name") || has("first name") && has("last name")
+	return isCertain && namesPeople
+}
+
+func (f ListFormat) listIn(t *sheet.Table) (List, error) {
+	list := List{HeaderLine: t.HeaderLine}
+	dateOrder := cmp.Or(f.DateOrder, t.DateOrder("end"))
+	for _, row := range t.Rows {
+		e, err := personIn(t, row)
+		if err != nil {
+			return List{}, err
+		}
+		if hasDropped(row) {
+			list.Dropped = append(list.Dropped, e)
+			continue
+		}
+		if text := cellOf(row, "end"); text != "" {
+			lastDay, err := sheet.ParseDay(text, dateOrder)
+			if err != nil {
+				return List{}, fault.Invalid.New("line %d: the last day %s is ambiguous or not a date: write it as 2027-01-31", row.Line, fault.Quote(text))
+			}
+			e.End = lastDay.AddDate(0, 0, 1).UnixNano()
+		}
+		list.Entries = append(list.Entries, e)
+	}
+	return list, nil
+}
+
+// cellOf removes the apostrophe with which spreadsheets keep a cell as text.
+func cellOf(row sheet.Row, column string) string { return strings.TrimPrefix(row.Cells[column], "'") }
+
+func personIn(t *sheet.Table, row sheet.Row) (Entry, error) {
+	if len(row.Surplus) > 0 {
+		if len(t.Names) > 1 {
+			return Entry{}, fault.Invalid.New("line %d has %d columns, and the header has %d: put values that contain %q in quotes",
+				row.Line, len(t.Names)+len(row.Surplus), len(t.Names), t.Delimiter)
+		}
+		row.Cells[t.Names[0]] += ", " + strings.Join(row.Surplus, ", ") // "Lovelace, Ada"
+	}
+	address := cellOf(row, "email")
+	joined := strings.TrimSpace(cellOf(row, "first name") + " " + cellOf(row, "last name"))
+	name := cmp.Or(cellOf(row, "login"), address, cellOf(row, "name"), joined)
+	if name == "" {
+		return Entry{}, fault.Invalid.New("line %d has no login, e-mail address or name", row.Line)
+	}
+	return Entry{Line: row.Line, Name: name, Address: address}, nil
+}
+
+func hasDropped(row sheet.Row) bool {
+	for _, column := range []string{"status", "state", "enrollment", "dropped"} {
+		if sheet.IsInactive(row.Cells[column]) {
+			return true
+		}
+	}
+	return slices.Contains([]string{"yes", "y", "true", "x", "1"}, sheet.Normalize(row.Cells["dropped"]))
+}

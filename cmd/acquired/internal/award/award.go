@@ -1,0 +1,93 @@
+// Package award compares the awards of another system with a project's allocations, by resource and period.
+// "project import" and "slurm import" share it, so that neither grants what the other has.
+//
+// An imported allocation is granted only what was left of its award. Its description records where it came from.
+package award
+
+import (
+	"math/big"
+	"strings"
+	"time"
+
+	"acquired/fsm/path"
+	"acquired/fsm/usage"
+	pb "acquired/proto/acquired/v1"
+)
+
+// An Award is a row of a portal's export, or the balance of a Slurm account.
+type Award struct {
+	Project, Source, Asset string
+	// Resources is empty, and Start is 0, if the other system does not say.
+	Resources    []string
+	Start, End   int64
+	Amount, Used *big.Rat
+	// Text is the description for people. For a balance, it is what BalanceText returns.
+	Text string
+}
+
+const balancePrefix = "Balance of the Slurm account "
+
+// BalanceText returns the description of the allocation for a Slurm account's balance.
+func BalanceText(account, cluster string) string { return balancePrefix + account + " on " + cluster }
+
+// FromPortal reports whether "project import" granted or updated an allocation.
+func FromPortal(a *pb.ProjectAllocation) bool { return noteOf(a).Award != "" }
+
+// FromSlurm reports whether "slurm import" granted an allocation. Its renewal has the same description, but
+// does not count before it starts.
+func FromSlurm(a *pb.ProjectAllocation) bool {
+	return strings.HasPrefix(a.Description, balancePrefix) && !FromPortal(a) && a.State != "pending"
+}
+
+func noteOf(a *pb.ProjectAllocation) usage.ImportNote { return usage.ParseImportNote(a.Description) }
+
+func isOver(a *pb.ProjectAllocation) bool { return a.State == "ended" || a.State == "cancelled" }
+
+// Terms returns the amount and the period, as the description records them.
+func (w *Award) Terms() string { return Format(w.Amount) + " " + w.period() }
+
+func (w *Award) period() string {
+	if w.Start == 0 {
+		return "until " + dayOf(w.End-1)
+	}
+	return "from " + dayOf(w.Start) + " until " + dayOf(w.End-1)
+}
+
+// Description returns that of a new allocation for a portal's award.
+func (w *Award) Description() string {
+	return describe(usage.ImportNote{Text: w.Text, Award: w.Terms()}, w.Used)
+}
+
+func describe(note usage.ImportNote, usedElsewhere *big.Rat) string {
+	note.Used = ""
+	if usedElsewhere.Sign() > 0 {
+		note.Used = Format(usedElsewhere)
+	}
+	return note.String()
+}
+
+func (w *Award) left() *big.Rat { return sub(w.Amount, w.Used) }
+
+// overlaps reports whether an allocation could pay for some of the same usage as the award.
+func (w *Award) overlaps(a *pb.ProjectAllocation) bool {
+	sharesPeriod := a.StartUnixNanos < w.End && w.Start < a.EndUnixNanos
+	return sharesPeriod && a.Asset == w.Asset && ShareResource(a.Resources, w.Resources)
+}
+
+func (w *Award) hasPeriodOf(a *pb.ProjectAllocation) bool {
+	return a.EndUnixNanos == w.End && (w.Start == 0 || a.StartUnixNanos == w.Start)
+}
+
+// ShareResource reports whether two lists cover a common resource. An empty list covers all.
+func ShareResource(some, others []string) bool {
+	for _, one := range some {
+		for _, other := range others {
+			if path.Path(one).Covers(path.Path(other)) || path.Path(other).Covers(path.Path(one)) {
+				return true
+			}
+		}
+	}
+	return len(some) == 0 || len(others) == 0
+}
+
+func dayOf(nanos int64) string { return time.Unix(0, nanos).UTC().Format(time.DateOnly) }

@@ -1,0 +1,128 @@
+package award
+
+import (
+	"context"
+	"fmt"
+	"math/big"
+
+	"acquired/client"
+	pb "acquired/proto/acquired/v1"
+)
+
+// A Kind is the result of a comparison.
+type Kind int
+
+const (
+	// Same means that an imported allocation equals the award.
+	Same Kind = iota
+	// Skipped means that there is another reason to do nothing.
+	Skipped
+	// Missing means that the award can be granted without counting anything twice.
+	Missing
+	// Differs means that an existing allocation is involved. Importers apply it only with --update.
+	Differs
+)
+
+// A Finding says how a project compares with an award, and has the writes that make them equal.
+type Finding struct {
+	Kind   Kind
+	Detail string
+
+	cancel  *pb.ProjectAllocation
+	changes []*pb.ChangeAllocationRequest
+	grant   *pb.GrantAllocationRequest
+}
+
+// List returns all allocations of a project, without those that it inherits.
+func List(ctx context.Context, c *client.Client, project string) (own []*pb.ProjectAllocation, _ error) {
+	for page, err := range client.Pages(ctx, c.Allocation.List, &pb.ListAllocationsRequest{Project: project, Limit: 1000}) {
+		if err != nil {
+			return nil, err
+		}
+		for _, a := range page.Allocations {
+			if a.Project == project {
+				own = append(own, a)
+			}
+		}
+	}
+	return own, nil
+}
+
+// Apply makes the writes. It cancels first, so that an interruption never leaves a project with too much.
+func (f Finding) Apply(ctx context.Context, c *client.Client) (err error) {
+	if f.cancel != nil {
+		if _, err := c.Allocation.Cancel(ctx, &pb.CancelAllocationRequest{Allocation: f.cancel.Id}); err != nil {
+			return err
+		}
+	}
+	for _, change := range f.changes {
+		if _, err := c.Allocation.Change(ctx, change); err != nil {
+			return err
+		}
+	}
+	if f.grant != nil {
+		_, err = c.Allocation.Grant(ctx, f.grant)
+	}
+	return err
+}
+
+// Cost returns what Apply takes from the award's source. It is negative if money returns.
+func (f Finding) Cost() *big.Rat {
+	cost := amountOf(f.grant.GetAmount())
+	if f.cancel.GetSource() == f.grant.GetSource() {
+		cost.Sub(cost, amountOf(f.cancel.GetLeft()))
+	}
+	for _, change := range f.changes {
+		cost.Add(cost, sub(amountOf(change.Add), amountOf(change.Reduce)))
+	}
+	return cost
+}
+
+// Unlisted returns the finding for an imported allocation that no award matches.
+func Unlisted(a *pb.ProjectAllocation) Finding {
+	detail := fmt.Sprintf("cancel allocation %s of %s, with %s %s left: no row awards it", a.Id, a.Project, Format(amountOf(a.Left)), a.Asset)
+	return Finding{Kind: Differs, Detail: detail, cancel: a}
+}
+
+// grantRest grants what is left of the award.
+func (w *Award) grantRest(description string) Finding {
+	left := w.left()
+	switch left.Sign() {
+	case -1:
+		return Finding{Kind: Skipped, Detail: w.describeOverdraft()}
+	case 0:
+		return Finding{Kind: Skipped, Detail: "nothing is left of the allocation"}
+	}
+	return Finding{
+		Kind: Missing, Detail: fmt.Sprintf("grant %s %s to %s %s", Format(left), w.Asset, w.Project, w.period()),
+		grant: &pb.GrantAllocationRequest{
+			Project: w.Project, Source: w.Source, Resources: w.Resources, Amount: Format(left),
+			StartUnixNanos: w.Start, EndUnixNanos: w.End, Description: description,
+		},
+	}
+}
+
+func (w *Award) describeOverdraft() string {
+	return fmt.Sprintf("the allocation is overdrawn by %s %s, and this debt is not imported", Format(neg(w.left())), w.Asset)
+}
+
+// despite turns a grant into a difference, because an allocation may already have provided its amount.
+func (f Finding) despite(a *pb.ProjectAllocation) Finding {
+	if f.Kind == Missing {
+		f.Kind = Differs
+		f.Detail += fmt.Sprintf(", which allocation %s (%s) may already include", a.Id, a.State)
+	}
+	return f
+}
+
+// changeBy returns a request that increases an allocation or, for a negative amount, reduces it.
+func changeBy(a *pb.ProjectAllocation, amount *big.Rat) *pb.ChangeAllocationRequest {
+	req := &pb.ChangeAllocationRequest{Allocation: a.Id}
+	switch amount.Sign() {
+	case 1:
+		req.Add = Format(amount)
+	case -1:
+		req.Reduce = Format(neg(amount))
+	}
+	return req
+}

@@ -1,0 +1,98 @@
+package award
+
+import (
+	"slices"
+	"time"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+// Compare returns a finding for each of a project's awards in a portal, and the current imported
+// allocations that match none of them.
+func Compare(awards []*Award, allocations []*pb.ProjectAllocation, now time.Time) (findings []Finding, unlisted []*pb.ProjectAllocation) {
+	current := slices.DeleteFunc(slices.Clone(allocations), isOver)
+	matches, unmatched := match(awards, current, now)
+	for i, w := range awards {
+		if matches[i] != nil {
+			findings = append(findings, w.compareWith(matches[i]))
+			continue
+		}
+		finding := w.grantRest(w.Description())
+		for _, a := range allocations {
+			wasStopped := isOver(a) && w.hasFundsOf(a) && noteOf(a).Award == w.Terms()
+			if wasStopped || w.isPartOfBalance(a, now) {
+				finding = finding.despite(a)
+			}
+		}
+		findings = append(findings, finding)
+	}
+	return findings, slices.DeleteFunc(unmatched, func(a *pb.ProjectAllocation) bool { return !FromPortal(a) && !FromSlurm(a) })
+}
+
+// likeness ranks the evidence that an allocation stands for an award.
+type likeness int
+
+const (
+	unrelated likeness = iota
+	overlapping
+	enteredByHand
+	samePeriod
+	sameTerms
+	sameText
+	identical
+)
+
+// match pairs awards with allocations, the most alike first. An award without one has nil.
+func match(awards []*Award, allocations []*pb.ProjectAllocation, now time.Time) (matches, unmatched []*pb.ProjectAllocation) {
+	matches, unmatched = make([]*pb.ProjectAllocation, len(awards)), allocations
+	for level := identical; level > unrelated; level-- {
+		for i, w := range awards {
+			if matches[i] != nil {
+				continue
+			}
+			at := slices.IndexFunc(unmatched, func(a *pb.ProjectAllocation) bool { return w.likenessTo(a, now) == level })
+			if at >= 0 {
+				matches[i] = unmatched[at]
+				unmatched = slices.Delete(unmatched, at, at+1)
+			}
+		}
+	}
+	return matches, unmatched
+}
+
+func (w *Award) likenessTo(a *pb.ProjectAllocation, now time.Time) likeness {
+	note := noteOf(a)
+	isImported := note.Award != ""
+	hasTerms := note.Award == w.Terms()
+	if isImported && w.hasFundsOf(a) {
+		switch {
+		case hasTerms && note.Text == w.Text && slices.Equal(a.Resources, w.Resources):
+			return identical
+		case w.Text != "" && note.Text == w.Text && w.overlaps(a):
+			return sameText
+		case hasTerms:
+			return sameTerms
+		case w.hasPeriodOf(a):
+			return samePeriod
+		}
+	}
+	switch {
+	case w.hasFundsOf(a) && w.hasPeriodOf(a) && !FromSlurm(a):
+		return enteredByHand
+	case w.left().Sign() <= 0: // it needs no allocation, and must not take another award's
+		return unrelated
+	case hasTerms, isImported && a.Source == w.Source && w.overlaps(a), w.isPartOfBalance(a, now):
+		return overlapping
+	}
+	return unrelated
+}
+
+// hasFundsOf accepts any resources for an award that names none, because a grant inherits those of its pool.
+func (w *Award) hasFundsOf(a *pb.ProjectAllocation) bool {
+	return a.Source == w.Source && (len(w.Resources) == 0 || slices.Equal(a.Resources, w.Resources))
+}
+
+// isPartOfBalance reports whether an allocation came from a Slurm limit, which is the sum of the awards that have started.
+func (w *Award) isPartOfBalance(a *pb.ProjectAllocation, now time.Time) bool {
+	return FromSlurm(a) && !isOver(a) && w.overlaps(a) && w.Start <= now.UnixNano()
+}

@@ -1,0 +1,107 @@
+package portal
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"acquired/cmd/acquired/internal/award"
+	pb "acquired/proto/acquired/v1"
+)
+
+func isUser(principal string) bool { return strings.HasPrefix(principal, "/user/") }
+
+// isSameProject tells the project of a row from a namesake, which must not get the members and the money.
+func (p *planner) isSameProject(existing *project, manager string) bool {
+	if existing.members[manager] != nil || existing.manager == PlaceholderManager {
+		return true
+	}
+	// The portal may have a new manager, who then replaces the present one.
+	return p.Update && (p.everMember[[2]string{existing.path, existing.manager}] || slices.ContainsFunc(existing.allocations, award.FromPortal))
+}
+
+// compareProject compares an existing project with the one that its row would create. An empty cell changes nothing.
+func (p *planner) compareProject(ctx context.Context, existing *project, wanted *pb.CreateProjectRequest) (Outcome, error) {
+	if !p.isSameProject(existing, wanted.Manager) {
+		return Outcome{}, fmt.Errorf("%s exists, and %s is not in it: rename the row's project or, if it is the same one, add that member first", wanted.Path, wanted.Manager)
+	}
+	req, differing := changeFor(existing, wanted)
+	if len(differing) == 0 {
+		return Outcome{Result: unchanged, Detail: wanted.Path + " exists"}, nil
+	}
+	if p.Update {
+		if err := p.checkPermission(ctx, "Admin", wanted.Path); err != nil {
+			return Outcome{}, err
+		}
+		existing.manager = wanted.Manager
+	}
+	return p.changeProject("change "+wanted.Path+": "+strings.Join(differing, ", "), req), nil
+}
+
+func changeFor(existing *project, wanted *pb.CreateProjectRequest) (req *pb.ChangeProjectRequest, differing []string) {
+	req = &pb.ChangeProjectRequest{Path: wanted.Path}
+	if wanted.Manager != existing.manager {
+		req.Manager = wanted.Manager
+		differing = append(differing, "manager "+path.Base(wanted.Manager)+" instead of "+path.Base(existing.manager))
+	}
+	if wanted.Title != "" && wanted.Title != existing.stored.Title {
+		req.Title = &wanted.Title
+		differing = append(differing, fmt.Sprintf("title %q", wanted.Title))
+	}
+	if wanted.Description != "" && wanted.Description != existing.stored.Description {
+		req.Description = &wanted.Description
+		differing = append(differing, "another description")
+	}
+	for _, f := range wanted.Fields {
+		if f.Value != existing.fieldValue(f.Name) {
+			req.Fields = append(req.Fields, f)
+			differing = append(differing, fmt.Sprintf("%s %q", f.Name, f.Value))
+		}
+	}
+	return req, differing
+}
+
+func (of *project) fieldValue(name string) string {
+	for _, f := range of.stored.GetFields() {
+		if f.Name == name {
+			return f.Value
+		}
+	}
+	return ""
+}
+
+func (p *planner) changeProject(detail string, req *pb.ChangeProjectRequest) Outcome {
+	return p.difference(detail, func(ctx context.Context) error {
+		_, err := p.client.Project.Change(ctx, req)
+		return err
+	})
+}
+
+// closedProjects returns the existing projects that are no longer active in the portal, parents first.
+func (p *planner) closedProjects(ctx context.Context, rows []row) (closed []*project) {
+	for _, r := range rows {
+		name := projectPath(r)
+		if !isInactive(r) || !p.leftOut[name] {
+			continue
+		}
+		// Archiving includes the subprojects.
+		isNeeded := func(other row) bool { return strings.HasPrefix(projectPath(other)+"/", name+"/") && isActive(other) }
+		of := p.changeableProject(ctx, r)
+		if of == nil || slices.Contains(closed, of) || slices.ContainsFunc(rows, isNeeded) {
+			continue
+		}
+		if p.isSameProject(of, p.people[r.Cells["manager"]].GetPerson().GetPath()) {
+			closed = append(closed, of)
+		}
+	}
+	return closed
+}
+
+func (p *planner) planArchiving(closed []*project) {
+	for _, of := range slices.Backward(closed) {
+		req := &pb.ChangeProjectRequest{Path: of.path, Archived: new(true)}
+		p.addUnlisted(p.Projects, p.changeProject("archive "+of.path+": its row is not active", req))
+	}
+}

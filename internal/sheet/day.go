@@ -1,0 +1,61 @@
+package sheet
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+var (
+	midnight    = regexp.MustCompile(`(?i)[ T](0?0:00(:00(\.0+)?)?|12:00(:00)? AM)(Z|\+00:00)?$`)
+	yearLast    = regexp.MustCompile(`^(\d{1,2})([./-])(\d{1,2})[./-](\d{4})$`)
+	dateLayouts = []string{"2006-1-2", "2006/1/2", "2006.1.2", "2-Jan-2006", "2 Jan 2006", "2 January 2006", "Jan 2, 2006", "Jan. 2, 2006", "January 2, 2006"}
+)
+
+// ParseDay returns the start of a day in UTC. order is "dmy", "mdy", or empty if it is not known.
+func ParseDay(cell, order string) (time.Time, error) {
+	text := midnight.ReplaceAllString(cell, "")
+	if m := yearLast.FindStringSubmatch(text); m != nil {
+		day, _ := strconv.Atoi(m[1])
+		month, _ := strconv.Atoi(m[3])
+		switch {
+		case order == "mdy", order == "" && m[2] != "." && month > 12:
+			day, month = month, day
+		case order == "" && m[2] != "." && day <= 12 && day != month:
+			return time.Time{}, fmt.Errorf("%q can be read in two ways: give --date-order dmy or mdy", cell)
+		}
+		text = fmt.Sprintf("%s-%d-%d", m[4], month, day)
+	}
+	for _, layout := range dateLayouts {
+		if day, err := time.Parse(layout, text); err == nil && day.Year() > 1970 && day.Year() < 2262 {
+			return day, nil
+		}
+	}
+	return time.Time{}, fmt.Errorf("%q is not a day from 1971 to 2261, such as 2027-12-31", cell)
+}
+
+// DateOrder returns "dmy" or "mdy" if the dates in some columns can only be read in that order, or else "".
+func (t *Table) DateOrder(columns ...string) string {
+	var dayFirst, monthFirst bool
+	for _, r := range t.Rows {
+		for _, column := range columns {
+			_, errDayFirst := ParseDay(r.Cells[column], "dmy")
+			_, errMonthFirst := ParseDay(r.Cells[column], "mdy")
+			hasDots := strings.Contains(r.Cells[column], ".") // then the day is first, and proves nothing about slashes
+			if hasDots && yearLast.MatchString(midnight.ReplaceAllString(r.Cells[column], "")) {
+				return ""
+			}
+			dayFirst = dayFirst || errDayFirst == nil && errMonthFirst != nil
+			monthFirst = monthFirst || errMonthFirst == nil && errDayFirst != nil
+		}
+	}
+	switch {
+	case dayFirst == monthFirst:
+		return ""
+	case dayFirst:
+		return "dmy"
+	}
+	return "mdy"
+}
