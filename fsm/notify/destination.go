@@ -109,6 +109,9 @@ func checkName(name string) error {
 // parseEvents returns the filters of a destination, without duplicates.
 func parseEvents(tx *command.Tx, filters []string) ([]string, error) {
 	types := types
+	if tx.Format < ManagerEventsFormat {
+		types = types[:slices.Index(types, AllocationEnded)]
+	}
 	if tx.Format < 4 {
 		types = types[:slices.Index(types, ChangesHeld)]
 	}

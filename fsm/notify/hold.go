@@ -80,7 +80,7 @@ func (m *Message) mayBeRepeat(tx *command.Tx) bool {
 	if !holds || tx.Time >= p.CaughtUp() || tree.IndexOfBirth(m.aboutBorn) > p.Index {
 		return false
 	}
-	isWarning := m.Type.isRoutine() || m.Type == AllocationExhausted || m.Type == BudgetExhausted || m.Type == BillUnpaid
+	isWarning := m.Type.isRoutine() || m.Type == AllocationEnded || m.Type == AllocationExhausted || m.Type == BudgetExhausted || m.Type == BillUnpaid
 	return isWarning || tx.Index == p.Index || tx.Caller.Principal == command.System
 }
 

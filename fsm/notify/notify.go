@@ -36,6 +36,8 @@ const (
 	AllocationLow       Type = "allocation.low"
 	AllocationExhausted Type = "allocation.exhausted"
 	AllocationEnding    Type = "allocation.ending"
+	AllocationEnded     Type = "allocation.ended"
+	ManagerReplaced     Type = "manager.replaced"
 	BudgetLow           Type = "budget.low"
 	BudgetExhausted     Type = "budget.exhausted"
 	BillUnpaid          Type = "bill.unpaid"
@@ -44,11 +46,15 @@ const (
 	ChangesHeld         Type = "connector.held"
 )
 
+// ManagerEventsFormat adds AllocationEnded and ManagerReplaced.
+const ManagerEventsFormat = 5
+
 var types = []Type{
 	RequestWaiting, RequestDecided, AllocationLow, AllocationExhausted, AllocationEnding,
 	BudgetLow, BudgetExhausted, BillUnpaid, JobsWaiting, JobEnded, ChangesHeld,
 	RequestQuestion, RequestAnswered,
 	MemberAdded, MemberInvited,
+	AllocationEnded, ManagerReplaced,
 }
 
 // leaderFindsRecipients reports whether the mail goes to whoever has a permission when it is sent: the

@@ -42,6 +42,8 @@ func (m *Message) findCause(r kv.Reader) userlimit.User {
 		}
 	case MemberAdded:
 		return userlimit.User(tree.RefTo(r, path.Path(m.Detail("added_by"))))
+	case ManagerReplaced:
+		return userlimit.User(tree.RefTo(r, path.Path(m.Detail("changed_by"))))
 	case MemberInvited:
 		return userlimit.User(tree.RefTo(r, path.Path(m.Detail("invited_by"))))
 	case RequestDecided, JobEnded:

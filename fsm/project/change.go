@@ -95,6 +95,7 @@ func (p *project) appoint(tx *command.Tx, name string) error {
 	if before != "" { // a backup's manager may have been erased since
 		roles = append(roles, acl.RoleChange{Principal: before, Role: role(p.path, manager), Take: true})
 	}
+	p.notifyReplaced(tx, before, next)
 	m.forget(tx) // a manager is no deputy, and has no end date
 	if !isMember(tx, next, p.path) {
 		if err := p.admit(tx); err != nil {

@@ -126,6 +126,20 @@ func TestAnInvitationGivesNothingByAddressAndWorksOnce(t *testing.T) {
 	wantRefused("after being removed", id)
 }
 
+func TestAReplacedManagerIsTold(t *testing.T) {
+	t.Parallel()
+	m, _, student := newCourse(t)
+	notifytest.Record(m)
+	for range 2 {
+		fsmtest.Must(m.Operator, project.Change, &pb.ChangeProjectRequest{Path: course, Manager: "/user/student"})
+	}
+	fsmtest.Must(student, project.Change, &pb.ChangeProjectRequest{Path: course, Manager: "/user/prof"})
+	events := slices.DeleteFunc(notifytest.Events(m), func(e notify.Event) bool { return e.Type != notify.ManagerReplaced })
+	if len(events) != 1 || !slices.Equal(events[0].To, []path.Path{"/user/prof"}) {
+		t.Errorf("got %v, want one event for prof, and none for the student who handed over", events)
+	}
+}
+
 func TestAClassIsAddedWholeOrNotAtAll(t *testing.T) {
 	t.Parallel()
 	m, prof, _ := newCourse(t)

@@ -149,6 +149,32 @@ func TestTheEndIsAnnouncedIfTheRenewalLeavesAGap(t *testing.T) {
 	}
 }
 
+func TestOnlyAnUnrenewedAllocationIsReportedAsEnded(t *testing.T) {
+	t.Parallel()
+	e := centre(t)
+	notifytest.Record(e.Machine)
+	e.grant(grantOf("100", "01-01", "04-01"))
+	e.grant(renewing("1", grantOf("100", "04-01", "12-01")))
+	e.grant(renewing("none", grantOf("5", "01-01", "04-01")))
+	fsmtest.Must(e.Operator, usage.CancelAllocation, &pb.CancelAllocationRequest{Allocation: "3"})
+	waiting := renewing("none", grantOf("5", "01-01", "04-01"))
+	waiting.AtEnd = "carry-over" // so that it is updated again after its end
+	e.grant(waiting)
+	for _, day := range []string{"04-01", "04-02", "08-01"} {
+		e.at("2026-" + day + "T00:00:00Z")
+		e.settle()
+	}
+	var ended []string
+	for _, event := range notifytest.Events(e.Machine) {
+		if event.Type == notify.AllocationEnded {
+			ended = append(ended, event.Detail("allocation"))
+		}
+	}
+	if !slices.Equal(ended, []string{"4"}) {
+		t.Errorf("got events for the allocations %v, want one for 4", ended)
+	}
+}
+
 // TestRandomLinks requires that links form chains, and that all money returns in the end.
 func TestRandomLinks(t *testing.T) {
 	t.Parallel()

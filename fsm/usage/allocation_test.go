@@ -326,6 +326,9 @@ func TestManagerIsWarned(t *testing.T) {
 	e.at("2026-03-16T00:00:00Z")
 	e.wait(48)
 	want("allocation.ending")
+	e.at("2026-03-30T00:00:00Z")
+	e.wait(48)
+	want("allocation.ended")
 }
 
 // TestEachAllocationPaysForItsPeriod sends, voids and settles records in any order under allocations

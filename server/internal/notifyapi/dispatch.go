@@ -53,7 +53,7 @@ func (a *api) newSender(v *command.Reading, d *notify.Destination) (sender, erro
 			return nil, err
 		}
 	}
-	return newMailSender(&d.Settings, string(password))
+	return newMailSender(&d.Settings, string(password), notify.CentreOf(v))
 }
 
 // dispatch is the leader's tick. Each destination has its own goroutine, so one that hangs delays no other.

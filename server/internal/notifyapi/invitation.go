@@ -36,24 +36,15 @@ func (a *api) addInvitation(v *command.Reading, m *notify.Message, batch []*outg
 	}
 	event := notify.Event{
 		Type: m.Type, Subject: m.Subject,
-		Details: []notify.Detail{
-			{Key: "project", Value: shown.ProjectTitle},
-			{Key: "invited_by", Value: notify.NameOf(v, path.Path(shown.InvitedBy), v.Time)},
-			{Key: "last_day_of_membership", Value: lastDay(shown.EndUnixNanos)},
-			{Key: "accept_by", Value: lastDay(shown.ExpiresUnixNanos)},
-		},
 		Hint: hint + "\n\nIt works once, for whoever uses it, so do not forward this mail. If you did not expect it, ignore it.",
 	}
 	out := &outgoing{id: m.ID, time: time.Unix(0, m.Time).UTC(), event: event, address: shown.Address, result: m.Result(statev1.Delivery_DEFERRED)}
-	return append(batch, out), nil
-}
-
-// lastDay returns the last day before an end, or "" for none.
-func lastDay(end int64) string {
-	if end == 0 {
-		return ""
+	l := letter{out, v}
+	l.say("%s invites you to “%s”. Please accept by %s.", notify.NameOf(v, path.Path(shown.InvitedBy), v.Time), shown.ProjectTitle, lastDay(shown.ExpiresUnixNanos))
+	if shown.EndUnixNanos != 0 {
+		l.say("Your last day as a member will be %s.", lastDay(shown.EndUnixNanos))
 	}
-	return time.Unix(0, end-1).UTC().Format("2 January 2006")
+	return append(batch, out), nil
 }
 
 // ensureInvitationSeed creates the cluster's seed before the first invitation is mailed.

@@ -42,7 +42,7 @@ func checkMailServer(req *pb.PutMailServerRequest) error {
 	case req.Tls == noTLS && (req.Username != "" || len(req.Ca) > 0):
 		return fault.Invalid.New("a password or a CA requires TLS")
 	}
-	_, err := newMailSender(&notify.Settings{Address: req.Address, From: req.From, TLS: req.Tls, CA: req.Ca}, "")
+	_, err := newMailSender(&notify.Settings{Address: req.Address, From: req.From, TLS: req.Tls, CA: req.Ca}, "", nil)
 	return err
 }
 
@@ -50,13 +50,14 @@ func checkMailServer(req *pb.PutMailServerRequest) error {
 type mailSender struct {
 	host    string
 	from    *netmail.Address
+	centre  *pb.CentreResponse
 	options []mail.Option
 	// dial opens the connection, with TLS if that is implicit.
 	dial   mail.DialContextFunc
 	client *mail.Client
 }
 
-func newMailSender(settings *notify.Settings, password string) (sender, error) {
+func newMailSender(settings *notify.Settings, password string, centre *pb.CentreResponse) (sender, error) {
 	host, portText, _ := net.SplitHostPort(settings.Address)
 	port, err := strconv.ParseUint(portText, 10, 16)
 	if err != nil || port == 0 || host == "" || strings.ContainsAny(host, "/@ ") {
@@ -71,7 +72,8 @@ func newMailSender(settings *notify.Settings, password string) (sender, error) {
 		return nil, err
 	}
 	config.ServerName = host
-	s := &mailSender{host: host, from: from, dial: new(net.Dialer).DialContext}
+	from.Name = cmp.Or(from.Name, centre.GetName())
+	s := &mailSender{host: host, from: from, centre: centre, dial: new(net.Dialer).DialContext}
 	policy := mail.TLSMandatory
 	switch settings.TLS {
 	case noTLS:
@@ -148,6 +150,9 @@ func (s *mailSender) compose(m *outgoing) *mail.Msg {
 	msg := mail.NewMsg(mail.WithNoDefaultUserAgent())
 	msg.FromMailAddress(s.from)
 	msg.ToMailAddress(to)
+	if help, err := netmail.ParseAddress(s.centre.GetHelpAddress()); err == nil { // or it is a web page
+		msg.ReplyToMailAddress(help)
+	}
 	subject, eventType := m.event.Subject, string(m.event.Type)
 	if len(m.more) > 0 {
 		subject, eventType = fmt.Sprintf("%d warnings about your projects", uint64(1+len(m.more))+m.omitted), "digest"
@@ -157,7 +162,7 @@ func (s *mailSender) compose(m *outgoing) *mail.Msg {
 	msg.SetMessageIDWithValue(fmt.Sprintf("%s.%x@%s", m.id, recipient[:6], domain))
 	msg.SetGenHeader("Auto-Submitted", "auto-generated")
 	msg.SetGenHeader("Acquired-Event", eventType)
-	msg.SetBodyString(mail.TypeTextPlain, mailBody(m))
+	msg.SetBodyString(mail.TypeTextPlain, mailBody(m)+signature(s.centre))
 	return msg
 }
 
@@ -178,28 +183,28 @@ func mailBody(m *outgoing) string {
 	return b.String()
 }
 
-// writeEvent puts each value on one line, after its label, so that a user's text cannot pass for ours.
-func writeEvent(b *strings.Builder, m *outgoing) {
-	fmt.Fprintf(b, "%s.\n\n", oneLine(m.event.Subject))
-	if headline := m.request.GetHeadline(); headline != "" {
-		fmt.Fprintf(b, "  %s.\n\n", oneLine(headline))
+// signature names the centre and its help address, as far as they are set.
+func signature(centre *pb.CentreResponse) string {
+	var lines string
+	if centre.GetName() != "" {
+		lines += oneLine(centre.Name) + "\n"
 	}
-	for _, detail := range m.event.Details {
-		if detail.Value != "" {
-			fmt.Fprintf(b, "  %s: %s\n", strings.ReplaceAll(detail.Key, "_", " "), oneLine(detail.Value))
-		}
+	if centre.GetHelpAddress() != "" {
+		lines += "Need help? " + oneLine(centre.HelpAddress) + "\n"
+	}
+	if lines == "" {
+		return ""
+	}
+	return "\n-- \n" + lines
+}
+
+func writeEvent(b *strings.Builder, m *outgoing) {
+	fmt.Fprintf(b, "%s.\n", oneLine(m.event.Subject))
+	for _, paragraph := range m.paragraphs {
+		fmt.Fprintf(b, "\n%s\n", paragraph)
 	}
 	if m.routine { // it may have waited for a day
-		fmt.Fprintf(b, "  as of: %s\n", m.time.Format("2 Jan 2006, 15:04 UTC"))
-	}
-	for _, warning := range m.request.GetWarnings() {
-		fmt.Fprintf(b, "  warning: %s\n", oneLine(warning))
-	}
-	for i, line := range m.summary {
-		if i == 0 {
-			b.WriteString("\nThe request is to:\n\n")
-		}
-		fmt.Fprintf(b, "  %s\n", oneLine(line))
+		fmt.Fprintf(b, "\nThis warning is from %s.\n", m.time.Format(timeLayout))
 	}
 	if m.link != "" {
 		fmt.Fprintf(b, "\nOpen it in the console: %s\n", m.link)

@@ -125,6 +125,7 @@ func (a *api) SendTest(ctx context.Context, req *pb.SendTestRequest) (*pb.SendTe
 	}
 	m := &outgoing{
 		id: "msg_" + rand.Text(), time: time.Now(),
+		paragraphs: []string{"An administrator sent this to check that mail arrives. You do not need to do anything."},
 		event: notify.Event{
 			Type: "test", Subject: "Test message from acquired",
 			Details: []notify.Detail{{Key: "sent_by", Value: string(call.Of(ctx).Caller.Principal)}},

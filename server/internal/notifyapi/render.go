@@ -4,16 +4,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
-	"acquired/fsm/identity"
 	"acquired/fsm/notify"
 	"acquired/fsm/path"
-	"acquired/fsm/project"
 	"acquired/fsm/request"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"
@@ -32,6 +29,8 @@ type outgoing struct {
 	id    string
 	time  time.Time
 	event notify.Event
+	// paragraphs are the text of a mail, between its subject and its link.
+	paragraphs []string
 	// summary says what a request would do.
 	summary []string
 	// request is the one that the event concerns, as its reader sees it, or nil.
@@ -63,8 +62,10 @@ func (a *api) render(v *command.Reading, d *notify.Destination, m *notify.Messag
 		return nil, false
 	}
 	if d.Name == notify.Mail {
+		recipient := *v
+		recipient.Caller = command.Caller{Principal: m.Recipient.Current(v)}
 		for _, out := range parts {
-			wordForPeople(v, out)
+			letter{out, &recipient}.write()
 			out.routine = m.IsDigest()
 			out.link = linkTo(a.consoleURL(), &out.event)
 		}
@@ -77,33 +78,6 @@ func (a *api) render(v *command.Reading, d *notify.Destination, m *notify.Messag
 	}
 	return out, true
 }
-
-// wordForPeople puts names and titles into the details of a mail. Paths that its recipient may not View
-// are already masked, and so have no node.
-func wordForPeople(v *command.Reading, out *outgoing) {
-	e := &out.event
-	for i, detail := range e.Details {
-		switch p, err := path.Parse(detail.Value); {
-		case detail.Verbatim:
-		case err == nil && identity.IsPrincipal(tree.Find(v, p)):
-			e.Details[i].Value = notify.NameOf(v, p, v.Time)
-		case out.request != nil && slices.Contains(technicalDetails, detail.Key):
-			e.Details[i].Value = ""
-		}
-	}
-	if out.request != nil {
-		e.Details = append(e.Details, notify.Detail{Key: "approved", Value: request.Amendment(v, out.request)})
-	}
-	hasProject := slices.ContainsFunc(e.Details, func(d notify.Detail) bool { return d.Key == "project" })
-	if tree.IsProject(e.About) && !hasProject {
-		if res, err := project.Describe.Ask(v, &pb.DescribeProjectRequest{Path: string(e.About)}); err == nil {
-			e.Details = slices.Insert(e.Details, 0, notify.Detail{Key: "project", Value: res.(*pb.ProjectDescription).Title})
-		}
-	}
-}
-
-// technicalDetails of a request are for webhooks. A mail says them in words.
-var technicalDetails = []string{"request", "command", "state", "approved_amount", "approved_end"}
 
 // linkTo returns the address of the console's page for an event, or "" without a console.
 func linkTo(console string, e *notify.Event) string {

@@ -144,6 +144,9 @@ func (a *Allocation) Update(tx *command.Tx) {
 		if a.renews() && a.Project.Find(tx) != nil && !archived {
 			a.renew(tx)
 		}
+		if !archived {
+			a.announceEnd(tx)
+		}
 		next = a.passRemainder(tx)
 	} else if !archived {
 		a.fetchMissing(tx)

@@ -71,6 +71,20 @@ func (a *Allocation) warn(tx *command.Tx, in ledger.Amounts, used money.Amount) 
 	}
 }
 
+// announceEnd tells the manager that the allocation has ended without a renewal. It does so once: only the
+// first update after the end finds a due time from within the period.
+func (a *Allocation) announceEnd(tx *command.Tx) {
+	isFirstUpdate := a.Due != 0 && a.Due <= a.End
+	if tx.Format < notify.ManagerEventsFormat || !isFirstUpdate || a.Cancelled || !notify.Enabled(tx) || a.isRenewed(tx) {
+		return
+	}
+	_, used := a.Balance(tx, tx.Time)
+	NotifyManager(tx, a.Project.Path, notify.AllocationEnded, "Allocation "+a.Name()+" of "+string(a.Project.Path)+" has ended",
+		"To ask for a renewal, run: acquired request make -- allocation renew "+a.Name(),
+		notify.Detail{Key: "allocation", Value: a.Name()}, notify.Detail{Key: "used", Value: a.Format(used)},
+		notify.Detail{Key: "end", Value: calendar.Format(a.End - a.End%calendar.Second)})
+}
+
 // budgetWarning is the highest threshold that was announced for a project's budget in a month.
 type budgetWarning struct {
 	project path.Path

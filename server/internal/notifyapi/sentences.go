@@ -1,0 +1,162 @@
+package notifyapi
+
+import (
+	"strings"
+
+	"acquired/fsm/job"
+	"acquired/fsm/notify"
+	"acquired/fsm/request"
+	pb "acquired/proto/acquired/v1"
+)
+
+// write adds the paragraphs that follow the subject.
+func (l letter) write() {
+	l.event.Subject = readableDates(l.event.Subject)
+	switch l.event.Type {
+	case notify.RequestWaiting:
+		l.writeWaitingRequest()
+	case notify.RequestDecided:
+		l.writeDecision()
+	case notify.RequestQuestion, notify.RequestAnswered:
+		l.writeHeadline()
+		l.quote(l.person("author"), l.detail("question")+l.detail("answer"))
+	case notify.AllocationLow, notify.AllocationExhausted, notify.AllocationEnding:
+		l.writeAllocation()
+	case notify.AllocationEnded:
+		l.say("Its last day was %s, and %s used %s of it. It has not been renewed, and pays for no new jobs.", l.lastDay("end"), l.project(), l.amount("used"))
+	case notify.BudgetLow, notify.BudgetExhausted:
+		l.say("Of a monthly budget of %s, %s has used %s.", l.amount("budget"), l.project(), l.amount("used"))
+	case notify.BillUnpaid:
+		l.say("For its use of %s, %s owes %s.", l.resource(), l.project(), l.amount("due"))
+	case notify.JobsWaiting:
+		l.writeWaitingJobs()
+	case notify.JobEnded:
+		l.writeEndedJob()
+	case notify.MemberAdded:
+		l.say("%s added you to %s.", l.person("added_by"), l.project())
+		if l.detail("until") != "" {
+			l.say("Your last day as a member is %s.", l.lastDay("until"))
+		}
+	case notify.ManagerReplaced:
+		l.say("%s now manages %s. %s made this change.", l.person("manager"), l.project(), l.person("changed_by"))
+	}
+}
+
+func (l letter) writeHeadline() {
+	if headline := l.request.GetHeadline(); headline != "" {
+		l.say("%s.", readableDates(headline))
+	}
+}
+
+func (l letter) writeWaitingRequest() {
+	l.writeHeadline()
+	// An approver can decide from the mail, so it has what the request's page shows.
+	var lines []string
+	for _, change := range l.request.GetChanges() {
+		lines = append(lines, describeChange(change))
+	}
+	command := l.request.GetCommand()
+	changesSayAll := command == "project.create" || strings.HasPrefix(command, "allocation.")
+	if len(lines) == 0 || !changesSayAll {
+		for _, line := range l.summary {
+			lines = append(lines, readableDates(line))
+		}
+	}
+	list := "The request in detail:"
+	for _, line := range lines {
+		list += "\n- " + oneLine(line)
+	}
+	l.paragraphs = append(l.paragraphs, list)
+	l.quote(l.person("asker"), l.detail("reason"))
+	for _, warning := range l.request.GetWarnings() {
+		l.say("Note that %s.", readableDates(warning))
+	}
+	if until := l.request.GetUntilUnixNanos(); until != 0 {
+		l.say("The request expires on %s.", lastDay(until))
+	}
+}
+
+func describeChange(c *pb.RequestedChange) string {
+	switch {
+	case c.Before == "":
+		return c.What + " will be " + c.After + "."
+	case c.After == "":
+		return c.What + " will no longer be " + c.Before + "."
+	}
+	return c.What + " changes from " + c.Before + " to " + c.After + "."
+}
+
+func (l letter) writeDecision() {
+	l.writeHeadline()
+	if l.detail("state") == "expired" {
+		l.say("Nobody decided it in time. If you still need it, ask again.")
+		return
+	}
+	changes := ""
+	if l.request != nil {
+		changes = request.Amendment(l.view, l.request)
+	}
+	if changes != "" {
+		changes = " with changes: " + changes
+	}
+	l.say("%s %s it%s.", l.person("decider"), l.detail("state"), changes)
+	l.quote(l.person("decider"), l.detail("answer"))
+}
+
+func (l letter) writeAllocation() {
+	if reason := l.detail("reason"); reason != "" { // a renewal has failed
+		l.say("It funds %s, but %s.", l.project(), reason)
+		return
+	}
+	reserved := ""
+	if amount := l.amount("reserved"); !strings.HasPrefix(amount, "0 ") {
+		reserved = " Another " + amount + " is reserved."
+	}
+	l.say("So far, %s has used %s of it, and has %s left.%s Its last day is %s.", l.project(), l.amount("used"), l.amount("left"), reserved, l.lastDay("end"))
+}
+
+func (l letter) writeWaitingJobs() {
+	jobs := l.detail("waiting_jobs") + " jobs"
+	if l.detail("waiting_jobs") == "1" {
+		jobs = "1 job"
+	}
+	reason := ""
+	if l.detail("reason") != "" {
+		reason = ": " + readableDates(l.detail("reason"))
+	}
+	l.say("On %s, %s of %s cannot start%s.", l.resource(), jobs, l.project(), reason)
+	if l.detail("needed") != "" {
+		l.say("The project needs %s, and has %s left.", l.amount("needed"), l.amount("left"))
+	}
+}
+
+func (l letter) writeEndedJob() {
+	name := "Your job"
+	if l.detail("name") != "" {
+		name += " “" + l.detail("name") + "”"
+	}
+	outcome := l.detail("outcome")
+	if outcome == "cancelled" {
+		outcome = "was cancelled"
+	}
+	if status := l.detail("exit_status"); status != "" {
+		outcome += " with exit status " + status
+	}
+	l.say("%s in the queue %s %s.", name, strings.TrimPrefix(l.detail("queue"), "/queue/"), outcome)
+	if why := l.whyJobEnded(); why != "" {
+		l.say("%s%s.", strings.ToUpper(why[:1]), readableDates(why[1:]))
+	}
+}
+
+// whyJobEnded returns the explanation on the job's page, unless the job has since been retried or deleted.
+func (l letter) whyJobEnded() string {
+	reason := l.detail("reason")
+	if reason == "" || reason == l.detail("outcome") || l.detail("exit_status") != "" {
+		return ""
+	}
+	res, err := job.Why.Ask(l.view, &pb.WhyJobRequest{Id: l.detail("job")})
+	if err != nil || res.(*pb.WhyJobResponse).Reason != reason {
+		return ""
+	}
+	return res.(*pb.WhyJobResponse).Text
+}
