@@ -304,6 +304,10 @@ func TestRenewalOfAnImportedAllocation(t *testing.T) {
 	}
 	id := fsmtest.Must(c.Operator, usage.GrantAllocation, imported).Allocation.Id
 	fsmtest.Must(c.Operator, usage.ChangeAllocation, &pb.ChangeAllocationRequest{Allocation: id, Add: "7"})
+	newer := &pb.ChangeAllocationRequest{Allocation: id, Reduce: "500", Description: "DFG (phase 2) (imported: 100000 until 2027-12-31; 3000.5 used)"}
+	_, err := fsmtest.Do(c.clerk, request.Make, c.wish(newer))
+	c.want("a requested change with the mark", err, fault.Invalid, "marks those of project import")
+	fsmtest.Must(c.Operator, usage.ChangeAllocation, newer)
 	for range 2 { // the second renewal must not add the used amount again
 		next := fsmtest.Must(c.Operator, usage.RenewAllocation, &pb.RenewAllocationRequest{Allocation: id}).Allocation
 		if next.Granted != "100007.00" || next.Description != "DFG (phase 2)" {

@@ -32,6 +32,7 @@ type classPage struct {
 	Text, End, Once  string
 	Refusal, Warning string
 	HeaderLine       int
+	Dropped          []person.Entry
 	Rows, Unresolved []classRow
 	// Members is what confirming would send.
 	Members []*pb.NewMember
@@ -150,6 +151,7 @@ func (p *classPage) read(v *visit) error {
 		}
 	}
 	p.HeaderLine, p.Members = people.HeaderLine, person.NewMembers(people.Entries, matches, end)
+	p.Dropped = people.Dropped
 	p.Shown = digestOfMembers(p.Members, len(p.Unresolved))
 	return nil
 }

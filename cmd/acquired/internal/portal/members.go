@@ -121,7 +121,7 @@ func (p *planner) planRemovals(projects []*project) {
 	for _, of := range projects {
 		for _, principal := range slices.Sorted(maps.Keys(of.members)) {
 			_, isListed := p.seen[membership(principal, of.path)]
-			isForeign := !isUser(principal) && principal != PlaceholderManager || of.members[principal].MappedBy != ""
+			isForeign := !isUser(principal) && principal != PlaceholderManager || of.members[principal].GrantedBy != ""
 			if isListed || isForeign || principal == of.manager {
 				continue
 			}
