@@ -91,7 +91,7 @@ func TestMail(t *testing.T) {
 	if len(got.To) != 1 || got.To[0].Name != name || len(got.Cc)+len(got.Bcc) > 0 || got.HTML != "" {
 		t.Errorf("got %+v, want plain text for %s alone", got, name)
 	}
-	for _, want := range []string{"> urgent\r\n> Bcc: eve@example.org\r\n> .\r\n> <b>now</b>\r\n", "change the contact details of " + paul, "request approve 1"} {
+	for _, want := range []string{"> urgent\r\n> Bcc: eve@example.org\r\n> .\r\n> <b>now</b>\r\n", "Change the contact details of " + paul, "request approve 1"} {
 		if !strings.Contains(got.Text, want) {
 			t.Errorf("got\n%s\nwant it to contain %q", got.Text, want)
 		}

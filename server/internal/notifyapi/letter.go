@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
@@ -49,16 +50,23 @@ func (l letter) quote(author, text string) {
 
 func (l letter) detail(key string) string { return l.event.Detail(key) }
 
+const unnamed = "Someone"
+
 // person returns the name of the principal in a detail, for the start of a sentence.
 func (l letter) person(key string) string {
 	p, err := path.Parse(l.detail(key))
-	switch {
-	case err == nil && identity.IsPrincipal(tree.Find(l.view, p)):
-		return notify.NameOf(l.view, p, l.view.Time)
-	case strings.HasPrefix(l.detail(key), "/operator/"):
-		return "An administrator"
+	if err != nil || !identity.IsPrincipal(tree.Find(l.view, p)) { // hidden, removed, or an operator
+		return unnamed
 	}
-	return "Someone"
+	return notify.NameOf(l.view, p, l.view.Time)
+}
+
+// by returns " by NAME" for the principal in a detail, or "" if it cannot be named.
+func (l letter) by(key string) string {
+	if name := l.person(key); name != unnamed {
+		return " by " + name
+	}
+	return ""
 }
 
 // project returns the title of the event's project.
@@ -90,6 +98,12 @@ func (l letter) lastDay(key string) string {
 }
 
 func lastDay(end int64) string { return time.Unix(0, end-1).UTC().Format(dayLayout) }
+
+// sentence turns a phrase of the state machine into a sentence.
+func sentence(phrase string) string {
+	_, size := utf8.DecodeRuneInString(phrase)
+	return readableDates(strings.ToUpper(phrase[:size])+phrase[size:]) + "."
+}
 
 // isoDate matches a month, day or time with the word before it.
 var isoDate = regexp.MustCompile(`(\w*) (\d{4}-\d\d(?:-\d\d(?:T[\d:.]+Z)?)?)\b`)

@@ -33,12 +33,12 @@ func (l letter) write() {
 	case notify.JobEnded:
 		l.writeEndedJob()
 	case notify.MemberAdded:
-		l.say("%s added you to %s.", l.person("added_by"), l.project())
+		l.say("You were added to %s%s.", l.project(), l.by("added_by"))
 		if l.detail("until") != "" {
 			l.say("Your last day as a member is %s.", l.lastDay("until"))
 		}
 	case notify.ManagerReplaced:
-		l.say("%s now manages %s. %s made this change.", l.person("manager"), l.project(), l.person("changed_by"))
+		l.say("%s was named manager of %s%s.", l.person("manager"), l.project(), l.by("changed_by"))
 	}
 }
 
@@ -59,7 +59,7 @@ func (l letter) writeWaitingRequest() {
 	changesSayAll := command == "project.create" || strings.HasPrefix(command, "allocation.")
 	if len(lines) == 0 || !changesSayAll {
 		for _, line := range l.summary {
-			lines = append(lines, readableDates(line))
+			lines = append(lines, sentence(line))
 		}
 	}
 	list := "The request in detail:"
@@ -99,8 +99,8 @@ func (l letter) writeDecision() {
 	if changes != "" {
 		changes = " with changes: " + changes
 	}
-	l.say("%s %s it%s.", l.person("decider"), l.detail("state"), changes)
-	l.quote(l.person("decider"), l.detail("answer"))
+	l.say("It was %s%s%s.", l.detail("state"), l.by("decider"), changes)
+	l.quote("The approver", l.detail("answer"))
 }
 
 func (l letter) writeAllocation() {
@@ -144,7 +144,7 @@ func (l letter) writeEndedJob() {
 	}
 	l.say("%s in the queue %s %s.", name, strings.TrimPrefix(l.detail("queue"), "/queue/"), outcome)
 	if why := l.whyJobEnded(); why != "" {
-		l.say("%s%s.", strings.ToUpper(why[:1]), readableDates(why[1:]))
+		l.say("%s", sentence(why))
 	}
 }
 
