@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"acquired/internal/sheet"
+	"acquired/client/sheet"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/internal/sheet"
+	"acquired/client/sheet"
 	"acquired/proto/fault"
 )
 

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"acquired/client/sheet"
 	"acquired/cmd/acquired/internal/award"
 	"acquired/cmd/acquired/internal/pool"
-	"acquired/internal/sheet"
 	pb "acquired/proto/acquired/v1"
 )
 

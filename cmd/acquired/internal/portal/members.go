@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"acquired/internal/sheet"
+	"acquired/client/sheet"
 	pb "acquired/proto/acquired/v1"
 )
 

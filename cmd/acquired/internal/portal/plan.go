@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"acquired/client"
+	"acquired/client/sheet"
 	"acquired/cmd/acquired/cli"
 	"acquired/fsm/path"
-	"acquired/internal/sheet"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

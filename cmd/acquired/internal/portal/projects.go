@@ -10,9 +10,9 @@ import (
 	"unicode"
 
 	"acquired/client"
+	"acquired/client/sheet"
 	"acquired/cmd/acquired/internal/accountmap"
 	"acquired/cmd/acquired/internal/award"
-	"acquired/internal/sheet"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/internal/sheet"
+	"acquired/client/sheet"
 )
 
 // A row is a line of a file, with what the rest of the file says about how to read it.
