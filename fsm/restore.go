@@ -25,6 +25,8 @@ type RestoreOptions struct {
 	SavedAt []string
 	// Resealed are the backup's secrets, encrypted with the cluster's root key.
 	Resealed command.Resealed
+	// Entropy is random, and salts the restore's audit lines. Without it, their erased words can be guessed.
+	Entropy []byte
 }
 
 // Restored is the outcome of a restore. Below format 4, only RemovedIssuers is set.
@@ -75,7 +77,7 @@ func Restore(backup kv.Engine, cluster kv.Reader, options RestoreOptions) (Resto
 				calendar.Format(r.Record.BackupTime), calendar.Format(at.time), uint64(maxIndex))
 		}
 	}
-	tx := &command.Tx{Tx: store.Begin(), Index: at.index, Time: at.time, Entry: new(command.Entry)}
+	tx := &command.Tx{Tx: store.Begin(), Index: at.index, Time: at.time, Entropy: options.Entropy, Entry: new(command.Entry)}
 	if format >= 4 {
 		tx.Format, tx.Caller, tx.Command = format, options.By, "cluster.restore"
 		for _, d := range Domains {

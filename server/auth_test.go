@@ -136,6 +136,10 @@ func ledgerAccess() map[string]access {
 			request:   fixed(&pb.DropAuditRequest{Through: &pb.AuditPosition{Lines: 1, Hash: strings.Repeat("0", 64)}}),
 			operation: "Admin", path: "/", granted: answer{fault.Conflict, "has another hash"},
 		},
+		pb.Ledger_CheckpointAudit_FullMethodName: {
+			request:   fixed(&pb.CheckpointAuditRequest{Through: &pb.AuditPosition{Lines: 1, Hash: strings.Repeat("0", 64)}}),
+			operation: "Admin", path: "/", granted: answer{fault.Conflict, "is not archived"},
+		},
 		pb.Ledger_Lookup_FullMethodName: {
 			request:   fixed(&pb.LookupRequest{Ids: []string{"t1"}, Under: "/account/a"}),
 			operation: "Read", path: "/account/a",

@@ -42,23 +42,47 @@ type Line struct {
 	Digest string
 	Hash   string
 
-	// The rest is recorded from format 4.
+	// These are recorded from format 4.
 
 	// AccountIDs has the Born of each of Accounts, unless all are accounts of the ledger, which cannot be renamed.
 	AccountIDs []uint64
 	Changes    []Change
 	// Part counts the lines of the same command before this one, if its changes or texts fill several.
 	Part uint32
+
+	// The rest is recorded from format 5.
+
+	// Number is the line's position in the log, from 1.
+	Number uint64
+	// ActorIDs has the Born of each of Actors.
+	ActorIDs   []uint64
+	Credential string
+	// Seed gives the salts of all erasable words. The first erasure replaces it with Salts, which has
+	// each word's salt, or its digest if it was erased.
+	Seed  string
+	Salts []string
+	// Erasure is set if the line records one.
+	Erasure Erasure
 }
 
 // Fields is its [kv.Layout].
 func (l *Line) Fields(f kv.Fields) kv.Fields {
-	if f = l.format3Fields(f); f.End(!l.hasFormat4Fields()) {
+	if f = l.format3Fields(f); f.End(!l.hasFormat4Fields() && !l.IsSalted()) {
 		return f
 	}
-	f = kv.List(f, &l.AccountIDs, MaxAccounts, func(id *uint64, f kv.Fields) kv.Fields { return f.Uint(id) })
-	return kv.List(f, &l.Changes, maxListed, (*Change).fields).Uint32(&l.Part)
+	f = kv.List(f, &l.AccountIDs, MaxAccounts, idFields)
+	f = kv.List(f, &l.Changes, maxListed, (*Change).fields).Uint32(&l.Part)
+	if f.End(!l.IsSalted()) {
+		return f
+	}
+	f = kv.List(f.Uint(&l.Number), &l.ActorIDs, MaxAccounts, idFields).Text(&l.Credential, &l.Seed)
+	if f.End(!l.HasErasedWords() && l.Erasure.Person == 0) {
+		return f
+	}
+	return l.Erasure.fields(f.Texts(&l.Salts, maxLineWords))
 }
+
+func idFields(id *uint64, f kv.Fields) kv.Fields { return f.Uint(id) }
 
 func (l *Line) format3Fields(f kv.Fields) kv.Fields {
 	f = l.ID.Fields(f).Int(&l.Time).Path(&l.Principal).Paths(&l.Actors, MaxAccounts)
@@ -165,6 +189,9 @@ const hashPrefix = "acquired audit line 1\n"
 
 // Chained gives the hash of the line, after the line with the hash before.
 func (l *Line) Chained(before string) string {
+	if l.IsSalted() {
+		return l.saltedHash(before)
+	}
 	if l.hasFormat4Fields() {
 		bare := *l
 		bare.Hash = ""
@@ -216,27 +243,28 @@ const maxPartText = 1 << 20
 func addInParts(tx *command.Tx, l *Line) (parts uint32) {
 	l.Message = printable(l.Message)
 	what, details := printable(l.What), printable(l.Details)
-	l.What, what = nextPart(what, ", ")
-	l.Details, details = nextPart(details, "; ")
+	l.What, what = nextPart(what, ", ", tx.Format)
+	l.Details, details = nextPart(details, "; ", tx.Format)
 	add(tx, l)
 	for parts = 1; what != "" || details != ""; parts++ {
 		next := Line{Principal: l.Principal, Kind: l.Kind, Part: parts}
-		next.What, what = nextPart(what, ", ")
-		next.Details, details = nextPart(details, "; ")
+		next.What, what = nextPart(what, ", ", tx.Format)
+		next.Details, details = nextPart(details, "; ", tx.Format)
 		add(tx, &next)
 	}
 	return parts
 }
 
 // nextPart splits a long text at a separator, or else between two characters.
-func nextPart(text, separator string) (part, rest string) {
-	if len(text) <= maxPartText {
+func nextPart(text, separator string, format uint32) (part, rest string) {
+	length := partLength(text, format)
+	if len(text) <= length {
 		return text, ""
 	}
-	if at := strings.LastIndex(text[:maxPartText], separator); at > 0 {
+	if at := strings.LastIndex(text[:length], separator); at > 0 {
 		return text[:at], text[at+len(separator):]
 	}
-	at := maxPartText
+	at := length
 	for !utf8.RuneStart(text[at]) {
 		at--
 	}
@@ -310,6 +338,9 @@ func add(tx *command.Tx, l *Line) {
 		}
 	}
 	head, _ := Heads.Get(tx, TheHead)
+	if tx.Format >= SaltedFormat {
+		l.addFormat5Fields(tx, head.Lines+1)
+	}
 	l.Hash = l.Chained(head.Hash)
 	Heads.Put(tx.Tx, Head{Hash: l.Hash, Lines: head.Lines + 1})
 	Lines.Insert(tx.Tx, *l)

@@ -105,7 +105,8 @@ func (c *Change) Message(show func(string) string) *pb.AuditChange {
 	return m
 }
 
-// Sentence puts a change into words. They are not stored, so they can differ between releases.
+// Sentence puts a change into words. They are not stored, but verifiers of copies compare them: see
+// docs/reference/audit-format.md.
 func Sentence(c *pb.AuditChange) string {
 	var b strings.Builder
 	b.WriteString(c.Action + " " + c.Kind)

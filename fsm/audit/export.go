@@ -4,6 +4,8 @@ import (
 	"encoding/hex"
 	"math"
 
+	"google.golang.org/protobuf/proto"
+
 	"acquired/fsm/command"
 	"acquired/fsm/internal/facts"
 	"acquired/fsm/path"
@@ -19,6 +21,14 @@ func (l *Line) Export() *pb.ExportedAuditLine {
 		Refusal: l.Kind, Message: l.Message, Accounts: convert[string](l.Accounts), Entries: l.Entries,
 		EntriesHash: hex.EncodeToString([]byte(l.Digest)), Hash: hex.EncodeToString([]byte(l.Hash)), Part: l.Part,
 	}}
+	if l.IsSalted() {
+		x.Line.Number, x.Line.ActorIds, x.Line.Credential = l.Number, l.ActorIDs, l.Credential
+		x.Erasure = l.Erasure.export()
+		x.Salts = &pb.AuditSalts{Seed: hex.EncodeToString([]byte(l.Seed))}
+		for _, salt := range l.Salts {
+			x.Salts.Words = append(x.Salts.Words, hex.EncodeToString([]byte(salt)))
+		}
+	}
 	for i := range l.Changes {
 		c := &l.Changes[i]
 		ids := &pb.ExportedAuditChange{PathId: c.Node.Born, Audience: uint32(c.Audience)}
@@ -38,7 +48,7 @@ func importChanges(x *pb.ExportedAuditLine) (changes []Change, ok bool) {
 	}
 	for i, m := range x.Line.Changes {
 		ids := x.Changes[i]
-		if len(ids.RelatedIds) != len(m.Related) || ids.Audience > math.MaxUint8 {
+		if ids == nil || len(ids.RelatedIds) != len(m.Related) || ids.Audience > math.MaxUint8 {
 			return nil, false
 		}
 		c := Change{
@@ -58,12 +68,20 @@ func importChanges(x *pb.ExportedAuditLine) (changes []Change, ok bool) {
 
 // Follows reports whether an exported line is intact, and comes after the line with a hexadecimal hash.
 func Follows(x *pb.ExportedAuditLine, hash string) bool {
+	_, ok := Import(x, hash)
+	return ok
+}
+
+// Import is Follows, and also returns the line.
+func Import(x *pb.ExportedAuditLine, hash string) (Line, bool) {
 	before, err := hex.DecodeString(hash)
 	if err != nil || x.Line == nil {
-		return false
+		return Line{}, false
 	}
 	l, ok := importLine(x)
-	return ok && hex.EncodeToString([]byte(l.Chained(string(before)))) == x.Line.Hash
+	l.Hash = l.Chained(string(before))
+	// The comparison includes the hash, and refuses fields that it does not cover.
+	return l, ok && l.Hash != "" && proto.Equal(l.Export(), x)
 }
 
 // importLine is the inverse of Export, but leaves out the line's own hash.
@@ -78,7 +96,22 @@ func importLine(x *pb.ExportedAuditLine) (Line, bool) {
 		Kind: exported.Refusal, Message: exported.Message, Accounts: convert[path.Path](exported.Accounts),
 		Entries: exported.Entries, Digest: string(digest), AccountIDs: x.AccountIds, Changes: changes, Part: exported.Part,
 	}
+	if exported.Number > 0 {
+		l.importFormat5Fields(x)
+	}
 	return l, err == nil && ok
+}
+
+// importFormat5Fields ignores malformed salts, which then match no hash.
+func (l *Line) importFormat5Fields(x *pb.ExportedAuditLine) {
+	l.Number, l.ActorIDs, l.Credential = x.Line.Number, x.Line.ActorIds, x.Line.Credential
+	l.Erasure = importErasure(x.Erasure)
+	seed, _ := hex.DecodeString(x.Salts.GetSeed())
+	l.Seed = string(seed)
+	for _, text := range x.Salts.GetWords() {
+		salt, _ := hex.DecodeString(text)
+		l.Salts = append(l.Salts, string(salt))
+	}
 }
 
 func convert[To, From ~string](all []From) (converted []To) {

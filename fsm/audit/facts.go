@@ -4,4 +4,4 @@ import "acquired/fsm/internal/facts"
 
 // What the audit log records of the package's tables: see package facts.
 
-var _ = facts.Ignore("the audit log itself", Lines, Heads, refusalCounts)
+var _ = facts.Ignore("the audit log itself", Lines, Heads, refusalCounts, unrecorded)

@@ -12,7 +12,7 @@ import (
 const logHashLabel = "\nlog_hash "
 
 // Rechain makes the lines of a batch that the cluster has exported follow batch.After, for a client that
-// knows a format. Clients before format 4 can neither store nor hash the newer fields, so they get them as
+// knows a format. Older clients can neither store nor hash the newer fields, so they get them as
 // text in the details. A line whose hash changes gets its hash in the log there too.
 //
 // A drop is checked against the result, so changing it requires a new format.
@@ -21,6 +21,10 @@ func Rechain(batch *pb.ExportAuditResponse, clientFormat uint32) {
 	before := string(start)
 	for i, exported := range batch.Lines {
 		l, _ := importLine(exported)
+		if clientFormat < SaltedFormat && l.IsSalted() {
+			l.Details += l.format5Text()
+			l.Number = 0 // the other fields are stored and exported only with it
+		}
 		if clientFormat < 4 && l.hasFormat4Fields() {
 			l.Details += l.format4Text()
 			l.AccountIDs, l.Changes, l.Part = nil, nil, 0
@@ -49,6 +53,12 @@ func (l *Line) format4Text() string {
 		}
 	}
 	return text.String()
+}
+
+// format5Text has all the values of the fields that format 5 added.
+func (l *Line) format5Text() string {
+	return fmt.Sprintf("\nnumber %d actor_ids %d credential %s seed %x salts %x erasure %d",
+		l.Number, l.ActorIDs, quote(l.Credential), l.Seed, l.Salts, l.Erasure)
 }
 
 var escapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)

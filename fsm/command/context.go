@@ -140,6 +140,8 @@ type Tx struct {
 	// Format is the format number in force. What a command does since a format only, it
 	// does not do below it: an old log gives its old state.
 	Format uint32
+	// Entropy is random, and comes with the log entry. It must not be stored: see package salt.
+	Entropy []byte
 	// Entry is what the commands of the log entry share.
 	Entry *Entry
 	// Commands are all there are, by name, for a command that runs another.

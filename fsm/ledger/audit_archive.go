@@ -37,14 +37,16 @@ type archived struct {
 	assets []string
 	// fileHash is the last line's hash in the archive's files, if that differs: see audit.Rechain.
 	fileHash string
+	// erasedEntries counts the journal entries whose erasure the lines recorded.
+	erasedEntries uint64
 }
 
 func (a *archived) fields(f kv.Fields) kv.Fields {
 	f = f.Uint(&a.lines, &a.index).Int(&a.time).Text(&a.hash, &a.journal).Texts(&a.assets, MaxAssets)
-	if f.End(a.fileHash == "") {
+	if f.End(a.fileHash == "" && a.erasedEntries == 0) {
 		return f
 	}
-	return f.Text(&a.fileHash)
+	return f.Text(&a.fileHash).Uint(&a.erasedEntries)
 }
 
 var archives = kv.NewTable(&Schema, "ledger/audit_archived", (*archived).fields,
@@ -68,6 +70,9 @@ func (a *archived) summary() string {
 	if a.fileHash != "" {
 		text += fmt.Sprintf(", last hash in the archive %x", a.fileHash)
 	}
+	if a.erasedEntries > 0 {
+		text += fmt.Sprintf(", %d descriptions erased", a.erasedEntries)
+	}
 	return text
 }
 
@@ -87,7 +92,7 @@ func oldestBatch(r kv.Reader, until int64) (batch []audit.Line, more bool) {
 		if (records >= maxBatchRecords || size >= maxBatchBytes) && mayEndBefore(r, &batch[len(batch)-1], &l) {
 			return batch, true
 		}
-		records += 1 + len(l.Accounts) + len(l.Changes) + int(l.Entries)
+		records += 1 + len(l.Accounts) + len(l.Changes) + int(l.Entries) + len(l.Erasure.From)
 		size += len(kv.Append(nil, l.Fields))
 		batch = append(batch, l)
 	}
@@ -129,7 +134,7 @@ func exportAudit(v *command.Reading, req *pb.ExportAuditRequest) (*pb.ExportAudi
 	return res, nil
 }
 
-// rechainFormat is the first format in which the command line of format 3 can archive newer lines.
+// rechainFormat is the first format in which the command lines of formats 3 and 4 can archive newer lines.
 const rechainFormat = 5
 
 // export returns the next lines as they continue the archive's files.
@@ -139,7 +144,7 @@ func (a *archived) export(lines []audit.Line) *pb.ExportAuditResponse {
 		res.Lines = append(res.Lines, lines[i].Export())
 	}
 	if a.fileHash != "" {
-		audit.Rechain(res, rechainFormat)
+		audit.Rechain(res, 4) // the salts of a line would not cover the note of its hash in the log
 	}
 	return res
 }
@@ -153,12 +158,11 @@ func (a *archived) exportEndsWith(format uint32, lines []audit.Line, hash []byte
 	if format < rechainFormat {
 		return false
 	}
-	batch := a.export(lines)
-	if batch.Lines[last].Line.Hash == hex.EncodeToString(hash) {
-		return true
-	}
-	audit.Rechain(batch, 3)
-	return batch.Lines[last].Line.Hash == hex.EncodeToString(hash)
+	return slices.ContainsFunc([]uint32{4, 3}, func(clientFormat uint32) bool {
+		batch := a.export(lines)
+		audit.Rechain(batch, clientFormat)
+		return batch.Lines[last].Line.Hash == hex.EncodeToString(hash)
+	})
 }
 
 func mayDropAudit(_ kv.Reader, req *pb.DropAuditRequest) ([]command.Need, error) {
@@ -229,15 +233,18 @@ func (a *archived) add(r kv.Reader, lines []audit.Line) error {
 		var records []byte
 		for ; len(made) > 0 && made[0].id.Before(l.ID); made = made[1:] {
 			start := len(records)
-			records = kv.Append(records, made[0].fields)
+			records = made[0].appendPermanent(records)
 			a.journal = chainEntry(a.journal, records[start:])
+			if l.IsSalted() {
+				records = labelsOf(r, &made[0]).appendTo(records)
+			}
 		}
-		digest := ""
-		if len(records) > 0 {
-			sum := sha256.Sum256(records)
-			digest = string(sum[:])
+		for _, from := range l.Erasure.From {
+			if _, isEntry := entries.Get(r, from.ID); isEntry {
+				a.erasedEntries++
+			}
 		}
-		if l.Digest != digest || l.Hash != l.Chained(a.hash) {
+		if l.Digest != digestOfEntries(records) || l.Hash != l.Chained(a.hash) {
 			return fault.Conflict.New("audit line %s does not match its hashes: run acquired ledger verify", l.ID)
 		}
 		if name, what := carriedOut(l); name == "ledger.create_asset" {

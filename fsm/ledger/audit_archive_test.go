@@ -122,3 +122,16 @@ func TestDropAuditIsBoundedAndExact(t *testing.T) {
 		t.Errorf("the next batch is %v", next)
 	}
 }
+
+func TestOnlyArchivedLinesGetACheckpoint(t *testing.T) {
+	t.Parallel()
+	m := fsmtest.New(t)
+	m.Upgrade()
+	fsmtest.Must(m.Operator, ledger.CreateAsset, &pb.CreateAssetRequest{Code: "USD"})
+	req := &pb.CheckpointAuditRequest{Through: dropping(exportAudit(t, m, math.MaxInt64), 1).Through}
+	if _, err := fsmtest.Do(m.Operator, ledger.CheckpointAudit, req); !errors.Is(err, fault.Conflict) {
+		t.Errorf("before the line is archived: got %v, want a conflict", err)
+	}
+	dropAll(t, m)
+	fsmtest.Must(m.Operator, ledger.CheckpointAudit, req)
+}

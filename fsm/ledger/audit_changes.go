@@ -2,10 +2,10 @@ package ledger
 
 import (
 	"slices"
-	"strings"
 
 	"acquired/fsm/audit"
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
 	"acquired/fsm/internal/facts"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
@@ -45,10 +45,7 @@ func (s *auditSeen) show(l *audit.Line) *pb.AuditLine {
 		told.EntriesHash, told.Hash = "", "" // they would tell the rest, by trial
 	}
 	if much == whole && hasOnlyChanges(l) {
-		for _, c := range told.Changes {
-			told.Accounts = append(told.Accounts, c.Path)
-		}
-		told.Accounts = slices.Compact(told.Accounts)
+		told.Accounts = pathsOfChanges(told.Changes)
 	}
 	return told
 }
@@ -67,15 +64,10 @@ func (s *auditSeen) addChanges(told *pb.AuditLine, changes []*audit.Change) (int
 		intact = intact && shown == text
 		return shown
 	}
-	var sentences []string
-	if told.Details != "" {
-		sentences = append(sentences, told.Details)
-	}
 	for _, c := range changes {
-		m := c.Message(hideNames)
-		told.Changes, sentences = append(told.Changes, m), append(sentences, audit.Sentence(m))
+		told.Changes = append(told.Changes, c.Message(hideNames))
 	}
-	told.Details = strings.Join(sentences, "; ")
+	told.Details = detailsWithChanges(told.Details, told.Changes)
 	return intact
 }
 
@@ -95,7 +87,7 @@ func (s *auditSeen) seesChange(c *audit.Change, index uint64) bool {
 // isAsked reports whether a line that a search has found concerns the node that it asks about. Under a
 // former path of the node it also finds the lines of others that had this path.
 func (s *auditSeen) isAsked(l *audit.Line) bool {
-	if s.lastRenamed == 0 {
+	if s.lastRenamed == 0 && (s.account == "" || !identity.IsPrincipalPath(s.account)) {
 		return true
 	}
 	for ref := range l.Concerns() {
@@ -112,11 +104,8 @@ func (s *auditSeen) changeIsAsked(c *audit.Change, l *audit.Line) bool {
 }
 
 func (s *auditSeen) refIsAsked(ref tree.Ref, l *audit.Line) bool {
-	switch {
-	case ref.Path == s.account:
-		return true
-	case ref.Born != 0:
-		return ref.Born == s.node.Born
+	if ref.Path == s.account || ref.Born != 0 {
+		return s.means(ref, l, s.node)
 	}
 	// Lines before format 4 have only paths.
 	existed := tree.IndexOfBirth(s.node.Born) <= l.ID.Index && l.ID.Index <= s.lastRenamed

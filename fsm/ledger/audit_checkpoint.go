@@ -32,3 +32,8 @@ func checkpointAudit(tx *command.Tx, req *pb.CheckpointAuditRequest) (*pb.Checkp
 	}
 	return &pb.CheckpointAuditResponse{Index: tx.Index}, nil
 }
+
+// CheckpointText returns the text that is signed for a checkpoint.
+func CheckpointText(through *pb.AuditPosition) string {
+	return fmt.Sprintf("acquired audit checkpoint v1\nlines: %d\nhash: %s\n", through.GetLines(), through.GetHash())
+}

@@ -139,27 +139,37 @@ const maxListedBytes = 4 << 20
 
 // withEntries returns a line whose details list its entries, if they only refer to the journal.
 func (s *auditSeen) withEntries(l *audit.Line) *audit.Line {
-	rest, refers := strings.CutPrefix(l.Details, inJournal)
-	if !refers || l.Command != "ledger.transfer" {
+	if !refersToJournal(l) {
 		return l
 	}
-	var b []byte
-	found := s.entriesOf(l)
-	for i := len(found) - 1; i >= 0; i-- {
-		if b = s.appendEntry(b, &found[i]); len(b) > maxListedBytes {
-			return l
-		}
+	var made []labelledEntry
+	for _, e := range slices.Backward(s.entriesOf(l)) {
+		made = append(made, labelledEntry{e, labelsOf(s.v, &e)})
 	}
 	expanded := *l
-	expanded.Details = strings.TrimPrefix(string(b)+rest, "; ")
+	expanded.Details = detailsWithEntries(l.Details, made)
 	return &expanded
 }
 
-// appendEntry appends an entry in the words of a transfer.
-func (s *auditSeen) appendEntry(b []byte, e *entry) []byte {
-	debit, credit := accountOf(s.v, e.debit), accountOf(s.v, e.credit)
-	b = append(b, "; "+e.name+": debit "+string(debit.path)+", credit "+string(credit.path)...)
-	b = append(b, ", amount "+e.amount.Format(ScaleOf(s.v, debit.asset))...)
+func refersToJournal(l *audit.Line) bool {
+	return l.Command == "ledger.transfer" && strings.HasPrefix(l.Details, inJournal)
+}
+
+// detailsWithEntries replaces the reference to the journal with the entries, if they fit.
+func detailsWithEntries(details string, made []labelledEntry) string {
+	var b []byte
+	for i := range made {
+		if b = made[i].appendDetails(b); len(b) > maxListedBytes {
+			return details
+		}
+	}
+	return strings.TrimPrefix(string(b)+strings.TrimPrefix(details, inJournal), "; ")
+}
+
+// appendDetails appends an entry in the words of a transfer.
+func (e *labelledEntry) appendDetails(b []byte) []byte {
+	b = append(b, "; "+e.name+": debit "+string(e.labels.debit)+", credit "+string(e.labels.credit)...)
+	b = append(b, ", amount "+e.amount.Format(e.labels.scale)...)
 	if e.effective != 0 {
 		b = strconv.AppendInt(append(b, ", effective_unix_nanos "...), e.effective, 10)
 	}

@@ -14,7 +14,6 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
-	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -62,6 +61,9 @@ func checkAudit(req *pb.AuditRequest) error {
 	}
 	if req.Follow && (req.NewestFirst || req.UntilUnixNanos != 0) {
 		return fault.Invalid.New("follow cannot be combined with newest_first or an end time")
+	}
+	if req.Erasures && !proto.Equal(req, &pb.AuditRequest{Erasures: true, Cursor: req.Cursor, Limit: req.Limit}) {
+		return fault.Invalid.New("erasures can only be combined with cursor and limit")
 	}
 	_, err := parseAuditCursor(req.Cursor)
 	return err
@@ -129,7 +131,11 @@ func listAudit(v *command.Reading, req *pb.AuditRequest) (*pb.AuditResponse, err
 		return nil, err
 	}
 	start := auditStart(v, req)
-	res := auditPage(v, req, start)
+	page := auditPage
+	if getsProofs(v, req) {
+		page = provenPage
+	}
+	res := page(v, req, start)
 	dropped := archivedOf(v)
 	reaches := start.Before(endOf(dropped.index))
 	if req.NewestFirst {
@@ -151,8 +157,11 @@ func listAudit(v *command.Reading, req *pb.AuditRequest) (*pb.AuditResponse, err
 
 func auditPage(v *command.Reading, req *pb.AuditRequest, position command.ID) *pb.AuditResponse {
 	limit, _ := command.Lines(req.Limit)
-	principal := tree.RefTo(v, auditedPrincipal(req))
+	principal := resolveSearched(v, auditedPrincipal(req), req.UntilUnixNanos)
 	res, shown := &pb.AuditResponse{}, auditSeenBy(v, req)
+	if req.WithChain {
+		res.Chain = &pb.AuditChain{Auditor: shown.auditor}
+	}
 	size := 0
 	for l := range auditLines(v, req, position) {
 		switch {
@@ -192,6 +201,13 @@ func (s *auditSeen) describe(l *audit.Line, much sight) *pb.AuditLine {
 	for _, a := range l.Actors {
 		told.Actors = append(told.Actors, s.told.Of(a))
 		known = known && s.told.Known(a)
+	}
+	s.addPresentNames(told, l)
+	if l.IsSalted() && s.auditor {
+		told.Number, told.PrincipalId, told.ActorIds = l.Number, l.Born, l.ActorIDs
+	}
+	if s.auditor || s.isOwn(l) {
+		told.Credential = l.Credential
 	}
 	switch own := s.isOwn(l); {
 	case own:

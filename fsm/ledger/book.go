@@ -4,7 +4,9 @@ import (
 	"fmt"
 
 	"acquired/fsm/acl"
+	"acquired/fsm/audit"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/salt"
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
@@ -65,7 +67,7 @@ type section struct {
 }
 
 // entryBytes is enough for the record of most entries.
-const entryBytes = 112
+const entryBytes = 176
 
 // openBook gives an empty book with room for about so many entries.
 func openBook(tx *command.Tx, entries int) *book {
@@ -281,7 +283,14 @@ func (b *book) enter(kind entryKind, debit, credit *page, amount money.Amount) e
 	}
 	b.now.entries++
 	b.made++
-	b.written = kv.Append(b.written, e.fields)
+	isSalted := b.tx.Format >= audit.SaltedFormat
+	if isSalted && e.description != "" {
+		e.salt = salt.New(b.tx, e.id)
+	}
+	b.written = e.appendPermanent(b.written)
+	if isSalted {
+		b.written = entryLabels{debit.path, credit.path, debit.asset, debit.section.scale}.appendTo(b.written)
+	}
 	entries.Insert(b.tx.Tx, e)
 	if e.effective != 0 {
 		noteBackdated(b.tx, &e)

@@ -225,6 +225,7 @@ func trials() (all []trial) {
 		trying(ledger.CreateAsset, &pb.CreateAssetRequest{Code: "GBP"}),
 		trying(ledger.ClosePeriod, &pb.ClosePeriodRequest{Name: "x", UntilUnixNanos: 1}),
 		asking(ledger.ExportAudit, &pb.ExportAuditRequest{UntilUnixNanos: 1 << 62}),
+		trying(ledger.CheckpointAudit, &pb.CheckpointAuditRequest{Through: &pb.AuditPosition{Lines: 1, Hash: strings.Repeat("0", 64)}}),
 		trying(ledger.DropAudit, &pb.DropAuditRequest{Through: &pb.AuditPosition{Lines: 1, Hash: strings.Repeat("0", 64)}}),
 		trying(ledger.RotateDocumentKey, &pb.RotateDocumentKeyRequest{}))
 }

@@ -23,7 +23,7 @@ var Personal = &personal.Hook{Rules: []personal.TableRule{
 	personal.For(cheques, personal.Rule[cheque]{Kind: documentsKind, Immutable: true}),
 	personal.Named("holds", holds),
 	personal.Skip(backdatedSums, backdatedEntries, backdatedRuns),
-	personal.For(entries, personal.Rule[entry]{Kind: "journal entries", Immutable: true}),
+	journalRule,
 }}
 
 const (

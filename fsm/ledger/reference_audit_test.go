@@ -28,6 +28,7 @@ func (r *referenceRun) compareAudit(t *rapid.T) {
 			want := r.audited[i]
 			want.Counter, want.What, want.Details, want.Message, want.Accounts = l.Counter, l.What, l.Details, l.Message, l.Accounts
 			want.Hash, want.EntriesHash, want.Changes = l.Hash, l.EntriesHash, l.Changes
+			want.Number, want.PrincipalId, want.Credential = l.Number, l.PrincipalId, l.Credential
 		}
 		if len(l.Hash) != 64 || r.hashes[l.Hash] || (l.EntriesHash == "") != (l.Entries == 0) {
 			t.Fatalf("the audit goes on with %v, whose hash is none or that of another", l)

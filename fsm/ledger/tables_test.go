@@ -31,7 +31,7 @@ func TestRecordsComeBack(t *testing.T) {
 	}, (*account).fields)
 	comesBack(t, entry{
 		id: id(1), name: "x", part: 2, kind: captured, debit: id(3), credit: id(5), amount: amount(7), time: -9, effective: -11,
-		debitAfter: some, creditAfter: some, hold: "h", document: "d", of: "o", description: "why",
+		debitAfter: some, creditAfter: some, hold: "h", document: "d", of: "o", description: "why", salt: "s",
 	}, (*entry).fields)
 	comesBack(t, step{name: "x", kind: "hold", first: id(1), entries: 3, body: "b", amount: "1.00", hash: "h"}, (*step).fields)
 	comesBack(t, hold{
@@ -58,6 +58,8 @@ func TestRecordsComeBack(t *testing.T) {
 			Node: tree.Ref{Path: "/user/d", Born: 13}, Kind: "k", Name: "n", Action: "add", Audience: 2,
 			Fields: []audit.FieldChange{{Name: "f", Before: "1", After: "2"}}, Related: []tree.Ref{{Path: "/role/a", Born: 15}},
 		}},
+		Number: 17, ActorIDs: []uint64{19, 21}, Credential: "c", Seed: "s", Salts: []string{"t"},
+		Erasure: audit.Erasure{Person: 23, From: []audit.ErasedWords{{ID: id(25), Positions: []uint32{27}}}},
 	}, (*audit.Line).Fields)
 	both := posted{amount(1), amount(3)}
 	comesBack(t, backdatedSum{sumKey{id(1), 3, 5}, both}, (*backdatedSum).fields)

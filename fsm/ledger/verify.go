@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/audit"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/salt"
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
@@ -128,6 +129,8 @@ type verifier struct {
 	// covered, and lastDrop has the details of the newest line that dropped any.
 	archived                  archived
 	archivedJournal, lastDrop string
+
+	erasures audit.ErasureCheck
 }
 
 // find adds a finding.
@@ -180,12 +183,18 @@ func (c *verifier) readJournal() error {
 			c.index = e.id.Index
 		}
 		c.res.Entries++
-		c.bytes = kv.Append(c.bytes[:0], e.fields)
+		c.bytes = e.appendPermanent(c.bytes[:0])
 		if c.archived.covers(e.id.Index) {
 			c.archivedJournal = chainEntry(c.archivedJournal, c.bytes)
 		} else {
 			c.made++
+			if line.IsSalted() {
+				c.bytes = c.labelsOf(&e).appendTo(c.bytes)
+			}
 			c.sum.Write(c.bytes)
+		}
+		if salt.IsErased(e.salt) {
+			c.erasures.AddDescription(e.id, e.description)
 		}
 		c.readEntry(&e)
 		if err := c.proceed(); err != nil {
@@ -218,7 +227,32 @@ func (c *verifier) readJournal() error {
 	if c.archived.lines > 0 && !strings.Contains(c.lastDrop, c.archived.summary()) {
 		c.find("audit: no line records that the log was archived with %s", c.archived.summary())
 	}
+	c.checkErasures()
 	return nil
+}
+
+// labelsOf tolerates an unknown account, which readEntry reports.
+func (c *verifier) labelsOf(e *entry) entryLabels {
+	debit, credit := c.tallyOf(e.debit), c.tallyOf(e.credit)
+	if debit == nil || credit == nil {
+		return entryLabels{}
+	}
+	return entryLabels{debit.path, credit.path, debit.asset, c.scaleOf(debit.asset)}
+}
+
+// checkErasures requires a line for each erased value. Of archived lines, only a count is left.
+func (c *verifier) checkErasures() {
+	var archived uint64
+	for _, id := range c.erasures.Unrecorded() {
+		if c.archived.covers(id.Index) {
+			archived++
+			continue
+		}
+		c.find("audit: a value of the line or entry at %s was blanked, but no line records that erasure", id)
+	}
+	if archived != c.archived.erasedEntries {
+		c.find("journal: %d descriptions were blanked, but the archived audit lines record %d", archived, c.archived.erasedEntries)
+	}
 }
 
 // skipArchived starts the verification where the dropped audit lines end.
@@ -254,6 +288,7 @@ func (c *verifier) endCommand(l *audit.Line) {
 	if hash := l.Chained(c.head); hash != l.Hash {
 		c.find("audit line %s: the chain gives the hash %x, it says %x", at, hash, l.Hash)
 	}
+	c.erasures.AddLine(l)
 	if l.Time < c.time {
 		c.find("audit line %s: its time, %s, is before %s", at, calendar.Format(l.Time), calendar.Format(c.time))
 	}

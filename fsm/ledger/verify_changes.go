@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/audit"
 	"acquired/fsm/calendar"
+	"acquired/fsm/internal/salt"
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 )
@@ -103,7 +104,12 @@ func (c *verifier) readPeriodLine(l *audit.Line) {
 	}
 	p := c.allPeriods[c.periodsClosed-1]
 	what := audit.Clip(describePeriod(p.name, p.until), audit.MaxText)
-	if p.index != l.ID.Index || p.time != l.Time || p.principal != l.Principal || what != audit.Clip(recorded, audit.MaxText) {
+	sameWords := p.principal == l.Principal && what == audit.Clip(recorded, audit.MaxText)
+	// An erasure changes the names in the period and in its line at different times, or only in one of them.
+	if l.HasErasedWords() || salt.HasPseudonym(string(p.principal)) || salt.HasPseudonym(p.name) {
+		sameWords = strings.Contains(recorded, calendar.Format(p.until))
+	}
+	if p.index != l.ID.Index || p.time != l.Time || !sameWords {
 		c.find("audit line %s: it is to %s, what was closed at index %d is to %s, by %s at %s", l.ID.String(), l.What, p.index, what,
 			p.principal, calendar.Format(p.time))
 	}

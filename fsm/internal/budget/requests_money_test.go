@@ -78,6 +78,7 @@ func ledgerRequests(w *world) {
 	archived := mustAsk(w, ledger.ExportAudit, &pb.ExportAuditRequest{UntilUnixNanos: w.now})
 	through := &pb.AuditPosition{Lines: archived.After.GetLines() + uint64(len(archived.Lines)), Hash: archived.Lines[len(archived.Lines)-1].Line.Hash}
 	fits(w, "a whole archive file", operator, ledger.DropAudit, &pb.DropAuditRequest{Through: through})
+	simple(w, operator, ledger.CheckpointAudit, &pb.CheckpointAuditRequest{Through: through})
 }
 
 func claimRequests(w *world) {

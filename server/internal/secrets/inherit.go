@@ -2,6 +2,7 @@ package secrets
 
 import (
 	"context"
+	"crypto/rand"
 	"slices"
 	"strings"
 	"time"
@@ -39,6 +40,7 @@ func (k *Keyring) Inherit(ctx context.Context, backup *engine.Pebble, savedBy st
 	caller := call.Of(ctx).Caller
 	restored, err = fsm.Restore(backup, cluster.View, fsm.RestoreOptions{
 		By: caller, Now: now.UnixNano(), SameName: savedBy == k.config.Cluster, Resealed: command.Resealed(sealed), SavedAt: options.SavedAt,
+		Entropy: []byte(rand.Text()),
 	})
 	if err != nil {
 		return restored, err

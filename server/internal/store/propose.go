@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"time"
 
@@ -80,9 +81,14 @@ func (s *Store) Propose(entry *statev1.Entry) ([]fsm.Result, error) {
 	return s.appendEntry(r, entry)
 }
 
+const entropyBytes = 16
+
 // appendEntry is Propose for an entry that has passed all checks.
 func (s *Store) appendEntry(r *raft.Raft, entry *statev1.Entry) ([]fsm.Result, error) {
-	data, err := fsm.EncodeEntry(entry)
+	// Entries have entropy at every format, because one in flight may raise it. Older nodes ignore the field.
+	entropy := make([]byte, entropyBytes)
+	rand.Read(entropy)
+	data, err := fsm.EncodeEntry(&statev1.Entry{UnixNanos: entry.UnixNanos, Commands: entry.Commands, Entropy: entropy})
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,25 @@
+package audit
+
+import (
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+)
+
+// credentialOf names a caller's credential, without a secret. It is empty for the cluster itself.
+func credentialOf(c *command.Caller) string {
+	name := c.Method
+	switch {
+	case c.Method == command.ByAccessKey:
+		name += " " + c.Key
+	case c.Method == command.ByIssuer:
+		name += " " + c.Issuer
+	case c.Session != "":
+		name += " session " + c.Session
+	case c.Issued != 0:
+		name += " issued " + calendar.Format(c.Issued)
+	}
+	if c.Origin != "" {
+		name += " from " + c.Origin
+	}
+	return name
+}

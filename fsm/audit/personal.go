@@ -1,0 +1,155 @@
+package audit
+
+import (
+	"slices"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/internal/personal"
+	"acquired/fsm/internal/salt"
+	"acquired/fsm/kv"
+	"acquired/fsm/tree"
+)
+
+// Personal exports a person's lines, and erases the person from those that are salted.
+var Personal = &personal.Hook{
+	Identify: addFormerNames,
+	EndStep:  recordErasure,
+	Rules: []personal.TableRule{
+		personal.For(Lines, personal.Rule[Line]{
+			Kind:      "audit lines",
+			Owns:      func(_ kv.Reader, p *personal.Person, l *Line) bool { return l.isBy(p) || l.isAbout(p) },
+			Export:    exportLine,
+			Erase:     eraseLine,
+			Immutable: true,
+		}),
+		personal.For(refusalCounts, personal.Rule[refusals]{
+			Kind:  "counts of refusals",
+			Erase: eraseRefusalCount,
+		}),
+		personal.Skip(Heads, unrecorded),
+	},
+}
+
+// eraseRefusalCount keeps the count of somebody who has the person's path now.
+func eraseRefusalCount(tx *command.Tx, p *personal.Person, r *refusals) (keep bool) {
+	return !p.Held(r.principal) || !p.HeldAlone(r.principal) && tree.Find(tx, r.principal) != nil
+}
+
+// means reports whether a reference of the line is to a person.
+func (l *Line) means(p *personal.Person, ref tree.Ref) bool {
+	return ref.Born == p.ID || ref.Born == 0 && p.HeldAtIndex(ref.Path, l.ID.Index)
+}
+
+func (l *Line) isBy(p *personal.Person) bool {
+	isPerson := func(ref tree.Ref) bool { return l.means(p, ref) }
+	return isPerson(tree.Ref{Path: l.Principal, Born: l.Born}) || slices.ContainsFunc(l.ActorRefs(), isPerson)
+}
+
+func (l *Line) isAbout(p *personal.Person) bool {
+	for ref := range l.Concerns() {
+		if l.means(p, ref) {
+			return true
+		}
+	}
+	return false
+}
+
+// maxIdentifyingLines is how many of a path's oldest lines, and of its newest, are searched for names.
+const maxIdentifyingLines = 200
+
+// addFormerNames adds the names that only the log still has.
+func addFormerNames(r kv.Reader, p *personal.Person) {
+	for _, at := range p.Paths() {
+		for _, backward := range []bool{false, true} {
+			read := 0
+			for l := range ByAccount.Scan(r, at, nil, backward) {
+				for i := range l.Changes {
+					addNamesOf(&l.Changes[i], p)
+				}
+				if read++; read == maxIdentifyingLines {
+					break
+				}
+			}
+		}
+	}
+}
+
+func addNamesOf(c *Change, p *personal.Person) {
+	if c.Node.Born != p.ID {
+		return
+	}
+	for _, field := range c.Fields {
+		var add func(string)
+		switch isText := c.Kind == "annotation" && field.Name == "text"; {
+		case isText && strings.HasPrefix(c.Name, "display-name-"):
+			add = p.AddName
+		case isText && strings.HasPrefix(c.Name, "email-"):
+			add = p.AddAddress
+		case c.Kind == "Unix name" && field.Name == "name":
+			add = p.AddLogin
+		default:
+			continue
+		}
+		add(field.Before)
+		add(field.After)
+	}
+}
+
+// exportLine leaves out what a line says about others, such as the rest of a class list.
+func exportLine(_ kv.Reader, p *personal.Person, l *Line, out *personal.Record) {
+	out.Time("time", l.Time).Path("by", l.Principal).Text("command", l.Command).Text("refusal", l.Kind)
+	isOnlySubject := len(l.Accounts) == 1 && l.means(p, tree.Ref{Path: l.Accounts[0], Born: idAt(l.AccountIDs, 0)})
+	if l.isBy(p) || isOnlySubject {
+		out.Text("what", l.What).Text("details", l.Details)
+	}
+	if l.isBy(p) {
+		out.Text("credential", l.Credential)
+	}
+	isPerson := func(ref tree.Ref) bool { return l.means(p, ref) }
+	for _, c := range l.Changes {
+		if isPerson(c.Node) || slices.ContainsFunc(c.Related, isPerson) {
+			out.Text("change", Sentence(c.Message(func(name string) string { return name })))
+		}
+	}
+}
+
+// eraseLine replaces a person's words with the pseudonym. The line keeps its hash.
+func eraseLine(tx *command.Tx, p *personal.Person, l *Line) (keep bool) {
+	if !l.IsSalted() || l.Erasure.Person != 0 {
+		return true
+	}
+	finder := newWordFinder(tx, p, l)
+	var salts []string
+	var positions []uint32
+	l.eachText(func(text *string, owner uint64, change *Change) {
+		isPersonal := finder.find(text, owner, change)
+		var result strings.Builder
+		copied := 0
+		for start, end := nextErasable(*text, 0); start < end; start, end = nextErasable(*text, end) {
+			word, wordSalt := (*text)[start:end], l.saltAt(len(salts))
+			if slices.Contains(isPersonal[start:end], true) && salt.PersonOf(word) == 0 {
+				wordSalt, word = salt.Erase(wordSalt, word, p.ID)
+				result.WriteString((*text)[copied:start] + word)
+				copied = end
+				positions = append(positions, uint32(len(salts)))
+			}
+			salts = append(salts, wordSalt)
+		}
+		*text = result.String() + (*text)[copied:]
+	})
+	if len(positions) > 0 {
+		l.Seed, l.Salts = "", salts
+		NoteErased(tx, p.ID, ErasedWords{l.ID, positions})
+	}
+	return true
+}
+
+func (l *Line) saltAt(position int) string {
+	if l.HasErasedWords() {
+		return l.Salts[position]
+	}
+	derived := l.deriveSalt(position)
+	return string(derived[:])
+}
+

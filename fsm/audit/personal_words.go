@@ -1,0 +1,168 @@
+package audit
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+
+	"acquired/fsm/internal/personal"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+// wordFinder decides which parts of a line's texts identify a person. People choose their own names, so
+// a name such as "admin" must not blank what the line says about a role, a project or somebody else.
+type wordFinder struct {
+	r      kv.Reader
+	person *personal.Person
+	line   *Line
+	// isOwn is set if the line is by or about the person. A bare login then means the person too.
+	isOwn bool
+}
+
+func newWordFinder(r kv.Reader, p *personal.Person, l *Line) *wordFinder {
+	isOwn := l.isBy(p) || l.isAbout(p)
+	for _, text := range []string{l.What, l.Details, l.Message} {
+		isOwn = isOwn || p.Scrub(text, l.Time) != text
+	}
+	return &wordFinder{r, p, l, isOwn}
+}
+
+// marks has an element for each byte of a text.
+type marks []bool
+
+func (m marks) set(start, length int) {
+	for i := range length {
+		m[start+i] = true
+	}
+}
+
+// find marks the personal bytes of a text that eachText visits.
+func (f *wordFinder) find(at *string, owner uint64, change *Change) marks {
+	text, p := *at, f.person
+	found := make(marks, len(text))
+	switch {
+	case owner == p.ID:
+		markLastSegment(found, 0, text)
+		return found
+	case owner != 0 && tree.Users.Covers(path.Path(text)):
+		return found
+	}
+	isOfPerson := change != nil && change.Node.Born == p.ID
+	isOfOtherUser := change != nil && !isOfPerson && tree.Users.Covers(change.Node.Path)
+	if isOfPerson {
+		markIdentifiers(found, at, change)
+	}
+	for _, held := range p.Paths() {
+		if isOfPerson || p.HeldAtIndex(held, f.line.ID.Index) {
+			for _, start := range personal.FindWord(text, string(held)) {
+				markLastSegment(found, start, string(held))
+			}
+		}
+	}
+	isOwn := f.isOwn && !isOfOtherUser
+	for _, name := range p.Words() {
+		switch isDistinctive := strings.ContainsAny(name, " @"); {
+		case isDistinctive && (isOwn || !p.Shares(name)):
+			f.markName(found, text, text, name)
+		case isOwn && !isFieldName(at, change):
+			f.markName(found, text, separators.Replace(text), separators.Replace(name))
+		}
+	}
+	if isOwn && change == nil && f.line.namesClient() {
+		markNetworkAddresses(found, text)
+	}
+	return found
+}
+
+func markLastSegment(found marks, offset int, p string) {
+	start := strings.LastIndexByte(p, '/') + 1
+	found.set(offset+start, len(p)-start)
+}
+
+// markIdentifiers marks the values of a person's own settings that identify the person whatever they say:
+// names, addresses, keys, and accounts at identity sources.
+func markIdentifiers(found marks, at *string, c *Change) {
+	if quote := strings.IndexByte(*at, '"'); c.Kind == "link" && at == &c.Name && quote >= 0 {
+		found.set(quote, len(found)-quote)
+	}
+	for i := range c.Fields {
+		field := &c.Fields[i]
+		isValue := at == &field.Before || at == &field.After
+		if isValue && slices.Contains([]string{"text", "name", "public_key"}, field.Name) {
+			found.set(0, len(found))
+		}
+	}
+}
+
+func isFieldName(at *string, c *Change) bool {
+	for i := 0; c != nil && i < len(c.Fields); i++ {
+		if at == &c.Fields[i].Name {
+			return true
+		}
+	}
+	return false
+}
+
+// separators lets a search find a login in "rosa-laptop" or "rosa@host". It keeps all offsets.
+var separators = strings.NewReplacer("-", " ", "_", " ", "@", " ", ".", " ")
+
+// parsedWords are those by which the ledger recognizes lines. They may also be somebody's initials.
+var parsedWords = strings.Fields(`archive asked audit by change close create descriptions drop each entries erased
+	for hash in journal last log made member open period refused request scale see the time to transfers up`)
+
+// markName marks where searched, a form of text with the same offsets, has a name.
+func (f *wordFinder) markName(found marks, text, searched, name string) {
+	isParsed := !slices.ContainsFunc(strings.Fields(personal.Fold(name)), func(word string) bool {
+		return !slices.Contains(parsedWords, word)
+	})
+	if isParsed {
+		return
+	}
+	for _, start := range personal.FindWord(searched, name) {
+		end := start + len(name)
+		isAsset := strings.HasPrefix(text[end:], ", scale ")
+		isAmount := isDigits(name) && strings.HasSuffix(text[:start], "amount ")
+		if !isAsset && !isAmount && !f.namesOtherNode(text, start) {
+			found.set(start, len(name))
+		}
+	}
+}
+
+// namesOtherNode reports whether the word at an offset ends the path of a user, a role or a node that
+// still exists. The person's own paths are marked separately.
+func (f *wordFinder) namesOtherNode(text string, offset int) bool {
+	start, end := offset, offset
+	for start > max(0, offset-path.MaxLength) && (inWord[text[start-1]] || text[start-1] == '/') {
+		start--
+	}
+	for end < min(len(text), offset+path.MaxSegment) && inWord[text[end]] {
+		end++
+	}
+	p, err := path.Parse(text[start:end])
+	if err != nil || text[start] != '/' {
+		return false
+	}
+	return tree.Users.Covers(p) || tree.Roles.Covers(p) || tree.Find(f.r, p) != nil
+}
+
+// namesClient reports whether an IP address in the line is a person's, and not a setting.
+func (l *Line) namesClient() bool {
+	return strings.Contains(l.Command, "login") || strings.Contains(l.What, "login") || l.Command == "system.record_backup"
+}
+
+// markNetworkAddresses marks IP addresses.
+func markNetworkAddresses(found marks, text string) {
+	offset := 0
+	for word := range strings.SplitSeq(text, " ") {
+		address := strings.Trim(word, `,;()"`)
+		_, notAddress := netip.ParseAddr(address)
+		_, notEndpoint := netip.ParseAddrPort(address)
+		_, notNetwork := netip.ParsePrefix(address)
+		if notAddress == nil || notEndpoint == nil || notNetwork == nil {
+			found.set(offset, len(word))
+		}
+		offset += len(word) + 1
+	}
+}

@@ -1,0 +1,147 @@
+package ledger
+
+import (
+	"encoding/hex"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/audit"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	pb "acquired/proto/acquired/v1"
+)
+
+// getsProofs reports whether a query returns consecutive lines in full, which its caller can verify.
+func getsProofs(v *command.Reading, req *pb.AuditRequest) bool {
+	isFiltered := !req.All || req.Account != "" || req.Principal != "" || req.NewestFirst || req.UntilUnixNanos != 0
+	return req.Erasures || req.WithChain && !isFiltered && acl.IsAuditor(v)
+}
+
+// provenPage is auditPage with a proof for each line.
+func provenPage(v *command.Reading, req *pb.AuditRequest, position command.ID) *pb.AuditResponse {
+	res := &pb.AuditResponse{Chain: &pb.AuditChain{Auditor: acl.IsAuditor(v)}}
+	lines := audit.Erasures.Scan(v, audit.TheHead, position, false)
+	if !req.Erasures {
+		lines = auditsBehind(v, position)
+		head, _ := audit.Heads.Get(v, audit.TheHead)
+		res.Chain.Head = &pb.AuditPosition{Lines: head.Lines, Hash: hex.EncodeToString([]byte(head.Hash))}
+	}
+	limit, _ := command.Lines(req.Limit)
+	var previous audit.Head
+	size, records := 0, 0
+	for l := range lines {
+		if len(res.Lines) == limit || records >= maxAuditLooks {
+			res.Cursor = position.String()
+			break
+		}
+		if len(res.Lines) == 0 || req.Erasures {
+			previous = chainBefore(v, l.ID)
+		}
+		line, proof := prove(&l, previous.Hash, labelledEntriesOf(v, &l))
+		size += proto.Size(line) + proto.Size(proof)
+		if size > maxAnswerBytes && len(res.Lines) > 0 {
+			res.Cursor = position.String()
+			break
+		}
+		// Older lines store no number. They can be counted from the start of the log.
+		if !l.IsSalted() && (previous.Lines > 0 || previous.Hash == "") {
+			line.Number = previous.Lines + 1
+		}
+		res.Lines = append(res.Lines, line)
+		res.Chain.Proofs = append(res.Chain.Proofs, proof)
+		records += 1 + len(proof.Entries)
+		position = l.ID
+		previous = audit.Head{Hash: l.Hash, Lines: line.Number}
+	}
+	return res
+}
+
+// chainBefore returns the end of the chain before a line. Lines is 0 if it is unknown.
+func chainBefore(r kv.Reader, id command.ID) audit.Head {
+	if l, ok := first(audit.Lines.Before(r, id)); ok {
+		return audit.Head{Hash: l.Hash, Lines: l.Number}
+	}
+	dropped := archivedOf(r)
+	return audit.Head{Hash: dropped.hash, Lines: dropped.lines}
+}
+
+type labelledEntry struct {
+	entry
+	labels entryLabels
+}
+
+// labelledEntriesOf returns the entries of a line, oldest first.
+func labelledEntriesOf(r kv.Reader, l *audit.Line) (made []labelledEntry) {
+	if l.Entries == 0 {
+		return nil
+	}
+	for e := range entries.Before(r, l.ID) {
+		made = append(made, labelledEntry{e, labelsOf(r, &e)})
+		if len(made) == int(l.Entries) {
+			break
+		}
+	}
+	slices.Reverse(made)
+	return made
+}
+
+// prove returns a line as an auditor sees it, and the rest of what its hash covers.
+func prove(l *audit.Line, previous string, made []labelledEntry) (*pb.AuditLine, *pb.AuditProof) {
+	exported := l.Export()
+	line := exported.Line
+	proof := &pb.AuditProof{
+		Previous: hex.EncodeToString([]byte(previous)), Details: line.Details, Accounts: line.Accounts,
+		AccountIds: exported.AccountIds, Changes: exported.Changes, Salts: exported.Salts, Erasure: exported.Erasure,
+	}
+	for i := range made {
+		proof.Entries = append(proof.Entries, made[i].export())
+	}
+	line.PrincipalId = l.Born
+	if refersToJournal(l) {
+		line.Details = detailsWithEntries(l.Details, made)
+	}
+	line.Details = detailsWithChanges(line.Details, line.Changes)
+	if hasOnlyChanges(l) {
+		line.Accounts = pathsOfChanges(line.Changes)
+	}
+	return line, proof
+}
+
+func detailsWithChanges(details string, changes []*pb.AuditChange) string {
+	var sentences []string
+	if details != "" {
+		sentences = append(sentences, details)
+	}
+	for _, c := range changes {
+		sentences = append(sentences, audit.Sentence(c))
+	}
+	return strings.Join(sentences, "; ")
+}
+
+func pathsOfChanges(changes []*pb.AuditChange) (paths []string) {
+	for _, c := range changes {
+		paths = append(paths, c.Path)
+	}
+	return slices.Compact(paths)
+}
+
+func (e *labelledEntry) export() *pb.AuditEntry {
+	return &pb.AuditEntry{
+		Index: e.id.Index, Counter: e.id.Counter, Id: e.name, Part: e.part, Kind: entryKinds[e.kind],
+		Debit:  exportSide(string(e.labels.debit), e.debit, &e.debitAfter),
+		Credit: exportSide(string(e.labels.credit), e.credit, &e.creditAfter),
+		Amount: e.amount.Format(0), Asset: e.labels.asset, Scale: uint32(e.labels.scale), Effective: e.effective,
+		Hold: e.hold, Document: e.document, Of: e.of, Description: e.description, Salt: hex.EncodeToString([]byte(e.salt)),
+	}
+}
+
+func exportSide(at string, id command.ID, after *counters) *pb.AuditAccount {
+	return &pb.AuditAccount{
+		Path: at, Index: id.Index, Counter: id.Counter,
+		DebitsPending: after.debitsPending.Format(0), DebitsPosted: after.debitsPosted.Format(0),
+		CreditsPending: after.creditsPending.Format(0), CreditsPosted: after.creditsPosted.Format(0),
+	}
+}

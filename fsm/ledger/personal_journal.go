@@ -1,0 +1,51 @@
+package ledger
+
+import (
+	"acquired/fsm/audit"
+	"acquired/fsm/command"
+	"acquired/fsm/internal/personal"
+	"acquired/fsm/internal/salt"
+	"acquired/fsm/kv"
+)
+
+// journalRule exports and erases the journal. Only an entry's description can be erased.
+var journalRule = personal.For(entries, personal.Rule[entry]{
+	Kind: "journal entries", Owns: describesPerson, Export: exportEntry, Erase: eraseDescription, Immutable: true,
+})
+
+// describesPerson reports whether an entry's description names a person. A bare login counts only if the
+// person made the entry.
+func describesPerson(r kv.Reader, p *personal.Person, e *entry) bool {
+	if e.description == "" {
+		return false
+	}
+	if p.Scrub(e.description, e.time) != e.description {
+		return true
+	}
+	if p.ScrubOwn(e.description) == e.description {
+		return false
+	}
+	l, _ := first(auditsBehind(r, e.id))
+	return l.ID.Index == e.id.Index && l.Born == p.ID
+}
+
+func exportEntry(r kv.Reader, _ *personal.Person, e *entry, out *personal.Record) {
+	labels := labelsOf(r, e)
+	out.Time("time", e.time).Text("id", e.name).Text("kind", entryKinds[e.kind])
+	out.Path("debit", labels.debit).Path("credit", labels.credit)
+	out.Text("amount", e.amount.Format(labels.scale)+" "+labels.asset).Text("description", e.description)
+}
+
+func eraseDescription(tx *command.Tx, p *personal.Person, e *entry) (keep bool) {
+	if len(e.salt) != salt.Size || !describesPerson(tx, p, e) {
+		return true
+	}
+	e.salt, e.description = salt.Erase(e.salt, e.description, p.ID)
+	audit.NoteErased(tx, p.ID, audit.ErasedWords{ID: e.id, Positions: []uint32{0}})
+	// Verify compares a hold with the entry that placed it.
+	if h, ok := findHold(tx, e.hold); ok && h.id == e.id {
+		h.description = e.description
+		holds.Put(tx.Tx, h)
+	}
+	return true
+}
