@@ -17,11 +17,22 @@ func printAudit(w io.Writer, answer *pb.AuditResponse) {
 	cli.Row(w, "INDEX", "TIME", "PRINCIPAL", "COMMAND", "REFUSED", "ENTRIES", "WHAT")
 	for _, line := range answer.Lines {
 		for _, what := range auditRows(line) {
-			cli.Row(w, cli.Number(line.Index), cli.FormatNanos(line.UnixNanos), cli.OrDash(line.Principal), line.Command,
+			cli.Row(w, cli.Number(line.Index), cli.FormatNanos(line.UnixNanos), principalOf(line), line.Command,
 				cli.OrDash(line.Refusal), cli.Number(uint64(line.Entries)), cli.OrDash(what))
 		}
 	}
 	cli.RowCursor(w, answer.Cursor)
+}
+
+// principalOf says who did it, and what has become of that name.
+func principalOf(line *pb.AuditLine) string {
+	switch {
+	case line.PrincipalNow == "":
+		return cli.OrDash(line.Principal)
+	case strings.HasPrefix(line.PrincipalNow, line.Principal+" "):
+		return line.PrincipalNow
+	}
+	return line.Principal + " (now " + line.PrincipalNow + ")"
 }
 
 // auditRows returns the last column of a line's rows. The first has the summary and the request, which
@@ -65,24 +76,24 @@ It includes refused attempts, and starts with the oldest line. An auditor sees a
 the changes of paths on which they have Read or Admin, and money as in ledger audit.
 
 With --follow it prints a JSON object for each line and waits for new ones, until it is interrupted.
-Each object has a cursor, from which --cursor continues.`,
+Each object has a cursor, from which --cursor continues. An auditor gets numbered lines with proofs,
+which audit verify checks offline.`,
 		Example: `  acquired audit --path /role/admin --newest-first --limit 20
   acquired audit --principal /user/alice --from -7d -o json
   acquired audit -f --cursor-file audit.cursor`,
 		Flags: map[string]string{"path=account": "only lines that concern this path, also under its former names (default: all)"},
 	})
-	follower := &auditFollower{cmd: cmd, request: request}
 	cmd.Flags().BoolVarP(&request.Follow, "follow", "f", false, "print JSON lines, and wait for new ones")
-	cmd.Flags().StringVar(&follower.cursorFile, "cursor-file", "", "with --follow, keep the position in this file, and continue from it if it exists")
+	cmd.Flags().String("cursor-file", "", "with --follow, keep the position in this file, and continue from it if it exists")
 	cli.Check(cmd, func(cmd *cobra.Command, _ []string) error { return checkFollow(cmd, request.Follow) })
 	list := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if request.Follow {
-			return follower.run(g)
+			return followAudit(g, cmd)
 		}
 		return list(cmd, args)
 	}
-	cmd.AddCommand(auditArchiveCommand(g), auditVerifyCommand(g))
+	cmd.AddCommand(auditArchiveCommand(g), auditPruneCommand(g), auditVerifyCommand(g))
 	return cmd
 }
 
@@ -130,7 +141,7 @@ func auditCommand(g *cli.Globals, request *pb.AuditRequest, v cli.Verb) *cobra.C
 			fmt.Fprintf(w, "Lines up to %s are in the archive.\n\n", cli.FormatNanos(until))
 		}
 		if wide {
-			const shows = "index unix_nanos principal actors request=request_id command refused=refusal entries what details message"
+			const shows = "index unix_nanos principal actors request=request_id command refused=refusal entries what details message credential principal_now"
 			cli.Answer{Message: answer.ProtoReflect(), Shows: shows}.Table(w)
 			return
 		}
@@ -147,7 +158,7 @@ func auditCommand(g *cli.Globals, request *pb.AuditRequest, v cli.Verb) *cobra.C
 		return nil
 	}
 	cmd = v.With(g, request)
-	cmd.Flags().BoolVar(&wide, "wide", false, "also show the acting principals, the request id and the reason for each refusal")
+	cmd.Flags().BoolVar(&wide, "wide", false, "also show the acting principals, the request id, the reason for each refusal and the credential")
 	checkRange(cmd)
 	return cmd
 }

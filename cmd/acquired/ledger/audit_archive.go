@@ -12,7 +12,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster/backup"
 	"acquired/cmd/acquired/internal/datehelp"
-	"acquired/proto/fault"
+	pb "acquired/proto/acquired/v1"
 )
 
 type archivedAudit backup.Archived
@@ -36,13 +36,9 @@ file that was archived last. If it is interrupted, run it again. It requires Adm
   acquired audit archive s3://backups/audit --until 2027-01-01 --s3 https://s3.example.org --key-file s3.key`,
 		Args: cli.Arguments(1, 1, "DESTINATION"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			now := time.Now()
-			nanos, err := cli.ParseInstant("until", until, now)
+			nanos, err := parsePastUntil(until)
 			if err != nil {
 				return err
-			}
-			if nanos <= 0 || nanos > now.UnixNano() {
-				return cli.Usage("--until %q is not a time in the past, such as -400d or 2027-01-01", until)
 			}
 			to, err := flags.Open(args[0])
 			if err != nil {
@@ -64,48 +60,66 @@ file that was archived last. If it is interrupted, run it again. It requires Adm
 	return cmd
 }
 
-type verifiedAudit struct {
-	Archive backup.Archived `json:"archive"`
-	// Lines are those that the cluster has.
-	Lines uint64 `json:"lines"`
-	Head  string `json:"head"`
+func parsePastUntil(until string) (int64, error) {
+	now := time.Now()
+	nanos, err := cli.ParseInstant("until", until, now)
+	if err == nil && (nanos <= 0 || nanos > now.UnixNano()) {
+		return 0, cli.Usage("--until %q is not a time in the past, such as -400d or 2027-01-01", until)
+	}
+	return nanos, err
+}
+
+type prunedAudit struct {
+	Files uint64 `json:"files"`
+	// Pruned includes the lines of earlier runs.
+	Pruned uint64 `json:"pruned"`
 }
 
 // Table implements cli.Shape.
-func (v verifiedAudit) Table(w io.Writer) {
-	fmt.Fprintf(w, "The audit log is intact: %s in %s of the archive, and %d in the cluster\n",
-		cli.Count(v.Archive.Lines, "line"), cli.Count(v.Archive.Files, "file"), v.Lines)
-	cli.Row(w, "head", cli.OrDash(v.Head))
+func (p prunedAudit) Table(w io.Writer) {
+	fmt.Fprintf(w, "Deleted %s; the audit log now starts with line %d\n", cli.Count(p.Files, "file"), p.Pruned+1)
 }
 
-func auditVerifyCommand(g *cli.Globals) *cobra.Command {
+func auditPruneCommand(g *cli.Globals) *cobra.Command {
 	var flags backup.DestinationFlags
+	var until string
 	cmd := &cobra.Command{
-		Use:   "verify ARCHIVE",
-		Short: "Verify the hash chain of the audit log, including its archive",
-		Long: `verify runs ledger verify, and then follows the hash chain through the files of audit archive, back
-to the first line. It exits with status 1 if a file is missing or a line was changed. It requires
-Read on /account.`,
-		Example: "  acquired audit verify /srv/audit",
+		Use:   "prune ARCHIVE --until TIME",
+		Short: "Delete the oldest files of the audit archive",
+		Long: `prune verifies the archive, and permanently deletes the files that have only lines before a time.
+It leaves a signed checkpoint, from which audit verify starts, and the audit log records the deletion.
+If it is interrupted, run it again. It requires Admin on /.`,
+		Example: "  acquired audit prune /srv/audit --until -3650d",
 		Args:    cli.Arguments(1, 1, "ARCHIVE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			nanos, err := parsePastUntil(until)
+			if err != nil {
+				return err
+			}
 			from, err := flags.Open(args[0])
 			if err != nil {
 				return err
 			}
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				live, err := verifyLedger(client.WithRead(ctx, client.Latest), c.Ledger, "", cmd.ErrOrStderr())
-				if err != nil {
-					return nil, err
-				}
-				if len(live.Findings) > 0 {
-					return nil, cli.WithHint(fault.Conflict.New("%s: %s", live.Node, live.Findings[0]), "acquired ledger verify %s", live.Node)
-				}
-				archive, err := backup.VerifyAudit(ctx, from, live.archived)
-				return verifiedAudit{archive, live.Lines, live.Head}, err
+				return pruneAudit(client.WithRead(ctx, client.Latest), c.Ledger, from, nanos)
 			})
 		},
 	}
+	cmd.Flags().StringVar(&until, "until", "", "delete the lines before this time, such as -3650d or 2027-01-01"+datehelp.End)
+	cli.RequireFlag(cmd, "until")
 	flags.Register(cmd.Flags())
 	return cmd
+}
+
+func pruneAudit(ctx context.Context, api pb.LedgerClient, from backup.Destination, until int64) (cli.Shape, error) {
+	emptyBatch, err := api.ExportAudit(ctx, &pb.ExportAuditRequest{UntilUnixNanos: 1})
+	if err != nil {
+		return nil, err
+	}
+	archive, err := backup.OpenAudit(ctx, api, from, emptyBatch.After)
+	if err != nil {
+		return nil, err
+	}
+	files, err := archive.Prune(ctx, until)
+	return prunedAudit{files, archive.Pruned}, err
 }

@@ -45,7 +45,7 @@ func ArchiveAudit(ctx context.Context, api pb.LedgerClient, to Destination, unti
 		}
 		// A mistyped path or an unmounted disk would otherwise get the only copy of the lines.
 		if done.Files == 0 && batch.After.GetLines() > 0 && !force {
-			if _, err := verifyAuditFile(ctx, to, batch.After); err != nil {
+			if err := checkArchiveEnd(ctx, to, batch.After); err != nil {
 				return done, cli.WithHint(err, "use the same destination as last time, or add --force to continue without the earlier files")
 			}
 		}
@@ -71,6 +71,14 @@ func ArchiveAudit(ctx context.Context, api pb.LedgerClient, to Destination, unti
 	}
 }
 
+func checkArchiveEnd(ctx context.Context, to Destination, end *pb.AuditPosition) error {
+	if _, err := readCheckpoint(ctx, to, end); err == nil {
+		return nil
+	}
+	_, err := verifyAuditFile(ctx, to, end)
+	return err
+}
+
 func encodeAudit(batch *pb.ExportAuditResponse) ([]byte, error) {
 	messages := []proto.Message{batch.After}
 	for _, line := range batch.Lines {
@@ -91,7 +99,8 @@ func encodeAudit(batch *pb.ExportAuditResponse) ([]byte, error) {
 	return content.Bytes(), err
 }
 
-// VerifyAudit follows the hash chain through an archive, from a position back to the first line.
+// VerifyAudit follows the hash chain through an archive, from a position back to the first line. It has
+// no cluster to ask about checkpoints and erasures: see OpenAudit.
 func VerifyAudit(ctx context.Context, from Destination, end *pb.AuditPosition) (Archived, error) {
 	found := Archived{Lines: end.GetLines()}
 	for ; end.GetLines() > 0; found.Files++ {
@@ -105,19 +114,24 @@ func VerifyAudit(ctx context.Context, from Destination, end *pb.AuditPosition) (
 
 // verifyAuditFile verifies the file that ends at a position, and returns the position that it follows.
 func verifyAuditFile(ctx context.Context, from Destination, end *pb.AuditPosition) (*pb.AuditPosition, error) {
+	return visitAuditFile(ctx, from, end, func(*audit.Line) {})
+}
+
+// visitAuditFile is verifyAuditFile, and passes each line to visit.
+func visitAuditFile(ctx context.Context, from Destination, end *pb.AuditPosition, visit func(*audit.Line)) (*pb.AuditPosition, error) {
 	file, err := from.open(ctx, auditFile(end))
 	if err != nil {
 		return nil, fault.Conflict.New("cannot read %s, with the audit lines up to %d: %v", auditFile(end), end.Lines, err)
 	}
 	defer file.Close()
-	start, err := readAudit(file, end)
+	start, err := readAudit(file, end, visit)
 	if err != nil {
 		return nil, fault.Conflict.New("%s is damaged: %v", auditFile(end), err)
 	}
 	return start, nil
 }
 
-func readAudit(file io.Reader, end *pb.AuditPosition) (*pb.AuditPosition, error) {
+func readAudit(file io.Reader, end *pb.AuditPosition, visit func(*audit.Line)) (*pb.AuditPosition, error) {
 	content, err := gzip.NewReader(file)
 	if err != nil {
 		return nil, err
@@ -130,9 +144,13 @@ func readAudit(file io.Reader, end *pb.AuditPosition) (*pb.AuditPosition, error)
 	at := proto.CloneOf(start)
 	for lines.Scan() && lines.Err() == nil { // after a read error, the last line is incomplete
 		var line pb.ExportedAuditLine
-		if at.Lines++; protojson.Unmarshal(lines.Bytes(), &line) != nil || !audit.Follows(&line, at.Hash) {
+		at.Lines++
+		err := protojson.Unmarshal(lines.Bytes(), &line)
+		imported, follows := audit.Import(&line, at.Hash)
+		if err != nil || !follows {
 			return nil, fmt.Errorf("audit line %d does not match its hash", at.Lines)
 		}
+		visit(&imported)
 		at.Hash = line.Line.Hash
 	}
 	if err := lines.Err(); err != nil {

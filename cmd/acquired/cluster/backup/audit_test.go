@@ -12,8 +12,10 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"acquired/client"
+	"acquired/fsm/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/servertest"
 )
@@ -95,6 +97,45 @@ func TestAuditArchive(t *testing.T) {
 		}
 		if forced := must(ArchiveAudit(ctx, api, elsewhere, math.MaxInt64, true)); forced.Files != 1 {
 			t.Errorf("with force: archived %+v, want 1 file", forced)
+		}
+	})
+}
+
+func TestPruneAudit(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		api, dir := servertest.Start(t, servertest.Options{Nodes: 1}).Operator().Ledger, t.TempDir()
+		ctx := client.WithRead(t.Context(), client.Latest)
+		open := func() (*AuditArchive, error) {
+			return OpenAudit(ctx, api, folder(dir), must(api.ExportAudit(ctx, &pb.ExportAuditRequest{UntilUnixNanos: 1})).After)
+		}
+		for _, code := range []string{"USD", "EUR", "CHF"} {
+			time.Sleep(time.Second)
+			must(api.CreateAsset(ctx, &pb.CreateAssetRequest{Code: code}))
+			must(ArchiveAudit(ctx, api, folder(dir), math.MaxInt64, false))
+		}
+		whole := must(open())
+		middle, oldest := whole.files[1], whole.files[2]
+		deleted := must(whole.Prune(ctx, middle.time))
+		if rest := must(open()); deleted != 1 || rest.Files != 2 || rest.Pruned != oldest.end.Lines {
+			t.Fatalf("deleted %d files, which left %+v; want 1, and 2 after line %d", deleted, rest, oldest.end.Lines)
+		}
+
+		signed := string(must(readCheckpoint(ctx, folder(dir), oldest.end)))
+		edited := strings.Replace(signed, ledger.CheckpointText(oldest.end), ledger.CheckpointText(middle.end), 1)
+		for _, forged := range []string{signed, edited} {
+			must(0, folder(dir).put(ctx, checkpointFile(middle.end), strings.NewReader(forged)))
+			if _, err := open(); err == nil || !strings.Contains(err.Error(), "is not this cluster's signed checkpoint") {
+				t.Errorf("with a forged checkpoint: got %v", err)
+			}
+		}
+		must(0, folder(dir).remove(ctx, checkpointFile(middle.end)))
+
+		must(must(open()).Prune(ctx, math.MaxInt64))
+		must(api.RotateDocumentKey(ctx, &pb.RotateDocumentKeyRequest{}))
+		must(ArchiveAudit(ctx, api, folder(dir), math.MaxInt64, false))
+		if rest := must(open()); rest.Files != 1 {
+			t.Errorf("after deleting all files and archiving again: got %+v, want 1 file", rest)
 		}
 	})
 }

@@ -1,0 +1,173 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/sumdb/note"
+
+	"acquired/fsm/audit"
+	"acquired/fsm/ledger"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// A checkpoint stands in for the oldest files of an audit archive, once they are deleted.
+const (
+	checkpointPrefix = "checkpoint-"
+	maxCheckpoint    = 4096
+)
+
+func checkpointFile(at *pb.AuditPosition) string {
+	return fmt.Sprintf("%s%012d-%.16s.txt", checkpointPrefix, at.Lines, at.Hash)
+}
+
+// AuditArchive is an archive that was verified.
+type AuditArchive struct {
+	Archived
+	// Pruned is the number of lines before the archive's checkpoint, or 0.
+	Pruned uint64
+
+	api   pb.LedgerClient
+	place Destination
+	// files are newest first.
+	files []archiveFile
+}
+
+type archiveFile struct {
+	end *pb.AuditPosition
+	// time is that of the last line.
+	time int64
+}
+
+// OpenAudit follows the hash chain through an archive, from a position back to the first line or to a
+// checkpoint that the cluster has signed. It also checks that a line records each erasure.
+func OpenAudit(ctx context.Context, api pb.LedgerClient, from Destination, end *pb.AuditPosition) (*AuditArchive, error) {
+	a := &AuditArchive{api: api, place: from}
+	var erasures audit.ErasureCheck
+	at := end
+	for at.GetLines() > 0 {
+		isCheckpoint, err := a.hasCheckpoint(ctx, at)
+		if err != nil {
+			return nil, err
+		}
+		if isCheckpoint {
+			break
+		}
+		file := archiveFile{end: at}
+		at, err = visitAuditFile(ctx, from, at, func(l *audit.Line) {
+			erasures.AddLine(l)
+			file.time = l.Time
+		})
+		if err != nil {
+			return nil, err
+		}
+		a.files = append(a.files, file)
+	}
+	a.Pruned = at.GetLines()
+	a.Archived = Archived{Files: uint64(len(a.files)), Lines: end.GetLines() - a.Pruned}
+	return a, a.checkErasures(ctx, &erasures)
+}
+
+// checkErasures asks the cluster for the erasures that the archive does not record yet.
+func (a *AuditArchive) checkErasures(ctx context.Context, erasures *audit.ErasureCheck) error {
+	req := &pb.AuditRequest{Erasures: true}
+	for hasMore := erasures.Err() != nil; hasMore; hasMore = req.Cursor != "" {
+		page, err := a.api.Audit(ctx, req)
+		if err != nil {
+			return err
+		}
+		for i, proof := range page.Chain.GetProofs() {
+			if err := ledger.CheckAuditProof(page.Lines[i], proof, erasures); err != nil {
+				return fault.Conflict.New("audit line %d was changed: %v", page.Lines[i].Number, err)
+			}
+		}
+		req.Cursor = page.Cursor
+	}
+	if err := erasures.Err(); err != nil {
+		return fault.Conflict.New("the archive was changed: %v", err)
+	}
+	return nil
+}
+
+// hasCheckpoint reports whether the archive has a checkpoint at a position. One that is not valid is an error.
+func (a *AuditArchive) hasCheckpoint(ctx context.Context, at *pb.AuditPosition) (bool, error) {
+	signed, err := readCheckpoint(ctx, a.place, at)
+	if err != nil { // the file of the lines is then required
+		return false, nil
+	}
+	keys, err := a.api.DocumentKeys(ctx, &pb.DocumentKeysRequest{})
+	if err != nil {
+		return false, err
+	}
+	var verifiers []note.Verifier
+	for _, key := range keys.Keys {
+		verifier, err := note.NewVerifier(key.Verifier)
+		if err != nil {
+			return false, err
+		}
+		verifiers = append(verifiers, verifier)
+	}
+	opened, err := note.Open(signed, note.VerifierList(verifiers...))
+	if err != nil || opened.Text != ledger.CheckpointText(at) {
+		return false, fault.Conflict.New("%s is not this cluster's signed checkpoint for line %d", checkpointFile(at), at.Lines)
+	}
+	return true, nil
+}
+
+func readCheckpoint(ctx context.Context, from Destination, at *pb.AuditPosition) ([]byte, error) {
+	file, err := from.open(ctx, checkpointFile(at))
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(io.LimitReader(file, maxCheckpoint))
+}
+
+// Prune replaces the files that have only lines before a time with a checkpoint. It returns how many
+// files it deleted, and updates a.Pruned.
+func (a *AuditArchive) Prune(ctx context.Context, untilUnixNanos int64) (files uint64, err error) {
+	newest := slices.IndexFunc(a.files, func(f archiveFile) bool { return f.time < untilUnixNanos })
+	if newest >= 0 {
+		through := a.files[newest].end
+		if err := a.storeCheckpoint(ctx, through); err != nil {
+			return 0, err
+		}
+		a.Pruned = through.Lines
+	}
+	// Going by names includes what an interrupted run or a restore has left behind.
+	names, err := a.place.list(ctx, "audit-")
+	if err != nil {
+		return 0, err
+	}
+	for _, name := range names {
+		var end pb.AuditPosition
+		_, err := fmt.Sscanf(name, "audit-%d-%16s", &end.Lines, &end.Hash)
+		if err != nil || name != auditFile(&end) || end.Lines > a.Pruned {
+			continue
+		}
+		if err := a.place.remove(ctx, name); err != nil {
+			return files, err
+		}
+		files++
+	}
+	return files, nil
+}
+
+func (a *AuditArchive) storeCheckpoint(ctx context.Context, through *pb.AuditPosition) error {
+	signed, err := a.api.CheckpointAudit(ctx, &pb.CheckpointAuditRequest{Through: through})
+	if err != nil {
+		return err
+	}
+	if err := a.place.put(ctx, checkpointFile(through), strings.NewReader(signed.Note)); err != nil {
+		return fmt.Errorf("store %s: %w", checkpointFile(through), err)
+	}
+	isStored, err := a.hasCheckpoint(ctx, through)
+	if err == nil && !isStored {
+		return fault.Conflict.New("cannot read %s after storing it", checkpointFile(through))
+	}
+	return err
+}

@@ -1,0 +1,72 @@
+// Package auditcopy collects a copy of the audit log, and verifies one without the cluster. The format
+// is in docs/reference/audit-format.md.
+package auditcopy
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+)
+
+// line is one JSON object of a copy.
+type line struct {
+	Cursor string    `json:"cursor"`
+	Time   time.Time `json:"time"`
+	*pb.AuditLine
+	Proof *pb.AuditProof `json:"proof"`
+}
+
+func cursorOf(l *pb.AuditLine) string { return fmt.Sprintf("%d.%d", l.Index, l.Counter) }
+
+const restoreCommand = "cluster.restore"
+
+// isRestore reports whether a line may continue from an earlier line than the last.
+func isRestore(l *pb.AuditLine) bool { return l.Command == restoreCommand && l.Part == 0 }
+
+// appendLine appends a line as JSON. The proof may be nil.
+func appendLine(b []byte, l *pb.AuditLine, proof *pb.AuditProof) ([]byte, error) {
+	fields, err := jsonFields(l)
+	if err != nil {
+		return nil, err
+	}
+	b = fmt.Appendf(b, `{"cursor":"%s",%s`, cursorOf(l), fields)
+	if proof != nil {
+		if fields, err = jsonFields(proof); err != nil {
+			return nil, err
+		}
+		b = fmt.Appendf(b, `,"proof":{%s}`, fields)
+	}
+	return append(b, "}\n"...), nil
+}
+
+// jsonFields returns a JSON object on one line, without its braces.
+func jsonFields(m proto.Message) ([]byte, error) {
+	object, err := cli.Answer{Message: m.ProtoReflect()}.MarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return bytes.ReplaceAll(object[1:len(object)-1], []byte("\n"), nil), nil // strings have theirs escaped
+}
+
+// parseLine ignores unknown fields, which a log shipper may have added.
+func parseLine(text []byte) (*line, error) {
+	l := &line{AuditLine: new(pb.AuditLine)}
+	if err := json.Unmarshal(text, l); err != nil {
+		return nil, fmt.Errorf("not a line of audit -f: %w", err)
+	}
+	if l.Proof == nil {
+		return nil, errors.New("the line has no proof: collect the log as an auditor, without --path or --principal")
+	}
+	if l.Cursor != cursorOf(l.AuditLine) {
+		return nil, errors.New("the cursor does not match the index and counter")
+	}
+	l.UnixNanos = l.Time.UnixNano()
+	return l, nil
+}

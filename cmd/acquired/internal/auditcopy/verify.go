@@ -1,0 +1,137 @@
+package auditcopy
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+
+	"acquired/cmd/acquired/cli"
+	"acquired/fsm/audit"
+	"acquired/fsm/ledger"
+)
+
+type verifier struct {
+	Report
+	// numbers has the number of each line so far, by its hash.
+	numbers map[string]uint64
+	books   books
+	// backups has the books after each line from which a restore continues, by its hash. They are nil
+	// until that line is reached.
+	backups  map[string]books
+	erasures audit.ErasureCheck
+}
+
+// Verify checks the files of a copy, which must start with the line of a number.
+func Verify(files []string, firstLine uint64) (Report, error) {
+	v := &verifier{
+		Report:  Report{FirstLine: firstLine, LastLine: firstLine - 1, Restores: []Restore{}, Erasures: []Erasure{}},
+		numbers: make(map[string]uint64), books: make(books), backups: make(map[string]books),
+	}
+	for _, pass := range []func(text []byte) error{v.findBackup, v.add} {
+		for _, file := range files {
+			if err := readLines(file, pass); err != nil {
+				return Report{}, err
+			}
+		}
+	}
+	if len(v.numbers) == 0 {
+		return Report{}, errors.New("the copy has no lines")
+	}
+	if err := v.erasures.Err(); err != nil {
+		return Report{}, fmt.Errorf("%w: the copy was changed, or audit -f has not reached the end of the log", err)
+	}
+	v.Balances = v.books.balances()
+	return v.Report, nil
+}
+
+func (v *verifier) findBackup(text []byte) error {
+	if !bytes.Contains(text, []byte(restoreCommand)) {
+		return nil
+	}
+	l, err := parseLine(text)
+	if err == nil && isRestore(l.AuditLine) {
+		v.backups[l.Proof.Previous] = nil
+	}
+	return err
+}
+
+func (v *verifier) add(text []byte) error {
+	l, err := parseLine(text)
+	if err != nil {
+		return err
+	}
+	if err := ledger.CheckAuditProof(l.AuditLine, l.Proof, &v.erasures); err != nil {
+		return fmt.Errorf("audit line %d was changed: %w", l.Number, err)
+	}
+	if _, isRepeated := v.numbers[l.Hash]; isRepeated { // after a crash of the collector
+		return nil
+	}
+	if isRestore(l.AuditLine) {
+		if err := v.goBack(l); err != nil {
+			return err
+		}
+	}
+	if err := v.checkOrder(l); err != nil {
+		return err
+	}
+	v.LastLine++
+	v.Head = l.Hash
+	v.numbers[l.Hash] = v.LastLine
+	for _, e := range l.Proof.Entries {
+		if err := v.books.apply(e, v.FirstLine > 1); err != nil {
+			return fmt.Errorf("audit line %d: %w", v.LastLine, err)
+		}
+	}
+	if _, isBackup := v.backups[l.Hash]; isBackup {
+		v.backups[l.Hash] = maps.Clone(v.books)
+	}
+	v.reportErasure(l)
+	return nil
+}
+
+func (v *verifier) checkOrder(l *line) error {
+	// A line from before format 5 may have no number.
+	isNext := l.Number == 0 || l.Number == v.LastLine+1
+	isFirst := len(v.numbers) == 0
+	switch {
+	case isFirst && (!isNext || (l.Proof.Previous == "") != (v.FirstLine == 1)):
+		return fmt.Errorf("the copy starts with audit line %d, not %d: if you began to collect there, pass --first-line", l.Number, v.FirstLine)
+	case !isFirst && (!isNext || l.Proof.Previous != v.Head):
+		return fmt.Errorf("audit line %d does not follow line %d: lines are missing, reordered or rewritten", l.Number, v.LastLine)
+	}
+	return nil
+}
+
+// goBack returns to the last line of the backup that a line has restored.
+func (v *verifier) goBack(l *line) error {
+	previous, before := l.Proof.Previous, v.LastLine
+	switch saved := v.backups[previous]; {
+	case len(v.numbers) == 0:
+	case saved != nil:
+		v.LastLine, v.books = v.numbers[previous], maps.Clone(saved)
+	case l.Number > 0 && l.Number <= v.FirstLine: // the backup is older than the copy
+		v.FirstLine, v.LastLine, v.books = l.Number, l.Number-1, make(books)
+	default:
+		return fmt.Errorf("audit line %d restores a backup whose last line is not in the copy", l.Number)
+	}
+	v.Head = previous
+	v.Restores = append(v.Restores, Restore{
+		Line: v.LastLine + 1, Time: cli.FormatNanos(l.UnixNanos), Principal: l.Principal,
+		Dropped: before - min(before, v.LastLine), Details: l.Proof.Details,
+	})
+	return nil
+}
+
+func (v *verifier) reportErasure(l *line) {
+	step := l.Proof.Erasure
+	if step == nil {
+		return
+	}
+	if len(v.Erasures) == 0 || v.Erasures[len(v.Erasures)-1].Person != step.PersonId {
+		v.Erasures = append(v.Erasures, Erasure{Line: v.LastLine, Time: cli.FormatNanos(l.UnixNanos), Person: step.PersonId})
+	}
+	for _, from := range step.From {
+		v.Erasures[len(v.Erasures)-1].Values += uint64(len(from.Positions))
+	}
+}
