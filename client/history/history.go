@@ -28,7 +28,7 @@ func Through(o *pb.ChangeOrigin) string {
 	case o.BeforeHistory:
 		return "before the history starts"
 	case o.Request != "":
-		return "request " + o.Request + " of " + o.AskedBy
+		return "request " + o.Request + " of " + cmp.Or(o.AskedByNow, o.AskedBy)
 	case o.Source != "" && o.Command == "source.accept_login":
 		return "a login at source " + o.Source
 	case o.Source != "":
@@ -41,6 +41,9 @@ func Through(o *pb.ChangeOrigin) string {
 	return ""
 }
 
+// author returns who made a change, by the path that she has today.
+func author(o *pb.ChangeOrigin) string { return cmp.Or(o.GetByNow(), o.GetBy()) }
+
 // Origin describes a change, such as "by /user/ada at 2027-03-01T09:00:00Z through request 12 of /user/bo".
 func Origin(o *pb.ChangeOrigin) string {
 	if o.GetBeforeHistory() {
@@ -48,7 +51,7 @@ func Origin(o *pb.ChangeOrigin) string {
 	}
 	text := "at " + Time(o.GetUnixNanos())
 	if o.GetBy() != "" {
-		text = "by " + o.By + " " + text
+		text = "by " + author(o) + " " + text
 	}
 	if through := Through(o); through != "" {
 		text += " through " + through
@@ -131,7 +134,7 @@ func ReviewRecord(row *pb.AccessReviewRow) []string {
 	granted := row.Grant.GetGranted()
 	record := []string{
 		Where(row), Who(row), Role(row), strings.Join(row.Operations, " "), Time(row.SinceUnixNanos), Time(row.Grant.GetEndUnixNanos()),
-		granted.GetBy(), Through(granted), Time(row.LastLoginUnixNanos), ReviewStatus(row),
+		author(granted), Through(granted), Time(row.LastLoginUnixNanos), ReviewStatus(row),
 	}
 	if row.Change == "" {
 		return record
@@ -140,7 +143,7 @@ func ReviewRecord(row *pb.AccessReviewRow) []string {
 	if row.Cause.GetIndex() != 0 {
 		index = strconv.FormatUint(row.Cause.Index, 10)
 	}
-	return append([]string{Time(row.Cause.GetUnixNanos()), row.Change, row.Cause.GetBy(), Through(row.Cause), index}, record...)
+	return append([]string{Time(row.Cause.GetUnixNanos()), row.Change, author(row.Cause), Through(row.Cause), index}, record...)
 }
 
 // EndOfDay returns the last instant of the day that starts at a time, or the present if that is today.

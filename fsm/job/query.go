@@ -9,6 +9,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
@@ -84,6 +85,7 @@ func describe(r kv.Reader, told *acl.Names, j *record, o *order, as sight) *pb.J
 	if as.listed {
 		d.Name, d.State, d.Outcome, d.Reason, d.Exit = o.name, stateNames[j.shownState(r)], outcomeNames[j.outcome], j.reason, j.exit
 		d.Submitter, d.Project, d.Worker = told.Of(o.who.currentPath(r)), told.Of(o.project), told.Of(j.worker.currentPath(r))
+		d.SubmitterNow = past.IfRemoved(r, told, o.who.ref())
 		d.Failures, d.Losses = j.failures, j.losses
 	}
 	if !as.money || j.price.isFree() {

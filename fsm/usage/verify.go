@@ -98,7 +98,7 @@ func (f *verifier) add(r *bill.Record) {
 	month, _ := calendar.Month(r.Key.End)
 	f.daily.Add(f.v, &s, version, r)
 	if !r.Paid {
-		f.noteReport(&s.SeriesNames, version, r.Quantities, r.Key.End)
+		f.noteReport(&s, version, r.Quantities, r.Key.End)
 	}
 	for i := range version.Metrics {
 		m, more := &version.Metrics[i], r.Quantities[i]

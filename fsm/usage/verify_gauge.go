@@ -24,16 +24,17 @@ type lastReport struct {
 }
 
 // noteReport remembers what a record says about its instance. Records come in the order of their ends.
-func (f *verifier) noteReport(s *bill.SeriesNames, version *plan.Version, quantities []*big.Int, at int64) {
+func (f *verifier) noteReport(s *bill.Series, version *plan.Version, quantities []*big.Int, at int64) {
 	if len(version.Gauges()) == 0 {
 		return
 	}
+	instance := meter.InstanceOf(&s.SeriesNames)
 	running := version.IsRunning(quantities)
 	if running {
-		f.starters[instanceAt{meter.InstanceOf(s), at}] = s.Hash()
+		f.starters[instanceAt{instance, at}] = s.ID
 	}
-	if at >= f.newest[meter.InstanceOf(s)].at {
-		f.newest[meter.InstanceOf(s)] = lastReport{at, running}
+	if at >= f.newest[instance].at {
+		f.newest[instance] = lastReport{at, running}
 	}
 }
 
@@ -47,8 +48,8 @@ func (f *verifier) noteLateFailures() {
 			continue
 		}
 		if measures, ok := s.ScaledMeasures(version.Digits); ok {
-			names := &bill.SeriesNames{Project: n.Born, Resource: one.Seen.Resource, Plan: s.Plan, Instance: s.Instance, Space: s.Space, Consumer: s.Consumer}
-			f.noteReport(names, version, version.Quantities(measures), s.End)
+			names := bill.SeriesNames{Project: n.Born, Resource: one.Seen.Resource, Plan: s.Plan, Instance: s.Instance, Space: s.Space, Consumer: s.Consumer}
+			f.noteReport(&bill.Series{ID: names.Hash(), SeriesNames: names}, version, version.Quantities(measures), s.End)
 		}
 	}
 }

@@ -129,7 +129,7 @@ func (v *visit) slurmRows(jobs []*pb.SlurmJob) (rows []jobRow) {
 		}
 		ended := j.State == "finished" || j.State == "refunded"
 		rows = append(rows, jobRow{
-			Name: "Slurm job " + cmp.Or(j.Task, j.Id), State: j.State, Project: j.Project, Title: v.titleOf(j.Project), User: v.unlessMe(users[j.User]),
+			Name: "Slurm job " + cmp.Or(j.Task, j.Id), State: j.State, Project: j.Project, Title: v.titleOf(j.Project), User: v.unlessMe(cmp.Or(j.UserNow, users[j.User])),
 			Where: strings.TrimSpace(path.Base(j.Resource) + " " + j.Partition), Why: whySlurmJob(j), Refund: refund,
 			Cost: j.Cost, Asset: j.Asset, AtMost: !ended, Submitted: cmp.Or(j.SubmitUnixNanos, j.StartUnixNanos), ended: ended,
 		})
@@ -152,7 +152,7 @@ func (v *visit) queueRows(jobs []*pb.JobDescription) (rows []jobRow, _ error) {
 	for _, j := range jobs {
 		row := jobRow{
 			Name: cmp.Or(j.Name, j.Task, j.Id), Page: address("/jobs/" + j.Id), State: cmp.Or(j.Outcome, j.State), Project: j.Project, Title: v.titleOf(j.Project),
-			User: v.unlessMe(j.Submitter), Where: strings.TrimPrefix(j.Queue, "/queue/"), Cost: j.Cost, Asset: j.Asset, Submitted: j.SubmittedUnixNanos, ended: j.State == "ended",
+			User: v.unlessMe(cmp.Or(j.SubmitterNow, j.Submitter)), Where: strings.TrimPrefix(j.Queue, "/queue/"), Cost: j.Cost, Asset: j.Asset, Submitted: j.SubmittedUnixNanos, ended: j.State == "ended",
 		}
 		if (j.State == "waiting" || j.State == "ready") && explained < maxExplainedJobs {
 			explained++

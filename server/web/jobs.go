@@ -203,7 +203,7 @@ func (l *slurmListing) search(text, person string) fetchFunc[*pb.SlurmJob] {
 		l.req.Job = text
 		return l.fetch
 	case login != "" && l.req.All:
-		l.req.User, l.req.All = login, false
+		l.req.User, l.req.All = person, false
 		return l.fetch
 	}
 	return filtered(l.fetch, maxItems, func(j *pb.SlurmJob) bool {

@@ -16,8 +16,9 @@ import (
 // pastChecked reports whether something was allowed at some time in a period, and when.
 type pastChecked struct {
 	checked
-	Spans  []cli.Answer `json:"spans"`
-	Period cli.Answer   `json:"period"`
+	Spans         []cli.Answer `json:"spans"`
+	Period        cli.Answer   `json:"period"`
+	PrincipalsNow []string     `json:"principals_now,omitempty"`
 }
 
 func (c pastChecked) Table(w io.Writer) {
@@ -53,9 +54,10 @@ func checkPast(g *cli.Globals, when *past.Flags, question checked) (err error) {
 		if err != nil {
 			return nil, err
 		}
+		when.WarnOfFormerHolders(req.Principal, answer.PrincipalsNow)
 		when.WarnOfOtherPaths(question.Path, answer.OtherPaths)
 		question.Principal, question.Allowed, question.Visible = req.Principal, answer.Allowed, answer.Visible
-		return pastChecked{question, cli.Answers(answer.Spans), cli.Answers([]*pb.HistoryPeriod{answer.Period})[0]}, nil
+		return pastChecked{question, cli.Answers(answer.Spans), cli.Answers([]*pb.HistoryPeriod{answer.Period})[0], answer.PrincipalsNow}, nil
 	})
 	if err != nil || question.Allowed {
 		return err
@@ -72,6 +74,7 @@ type pastExplanation struct {
 	// ClauseOrigins has the last change of each clause.
 	ClauseOrigins []cli.Answer `json:"clause_origins"`
 	Grants        []cli.Answer `json:"grants"`
+	PrincipalsNow []string     `json:"principals_now,omitempty"`
 
 	answer *pb.PastExplainResponse
 }
@@ -113,10 +116,11 @@ func explainPast(g *cli.Globals, when *past.Flags, about checked) (err error) {
 		if err != nil {
 			return nil, err
 		}
+		when.WarnOfFormerHolders(req.Principal, answer.PrincipalsNow)
 		about.Principal = req.Principal
 		return pastExplanation{
 			explanation: describeExplanation(about, answer.Explanation), Time: cli.FormatNanos(answer.UnixNanos), Disabled: answer.Disabled,
-			ClauseOrigins: cli.Answers(answer.ClauseOrigins), Grants: cli.Answers(answer.Grants), answer: answer,
+			ClauseOrigins: cli.Answers(answer.ClauseOrigins), Grants: cli.Answers(answer.Grants), PrincipalsNow: answer.PrincipalsNow, answer: answer,
 		}, nil
 	})
 }

@@ -61,7 +61,7 @@ func printVersions(w io.Writer, answer proto.Message) {
 		if f.ReplacedUnixNanos != 0 {
 			replaced = formatTime(f.ReplacedUnixNanos)
 		}
-		cli.Row(w, f.Version, textfile.FormatSize(f.Size), formatTime(f.CreatedUnixNanos), f.By, replaced)
+		cli.Row(w, f.Version, textfile.FormatSize(f.Size), formatTime(f.CreatedUnixNanos), cmp.Or(f.ByNow, f.By), replaced)
 	}
 	cli.RowCursor(w, res.Cursor)
 }

@@ -270,7 +270,7 @@ func printJob(w io.Writer, answer proto.Message) {
 	if j.Exit != 0 {
 		row("status", strconv.Itoa(int(j.Exit)))
 	}
-	row("submitter", j.Submitter)
+	row("submitter", cmp.Or(j.SubmitterNow, j.Submitter))
 	row("project", j.Project)
 	row("worker", j.Worker)
 	row("submitted", cli.FormatNanos(j.SubmittedUnixNanos))

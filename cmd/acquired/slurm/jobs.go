@@ -118,7 +118,7 @@ func printJobs(w io.Writer, answer proto.Message) {
 		if j.StartUnixNanos != 0 {
 			started = cli.FormatNanos(j.StartUnixNanos)
 		}
-		row(j.Resource, cmp.Or(j.Task, j.Id), j.User, j.Account, j.Project, sizeOf(j), started, timeOf(j), j.State, costOf(j), noteOf(j))
+		row(j.Resource, cmp.Or(j.Task, j.Id), cmp.Or(j.UserNow, j.User), j.Account, j.Project, sizeOf(j), started, timeOf(j), j.State, costOf(j), noteOf(j))
 	}
 	if len(res.Jobs) == 0 && res.User != "" {
 		fmt.Fprintf(w, "No jobs of the user %s are known. --all lists those of everybody in your projects.\n", cli.Printable(res.User))

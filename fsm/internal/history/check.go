@@ -23,6 +23,7 @@ var (
 type check struct {
 	*question
 	principal, path path.Path
+	subject         subject
 	operation       command.Operation
 	verdicts        []segment[verdict]
 }
@@ -47,6 +48,7 @@ func runCheck(v *command.Reading, req *pb.PastCheckRequest) (c *check, err error
 	if c.question, err = newQuestion(v, c.path, req.Period); err != nil {
 		return nil, err
 	}
+	c.subject = c.subjectOf(c.principal)
 	c.verdicts = runs(walk(c.question, c.verdictAt))
 	if len(c.verdicts) > 0 {
 		// A share may have opened a file, so "no" would be wrong.
@@ -62,15 +64,26 @@ func runCheck(v *command.Reading, req *pb.PastCheckRequest) (c *check, err error
 }
 
 func (c *check) verdictAt(v *kv.PastView, now int64) verdict {
-	holder := tree.Find(v, c.principal)
+	holder := c.subject.find(v)
 	if holder == nil || !c.knows(tree.Ref{Path: holder.Path, Born: holder.Born}) {
 		return verdict{}
 	}
-	result := verdict{born: holder.Born, pathExists: c.findAudited(v, c.path) != nil, disabled: identity.Disabled(v, c.principal)}
+	result := verdict{born: holder.Born, pathExists: c.findAudited(v, c.path) != nil, disabled: identity.Disabled(v, holder.Path)}
 	if result.pathExists {
 		result.allowed, result.visible = acl.CheckAt(v, now, holder, c.operation, c.path)
 	}
 	return result
+}
+
+// formerHolders says who the verdicts are about, unless that is the present holder of the path.
+func (c *check) formerHolders(verdicts []segment[verdict]) (names []string) {
+	for _, s := range verdicts {
+		name := c.nameNow(tree.Ref{Path: c.principal, Born: s.value.born})
+		if name != "" && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 func answerCheck(v *command.Reading, req *pb.PastCheckRequest) (*pb.PastCheckResponse, error) {
@@ -78,7 +91,7 @@ func answerCheck(v *command.Reading, req *pb.PastCheckRequest) (*pb.PastCheckRes
 	if err != nil {
 		return nil, err
 	}
-	res := &pb.PastCheckResponse{Period: c.describe(), OtherPaths: c.otherPaths(c.path)}
+	res := &pb.PastCheckResponse{Period: c.describe(), OtherPaths: c.otherPaths(c.path), PrincipalsNow: c.formerHolders(c.verdicts)}
 	for _, s := range c.verdicts {
 		res.Visible = res.Visible || s.value.visible
 		if s.value.allowed {
@@ -103,9 +116,10 @@ func answerExplain(v *command.Reading, req *pb.PastCheckRequest) (*pb.PastExplai
 	}
 	at := c.verdicts[i].from
 	then := c.past.At(at)
+	holder := c.subject.find(then)
 	res := &pb.PastExplainResponse{
-		UnixNanos: at.Time, Disabled: c.verdicts[i].value.disabled,
-		Explanation: acl.ExplainAt(then, at.Time, tree.Find(then, c.principal), c.operation, c.path),
+		UnixNanos: at.Time, Disabled: c.verdicts[i].value.disabled, PrincipalsNow: c.formerHolders(c.verdicts[i : i+1]),
+		Explanation: acl.ExplainAt(then, at.Time, holder, c.operation, c.path),
 	}
 	var held []path.Path
 	for _, clause := range res.Explanation.Clauses {
@@ -120,7 +134,7 @@ func answerExplain(v *command.Reading, req *pb.PastCheckRequest) (*pb.PastExplai
 		}
 	}
 	for _, role := range held {
-		res.Grants = append(res.Grants, c.grantOf(c.principal, role, at))
+		res.Grants = append(res.Grants, c.grantOf(holder.Path, role, at))
 	}
 	return res, nil
 }

@@ -20,8 +20,20 @@ func (q *question) originAt(m kv.Moment) *pb.ChangeOrigin {
 	return &pb.ChangeOrigin{
 		UnixNanos: m.Time, Index: cause.Index, Command: cause.Command, By: q.nameOf(cause.By),
 		Request: cause.Request, AskedBy: q.nameOf(cause.AskedBy), Source: cause.Source,
+		ByNow: q.nameNow(q.authorAt(cause.By, m)), AskedByNow: q.nameNow(q.authorAt(cause.AskedBy, m)),
 		AuditDroppedUnixNanos: audit.DroppedAt(q.present, cause.Index),
 	}
+}
+
+// authorAt returns who had a path just before the change at a moment.
+func (q *question) authorAt(p path.Path, m kv.Moment) tree.Ref {
+	if !identity.IsPrincipalPath(p) {
+		return tree.Ref{Path: p}
+	}
+	if q.authors == nil {
+		q.authors = q.present.Past(kv.Moment{Time: q.earliest}, kv.EndOf(q.present.Time))
+	}
+	return tree.RefTo(q.authors.At(m.Previous()), p)
 }
 
 // formerPath returns the path that a node had just before a moment at which it was renamed, with a view

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -158,6 +159,8 @@ type question struct {
 	period
 	past  *kv.Past
 	first kv.Moment
+	// authors is the whole history, in which authorAt looks up paths.
+	authors *kv.Past
 
 	// seesAll is set for a caller with Audit on the root.
 	seesAll  bool
@@ -221,6 +224,14 @@ func (q *question) nameOf(p path.Path) string {
 		return string(p)
 	}
 	return q.names.Of(p)
+}
+
+// nameNow is past.Now for the caller.
+func (q *question) nameNow(person tree.Ref) string {
+	if q.seesAll {
+		return past.Now(q.present, acl.NamesFor(q.present, &command.Caller{Operator: true}, q.present.Time), person)
+	}
+	return past.Now(q.present, q.names, person)
 }
 
 // errNeverThere is for a path that had no node in the period.

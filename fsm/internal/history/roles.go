@@ -28,16 +28,32 @@ func answerRoles(v *command.Reading, req *pb.PastRolesRequest) (*pb.PastRolesRes
 	if err != nil {
 		return nil, err
 	}
-	if _, err := q.auditedNodes(p); err != nil {
-		return nil, err
-	}
-	rows := q.describeRoles(p, walk(q, func(then *kv.PastView, now int64) holding {
-		n := q.findAudited(then, p)
-		if n == nil {
-			return holding{}
+	who := q.subjectOf(p)
+	pathAt := func(then *kv.PastView, _ int64) path.Path {
+		if n := who.find(then); n != nil && q.findAudited(then, n.Path) != nil {
+			return n.Path
 		}
-		return holding{person: person{n.Born, identity.Disabled(then, p)}, roles: heldRoles(then, p, now)}
-	}))
+		return ""
+	}
+	var paths []path.Path
+	for _, s := range runs(walk(q, pathAt)) {
+		if !slices.Contains(paths, s.value) {
+			paths = append(paths, s.value)
+		}
+	}
+	if len(paths) == 0 {
+		return nil, q.errNeverThere(p)
+	}
+	var rows []*pb.PastRole
+	for _, at := range paths {
+		holdings := walk(q, func(then *kv.PastView, now int64) holding {
+			if pathAt(then, now) != at {
+				return holding{}
+			}
+			return holding{person: person{tree.Find(then, at).Born, identity.Disabled(then, at)}, roles: heldRoles(then, at, now)}
+		})
+		rows = append(rows, q.describeRoles(at, holdings)...)
+	}
 	return &pb.PastRolesResponse{Period: q.describe(), Roles: rows, Incomplete: q.incomplete}, nil
 }
 

@@ -90,10 +90,12 @@ type head struct {
 	since    int64
 	index    uint64
 	isVacant bool
+	// pseudonym is only set while the name is vacant.
+	pseudonym string
 }
 
 func (h *head) fields(f kv.Fields) kv.Fields {
-	return f.Array(h.hash[:]).Int(&h.since).Uint(&h.index).Bool(&h.isVacant)
+	return f.Array(h.hash[:]).Int(&h.since).Uint(&h.index).Bool(&h.isVacant).Text(&h.pseudonym)
 }
 
 var (
@@ -128,8 +130,11 @@ func endPeriod(tx *command.Tx, p Period, leavesVacant bool) {
 	h, _ := heads.Get(tx, p.hash)
 	p.Since, p.Until = h.since, max(p.Until, h.since+1)
 	p.SinceIndex, p.UntilIndex = h.index, tx.Index
+	if p.Holder.Born == 0 {
+		p.Pseudonym = h.pseudonym
+	}
 	periods.Insert(tx.Tx, p)
-	heads.Put(tx.Tx, head{p.hash, p.Until, tx.Index, leavesVacant})
+	heads.Put(tx.Tx, head{hash: p.hash, since: p.Until, index: tx.Index, isVacant: leavesVacant})
 }
 
 // IsVacant reports whether a name was given up, and nobody has taken it since.
@@ -142,13 +147,16 @@ func IsVacant(r kv.Reader, name string) bool {
 func At(r kv.Reader, name string, at int64) Period {
 	hash := hashOf(name)
 	h, _ := heads.Get(r, hash)
-	if at < h.since {
-		for p := range endedAfter(r, hash, at) {
+	if max(at, 0) < h.since {
+		for p := range endedAfter(r, hash, max(at, 0)) {
 			return p
 		}
 	}
-	return Period{Since: h.since}
+	return Period{Since: h.since, Pseudonym: h.pseudonym}
 }
+
+// Present returns the period of a name that has not ended.
+func Present(r kv.Reader, name string) Period { return At(r, name, math.MaxInt64) }
 
 func endedAfter(r kv.Reader, hash nameHash, at int64) iter.Seq[Period] {
 	return periods.Between(r, periodKey{hash, at + 1}, periodKey{hash, math.MaxInt64})

@@ -160,6 +160,13 @@ func (f *Flags) WarnOfOtherPaths(p string, others []string) {
 	}
 }
 
+// WarnOfFormerHolders says that an answer is not about whoever has a principal's path today.
+func (f *Flags) WarnOfFormerHolders(principal string, holders []string) {
+	if len(holders) > 0 {
+		f.warn("the answer is about %s, who had %s at that time", strings.Join(holders, " and "), cmp.Or(principal, "your path"))
+	}
+}
+
 func spanCells(span *pb.HistorySpan) (from, until string) {
 	return history.Time(span.GetFromUnixNanos()), history.Time(span.GetUntilUnixNanos())
 }

@@ -46,7 +46,7 @@ type Record struct {
 	Slurm  SlurmMark
 	// Item tells apart the items of its bill that have the same days. It is 0 before format 5.
 	Item uint32
-	// Person is the Born of the principal that the consumer named when the record was counted, or 0.
+	// Person is the Born of the principal that had the consumer's name when the usage began, or 0.
 	// It is only set if the plan has a sum.
 	Person uint64
 	// Prepaid says that the command that counted it also paid for it.

@@ -19,7 +19,11 @@ type Series struct {
 // Fields is its [kv.Layout].
 func (s *Series) Fields(f kv.Fields) kv.Fields {
 	f = f.Array(s.ID[:]).Uint(&s.Project, &s.Resource).Text(&s.Plan, &s.Instance, &s.Space, &s.Consumer)
-	return f.Path(&s.ProjectPath, &s.ResourcePath)
+	f = f.Path(&s.ProjectPath, &s.ResourcePath)
+	if f.End(s.hasFirstConsumer()) {
+		return f
+	}
+	return f.Int(&s.Since).Array(s.erased[:])
 }
 
 // PlanKey returns the project and plan of the series.
@@ -46,6 +50,43 @@ func (id SeriesID) AppendKey(b []byte) []byte { return append(b, id[:]...) }
 type SeriesNames struct {
 	Project, Resource               uint64
 	Plan, Instance, Space, Consumer string
+	// Since is when the consumer's name last changed hands before the usage, or 0: see package tenure.
+	Since int64
+	// erased is the id of a consumer whose name was replaced.
+	erased ConsumerID
+}
+
+func (n *SeriesNames) hasFirstConsumer() bool { return n.Since == 0 && n.erased == ConsumerID{} }
+
+// HeldName is the name of a consumer in one of its periods.
+type HeldName struct {
+	Name  string
+	Since int64
+}
+
+// HeldName returns the consumer.
+func (n *SeriesNames) HeldName() HeldName { return HeldName{n.Consumer, n.Since} }
+
+// ConsumerID is the hash of a HeldName.
+type ConsumerID [16]byte
+
+// AppendKey implements kv.Key.
+func (id ConsumerID) AppendKey(b []byte) []byte { return append(b, id[:]...) }
+
+// ConsumerID identifies the consumer, also after EraseConsumer.
+func (n *SeriesNames) ConsumerID() ConsumerID {
+	if n.erased != (ConsumerID{}) {
+		return n.erased
+	}
+	var room [128]byte
+	hash := sha256.Sum256(append(kv.AppendUint64Key(room[:0], uint64(n.Since)), n.Consumer...))
+	return ConsumerID(hash[:])
+}
+
+// EraseConsumer replaces the consumer's name. The series keeps its id.
+func (s *Series) EraseConsumer(pseudonym string) {
+	s.erased = s.ConsumerID()
+	s.Consumer = pseudonym
 }
 
 // Hash returns the id of the series with these names.
@@ -53,6 +94,9 @@ func (n *SeriesNames) Hash() (id SeriesID) {
 	b := kv.AppendUint(kv.AppendUint(nil, n.Project), n.Resource)
 	for _, s := range [...]string{n.Plan, n.Instance, n.Space, n.Consumer} {
 		b = kv.AppendString(b, s)
+	}
+	if !n.hasFirstConsumer() {
+		b = n.erased.AppendKey(kv.AppendUint(b, uint64(n.Since)))
 	}
 	h := sha256.Sum256(b)
 	copy(id[:], h[:])

@@ -12,7 +12,7 @@ import (
 
 // Consumer says whose usage a row has. It is zero for records without a consumer.
 type Consumer struct {
-	// Person is the Born of the principal that the name stood for when the record was counted, or 0.
+	// Person is the Born of the principal that had the name when the usage began, or 0.
 	Person uint64
 	// Label stands for the name as the record has it.
 	Label command.ID
@@ -20,20 +20,23 @@ type Consumer struct {
 	IsEarly bool
 }
 
-// label numbers the name of a consumer, with the id of the first record that named it.
+// label numbers the name of a consumer in one period, with the id of the first record that named it.
 type label struct {
-	name string
-	id   command.ID
+	key bill.ConsumerID
+	bill.HeldName
+	id command.ID
 	// Records without a person are early if they ended or were counted before earlyUntil. It is 0 unless
 	// an import introduced the name before its user existed, and unmatched until first is known.
 	earlyUntil int64
 	first      uint64
+	// oldIndex is the lowest oldIndexOf among the records without a person, or 0.
+	oldIndex uint64
 }
 
 const unmatched = math.MaxInt64
 
 func (l *label) fields(f kv.Fields) kv.Fields {
-	return l.id.Fields(f.Text(&l.name)).Int(&l.earlyUntil).Uint(&l.first)
+	return l.id.Fields(f.Array(l.key[:]).Text(&l.Name)).Int(&l.Since, &l.earlyUntil).Uint(&l.first, &l.oldIndex)
 }
 
 var (
@@ -42,7 +45,7 @@ var (
 		func(person tree.Ref) schema.NodeID { return schema.NodeID(person.Born) }, 0).Filtered()
 
 	labels = kv.NewTable(&schema.Tables, "usage/label", (*label).fields,
-		func(l label) kv.StringKey { return kv.StringKey(l.name) }, 0).Filtered()
+		func(l label) bill.ConsumerID { return l.key }, 0).Filtered()
 
 	// labelsByID is a copy and not an index, so that a report can read thousands of names with one scan.
 	labelsByID = kv.NewTable(&schema.Tables, "usage/label_by_id", (*label).fields, func(l label) command.ID { return l.id }, 0)
@@ -54,8 +57,13 @@ func (c Consumer) Name(r kv.Reader) string {
 	if c.Person != 0 {
 		return string(Person(r, c.Person).Current(r))
 	}
+	return c.HeldName(r).Name
+}
+
+// HeldName returns the consumer as its records name it.
+func (c Consumer) HeldName(r kv.Reader) bill.HeldName {
 	l, _ := labelsByID.Get(r, c.Label)
-	return l.name
+	return l.HeldName
 }
 
 // Person returns a reference to the person of a record or a row.
@@ -72,7 +80,7 @@ func storePerson(tx *command.Tx, person tree.Ref) {
 
 // findConsumer returns the consumer of a record that was added.
 func findConsumer(r kv.Reader, s *bill.Series, record *bill.Record) Consumer {
-	l, _ := labels.Get(r, kv.StringKey(s.Consumer))
+	l, _ := labels.Get(r, s.ConsumerID())
 	return l.consumerOf(record)
 }
 
@@ -85,25 +93,40 @@ func (w *Writer) storeConsumer(tx *command.Tx, s *bill.Series, r *bill.Record) C
 	if s.Consumer == "" {
 		return Consumer{Person: r.Person}
 	}
-	l := w.labels[s.Consumer]
+	key := s.ConsumerID()
+	l := w.labels[key]
 	if l == nil {
-		l = labels.Ref(tx, kv.StringKey(s.Consumer))
+		l = labels.Ref(tx, key)
 	}
 	switch {
 	case l == nil:
-		l = &label{name: s.Consumer, id: r.Key.ID}
+		l = &label{key: key, HeldName: s.HeldName(), id: r.Key.ID}
 		if w.IsImporting && r.Person == 0 && !IsBackfilling(tx) { // the backfill may find a former holder's records
 			l.earlyUntil = unmatched
 		}
 		l.store(tx)
 	case l.earlyUntil == unmatched && r.Person != 0:
-		l = &label{name: l.name, id: l.id, earlyUntil: tx.Time + 1, first: r.Person}
+		l = new(*l)
+		l.earlyUntil, l.first = tx.Time+1, r.Person
 		l.store(tx)
 	}
+	if r.Person == 0 && r.Key.ID.Index < tx.Index { // the backfill adds it
+		l = l.withOldIndex(tx, oldIndexOf(tx, s, r))
+	}
 	if w.labels != nil {
-		w.labels[s.Consumer] = l
+		w.labels[key] = l
 	}
 	return l.consumerOf(r)
+}
+
+func (l *label) withOldIndex(tx *command.Tx, index uint64) *label {
+	if index == 0 || l.oldIndex != 0 && l.oldIndex <= index {
+		return l
+	}
+	changed := *l
+	changed.oldIndex = index
+	changed.store(tx)
+	return &changed
 }
 
 func (l *label) store(tx *command.Tx) {

@@ -20,7 +20,7 @@ type Writer struct {
 	buffered map[rowID]*changedRow
 	order    []*changedRow
 	// labels caches their table while rows are buffered.
-	labels  map[string]*label
+	labels  map[bill.ConsumerID]*label
 	scratch big.Int
 }
 
@@ -41,7 +41,7 @@ type changedRow struct {
 // transaction may be undone in between, unless the Writer is dropped.
 func (w *Writer) Buffer() {
 	w.buffered = make(map[rowID]*changedRow)
-	w.labels = make(map[string]*label)
+	w.labels = make(map[bill.ConsumerID]*label)
 }
 
 // Flush stores the changed rows, and ends buffering.

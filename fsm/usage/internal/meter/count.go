@@ -94,7 +94,7 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 	if options.uncharged {
 		of.Plan += plan.UnchargedSuffix
 	}
-	of.ID = of.SeriesNames.Hash()
+	batch.identifySeries(of, s, key, version, quantities)
 	hasGauges := strict && len(version.Gauges()) > 0
 	if hasGauges {
 		if others, known := batch.siblings(of); !known && len(others) >= maxSiblings {

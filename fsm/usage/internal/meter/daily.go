@@ -1,8 +1,6 @@
 package meter
 
 import (
-	"strings"
-
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
@@ -13,46 +11,7 @@ import (
 	"acquired/fsm/usage/internal/plan"
 )
 
-// This file decides which person a record belongs to, and keeps the daily sums in step with the records.
-
-// attribution is what a batch knows about the persons of its records. A Ref without a Born is nobody.
-type attribution struct {
-	// byName caches whom each consumer names now.
-	byName map[string]tree.Ref
-	// byRecord takes precedence, so that a record that is counted again does not pass to a namesake.
-	byRecord map[bill.SeenKey]tree.Ref
-}
-
-// assign fixes the person of a record that is about to be counted.
-func (a *attribution) assign(record bill.SeenKey, person tree.Ref) {
-	if a.byRecord == nil {
-		a.byRecord = make(map[bill.SeenKey]tree.Ref)
-	}
-	a.byRecord[record] = person
-}
-
-// personOf returns the person of a record that is being counted.
-func (a *attribution) personOf(tx *command.Tx, s *bill.Series, r *bill.Record) tree.Ref {
-	person, known := a.byRecord[r.Seen]
-	if known || s.Consumer == "" {
-		return person
-	}
-	person, known = a.byName[s.Consumer]
-	if known {
-		return person
-	}
-	if a.byName == nil {
-		a.byName = make(map[string]tree.Ref)
-	}
-	person = consumerOf(tx, s.Consumer, r.Key.ID)
-	a.byName[s.Consumer] = person
-	return person
-}
-
-// PresentHolder returns the principal that has a path or a Unix name now, or a zero Ref.
-func PresentHolder(v *command.Reading, consumer string) tree.Ref {
-	return consumerOf(v, consumer, command.ID{Index: v.Index})
-}
+// This file keeps the daily sums in step with the records.
 
 // addToDailySums also sets the record's person, so it must be called before the record is stored.
 func (batch *Batch) addToDailySums(s *bill.Series, version *plan.Version, r *bill.Record) {
@@ -121,21 +80,21 @@ func BackfillDailySums(tx *command.Tx) (done bool) {
 }
 
 // personOfOldRecord returns the person of a record from before daily.Format. A cap or a payment may have
-// noted her. Otherwise it is whoever has the name now, unless she is known to have got it later.
-func personOfOldRecord(r kv.Reader, s *bill.Series, record *bill.Record) tree.Ref {
+// noted her. Otherwise it is the first recorded holder of the name, unless she is known to have got it later.
+func personOfOldRecord(tx *command.Tx, s *bill.Series, record *bill.Record) tree.Ref {
 	if s.Consumer == "" {
 		return tree.Ref{}
 	}
-	if capped, ok := cappedRecords.Get(r, record.Key); ok {
+	if capped, ok := cappedRecords.Get(tx, record.Key); ok {
 		return capped.person
 	}
-	if charge := ChargeOf(r, record); charge.Item.Purchase != "" {
-		if captures := funds.CapturesOf(r, charge.Item.Purchase); len(captures) > 0 {
+	if charge := ChargeOf(tx, record); charge.Item.Purchase != "" {
+		if captures := funds.CapturesOf(tx, charge.Item.Purchase); len(captures) > 0 {
 			return captures[0].Purpose.Person
 		}
 	}
-	person := consumerOf(r, s.Consumer, record.Key.ID)
-	if strings.HasPrefix(s.Consumer, "/") && person.LastRenamed(r) > record.Key.ID.Index {
+	person := consumerOf(tx, s.HeldName(), record.Key.ID)
+	if string(person.Path) == s.Consumer && person.LastRenamed(tx) > record.Key.ID.Index {
 		return tree.Ref{}
 	}
 	return person

@@ -1,7 +1,10 @@
 package meter
 
 import (
+	"cmp"
+
 	"acquired/fsm/command"
+	"acquired/fsm/internal/tenure"
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/schema"
@@ -91,4 +94,12 @@ func Backlog(r kv.Reader) (failed, due int64) {
 		return c.N, d.When
 	}
 	return c.N, 0
+}
+
+// withoutErasedName returns a record as it is kept when it has failed.
+func (s SubmittedRecord) withoutErasedName(tx *command.Tx) SubmittedRecord {
+	if tx.Format >= tenure.Format && s.Consumer != "" {
+		s.Consumer = cmp.Or(tenure.At(tx, s.Consumer, holderTime(s.Start, s.End)).Pseudonym, s.Consumer)
+	}
+	return s
 }

@@ -28,11 +28,11 @@ func (r *recordToPay) addsUsage() bool {
 func (batch *Batch) admitRecords() error {
 	type customer struct {
 		project, resource uint64
-		consumer          string
+		consumer          bill.HeldName
 	}
 	admitted := make(map[customer]bool)
 	for _, r := range batch.toPay {
-		key := customer{r.Project, r.series.Resource, r.series.Consumer}
+		key := customer{r.Project, r.series.Resource, r.series.HeldName()}
 		if admitted[key] || !r.addsUsage() {
 			continue
 		}
@@ -50,7 +50,7 @@ func (batch *Batch) admitRecords() error {
 func (batch *Batch) admissionOf(r *recordToPay) *funds.Admission {
 	a := &funds.Admission{Project: tree.Ref{Path: r.series.ProjectPath, Born: r.Project}, Resource: r.series.ResourcePath}
 	person := batch.attribution.personOf(batch.tx, r.series, &r.Record)
-	if person.Born != 0 {
+	if person.Find(batch.tx) != nil {
 		a.Person, a.Standing = person, project.PersonIn(batch.tx, person.Path, a.Project.Path, batch.tx.Time)
 	}
 	return a

@@ -207,7 +207,7 @@ func listImports(v *command.Reading, req *pb.UsageImportsRequest) (*pb.UsageImpo
 		shown := &pb.UsageImport{
 			Name:             x.key.name,
 			File:             x.file,
-			By:               told.Of(x.by.Path),
+			By:               told.Of(x.by.Current(v)),
 			StartedUnixNanos: x.started,
 			Counted:          x.counted,
 			State:            outcomeCounted,

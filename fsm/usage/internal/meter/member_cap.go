@@ -2,15 +2,12 @@ package meter
 
 import (
 	"math/big"
-	"strings"
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
-	"acquired/fsm/identity"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
@@ -87,19 +84,6 @@ func addUse(tx *command.Tx, key funds.MemberKey, parts *big.Int) {
 	funds.MemberUses.Put(tx.Tx, u)
 }
 
-// consumerOf returns the principal that a record's consumer names by its path or Unix name, or a zero
-// Ref. A principal that was created after the record was counted is a namesake.
-func consumerOf(r kv.Reader, consumer string, counted command.ID) tree.Ref {
-	p := path.Path(consumer)
-	if !strings.HasPrefix(consumer, "/") {
-		p = identity.ByUnixName(r, consumer)
-	}
-	if p == "" || !identity.IsPrincipal(tree.Find(r, p)) {
-		return tree.Ref{}
-	}
-	return tree.RefAsOf(r, p, counted.Index)
-}
-
 // countForCap adds a record on a bill to the use of its consumer.
 func (batch *Batch) countForCap(s *bill.Series, version *plan.Version, r *bill.Record) {
 	if r.Paid || s.Consumer == "" {
@@ -114,7 +98,7 @@ func (batch *Batch) countForCap(s *bill.Series, version *plan.Version, r *bill.R
 	}
 	if caps := capsCounting(batch.tx, r.Project, r.Key.End); caps != nil {
 		if !known {
-			person = consumerOf(batch.tx, s.Consumer, r.Key.ID)
+			person = memberOf(batch.tx, s, r)
 		}
 		batch.chargeRecord(caps, person, s, version, r)
 	}
@@ -123,7 +107,7 @@ func (batch *Batch) countForCap(s *bill.Series, version *plan.Version, r *bill.R
 // KeepConsumer resolves the consumer of a record that is about to get a new id, under which a namesake
 // would pass for it. If a cap has counted the record, uncountForCap replaces the result.
 func (batch *Batch) KeepConsumer(r *bill.Record) {
-	if person := consumerOf(batch.tx, bill.AllSeries.Ref(batch.tx, r.Series).Consumer, r.Key.ID); person.Path != "" {
+	if person := memberOf(batch.tx, bill.AllSeries.Ref(batch.tx, r.Series), r); person.Path != "" {
 		batch.persons[r.Seen] = person
 	}
 }

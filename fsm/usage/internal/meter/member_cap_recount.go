@@ -165,9 +165,9 @@ func countsForCaps(s *bill.Series) bool {
 	return s != nil && s.Consumer != "" && !plan.IsUncharged(s.Plan)
 }
 
-// recountBilled counts a record for the member whom a cap has counted it for, or else whom it names now.
+// recountBilled counts a record for the member whom a cap has counted it for, or else for its person.
 func (batch *Batch) recountBilled(caps *funds.ProjectCaps, s *bill.Series, r *bill.Record) {
-	member := consumerOf(batch.tx, s.Consumer, r.Key.ID)
+	member := memberOf(batch.tx, s, r)
 	if earlier, ok := cappedRecords.Get(batch.tx, r.Key); ok {
 		member = earlier.person
 	}
@@ -191,7 +191,7 @@ func recountPaid(tx *command.Tx, caps *funds.ProjectCaps, s *bill.Series, r *bil
 	if !ok {
 		return
 	}
-	person := consumerOf(tx, s.Consumer, r.Key.ID)
+	person := memberOf(tx, s, r)
 	if paid := funds.CapturesOf(tx, charge.Item.Purchase); len(paid) > 0 {
 		person = paid[0].Purpose.Person // it follows renames
 	}

@@ -146,13 +146,13 @@ func (batch *Batch) Submit(s *SubmittedRecord, options CountOptions) (*pb.UsageR
 	case reason == "":
 		return result, nil
 	case again: // it now has the contents of this call, so it belongs to its import or to none
-		Failures.Put(batch.tx.Tx, FailedRecord{before.ID, key, before.When, reason, *s, options.origin.ID})
+		Failures.Put(batch.tx.Tx, FailedRecord{before.ID, key, before.When, reason, s.withoutErasedName(batch.tx), options.origin.ID})
 		return &pb.UsageResult{State: outcomeFailed, Reason: reason}, nil
 	}
 	id := batch.tx.NewID()
 	if err := failedLimit.Charge(batch.tx, userlimit.User(tree.RefTo(batch.tx, batch.tx.Caller.Principal)), id); err != nil {
 		return nil, err
 	}
-	Failures.Insert(batch.tx.Tx, FailedRecord{id, key, batch.tx.Time, reason, *s, options.origin.ID})
+	Failures.Insert(batch.tx.Tx, FailedRecord{id, key, batch.tx.Time, reason, s.withoutErasedName(batch.tx), options.origin.ID})
 	return &pb.UsageResult{State: outcomeFailed, Reason: reason}, countFailed(batch.tx, n.Born, 1)
 }

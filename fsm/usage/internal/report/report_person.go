@@ -3,9 +3,9 @@ package report
 import (
 	"slices"
 
+	"acquired/fsm/internal/past"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/daily"
-	"acquired/fsm/usage/internal/meter"
 	"acquired/proto/fault"
 )
 
@@ -27,18 +27,14 @@ func (b *builder) nameOf(c daily.Consumer) string {
 		return b.names.Label(c)
 	}
 	person := b.personOf(c)
-	n := person.Find(b.v)
-	switch {
-	case n != nil && b.told.Known(n.Path):
-		return string(n.Path)
-	case n == nil && person.Born != 0 && b.told.Known(person.Path):
-		return string(person.Path) + " (removed)"
+	if person.Born != 0 && b.told.Known(person.Current(b.v)) {
+		return past.Show(b.v, b.told, person)
 	}
-	return asReported(b.names.Label(c))
+	return past.AsReported(b.names.Label(c))
 }
 
 // personOf gives history that was imported before its user existed to the first person who was counted under
-// its name. Until there is one, it belongs to the present holder of the name.
+// its name. Until there is one, it belongs to the first holder of the name.
 func (b *builder) personOf(c daily.Consumer) tree.Ref {
 	if !c.IsEarly {
 		return b.names.Person(c.Person)
@@ -47,13 +43,5 @@ func (b *builder) personOf(c daily.Consumer) tree.Ref {
 	if first != 0 {
 		return b.names.Person(first)
 	}
-	return meter.PresentHolder(b.v, b.names.Label(c))
-}
-
-// asReported marks a consumer without a known person, because the name may be somebody else's by now.
-func asReported(consumer string) string {
-	if consumer == "" {
-		return ""
-	}
-	return consumer + " (as reported)"
+	return b.names.WhoseRow(c).Person
 }

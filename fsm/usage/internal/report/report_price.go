@@ -4,6 +4,7 @@ import (
 	"math/big"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/plan"
@@ -51,7 +52,7 @@ func (b *builder) rowOf(s *bill.Series, month int64, line bill.LineID, asset str
 		}
 	}
 	if b.isByPerson {
-		r.of[consumerColumn] = asReported(s.Consumer)
+		r.of[consumerColumn] = past.AsReported(s.Consumer)
 	}
 	if b.by[monthColumn] {
 		r.of[monthColumn] = b.dayName(month)[:len("2006-01")]

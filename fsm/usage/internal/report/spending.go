@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
@@ -70,8 +71,9 @@ type spendingPage struct {
 	rows   []*pb.Recharge
 	// projects and records count what was read.
 	projects, records int
-	// persons caches nameOf.
-	persons map[uint64]string
+	// persons caches their names.
+	persons   map[uint64]string
+	consumers consumerNames
 
 	// project is the one that is being listed, and payers caches describePayer for it.
 	project tree.Ref
@@ -141,7 +143,7 @@ func (page *spendingPage) addRests(portions []*portion) {
 	for _, p := range portions {
 		key := restKey{dayRange: p.dayRange}
 		if page.req.By == byJob || p.lastDay == 0 {
-			key.person, key.reason = page.nameOf(p.person), p.whyNoJob
+			key.person, key.reason = past.Show(page.v, page.told, p.person), p.whyNoJob
 		}
 		for _, c := range p.covers {
 			key.payer = c.payer
@@ -195,16 +197,4 @@ func (page *spendingPage) addRow(by *payer, days dayRange, amount *big.Int) *pb.
 	}
 	page.rows = append(page.rows, row)
 	return row
-}
-
-// nameOf marks a person who was removed, because her path may be somebody else's by now.
-func (page *spendingPage) nameOf(person tree.Ref) string {
-	if person.Path == "" {
-		return ""
-	}
-	n := person.Find(page.v)
-	if n == nil {
-		return page.told.Of(person.Path) + " (removed)"
-	}
-	return page.told.Of(n.Path)
 }

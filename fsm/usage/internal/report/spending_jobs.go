@@ -4,6 +4,7 @@ import (
 	"math/big"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/daily"
 	"acquired/fsm/usage/internal/funds"
@@ -141,12 +142,12 @@ func (page *spendingPage) personOf(s *bill.Series, r *bill.Record) string {
 	if !known {
 		person := daily.Person(page.v, r.Person)
 		if person.Born != 0 && page.told.Known(person.Current(page.v)) {
-			name = page.nameOf(person)
+			name = past.Show(page.v, page.told, person)
 		}
 		page.persons[r.Person] = name
 	}
 	if name == "" {
-		return page.told.In(s.Consumer)
+		return page.consumers.show(page.v, page.told, daily.WhoseRecord(page.v, s, r))
 	}
 	return name
 }

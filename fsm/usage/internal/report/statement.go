@@ -36,10 +36,11 @@ func maySeeStatement(_ kv.Reader, req *pb.UsageStatementRequest) ([]command.Need
 
 // statement is a statement that is being added up.
 type statement struct {
-	v     *command.Reading
-	told  *acl.Names
-	reads *acl.History
-	sums  *sumReader
+	consumers consumerNames
+	v         *command.Reading
+	told      *acl.Names
+	reads     *acl.History
+	sums      *sumReader
 	// It covers the months from month on and before end.
 	month, end      int64
 	withoutPayments bool
@@ -280,7 +281,7 @@ func (s *statement) addExpenses(of tree.Ref, month int64) {
 		payment, amount := charge, e.Amount.Big()
 		payment.kind, payment.day, payment.account = kindPayment, schema.DayName(e.Day), s.told.Of(e.Account)
 		if e.Person.Path != "" {
-			charge.person = s.told.Of(e.Person.Current(s.v))
+			charge.person = s.nameOfBuyer(e.Person)
 		}
 		if e.Refund {
 			charge.kind, charge.reason, payment.kind, amount = kindCorrection, cmp.Or(e.Reason, "refund for "+e.Kind), kindRefund, schema.Sub(nil, amount)

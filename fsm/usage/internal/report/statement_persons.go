@@ -46,7 +46,7 @@ func (s *statement) addConsumers(born uint64, charged map[schema.BillKey][]billR
 			for month := s.month; month < s.end; _, month = calendar.Month(month) {
 				key := schema.BillKey{Month: month, ProjectPlanKey: one.PlanKey()}
 				if !summed[key] && charged[key] != nil {
-					s.readSeries(used, &one, key)
+					s.readSeries(used, &one, key, s.nameOfSeries(&one))
 				}
 			}
 		}
@@ -81,6 +81,7 @@ func (s *statement) summedBills(born uint64, charged map[schema.BillKey][]billRo
 
 func (s *statement) readSums(used *consumerUse, span schema.Span, summed map[schema.BillKey]bool) {
 	var group daily.Group
+	var rows []rowOfBill
 	var tallies []*schema.Tally[string]
 	quantity := new(big.Int)
 	for stored := range daily.ByConsumer(s.v.View, span) {
@@ -93,8 +94,10 @@ func (s *statement) readSums(used *consumerUse, span schema.Span, summed map[sch
 				tallies = append(tallies, used.of(group.BillKey, m.Name, m.Revision))
 			}
 		}
+		name := s.nameOfRow(stored.Key.Consumer)
+		rows = append(rows, rowOfBill{stored.Key.BillKey, stored.Key.Consumer})
 		for i, tally := range tallies {
-			tally.Add(s.sums.names.Label(stored.Key.Consumer), stored.Total.Quantity(quantity, i))
+			tally.Add(name, stored.Total.Quantity(quantity, i))
 		}
 	}
 	// An exception is taken out of the sums, and read by itself.
@@ -103,21 +106,22 @@ func (s *statement) readSums(used *consumerUse, span schema.Span, summed map[sch
 		if one == nil || !summed[e.Bill] {
 			continue
 		}
+		name := s.nameOfException(one, e.Bill, rows)
 		for t := range s.sums.totalsOf(e) {
 			if t.Key.Late == 0 {
-				used.of(e.Bill, t.Key.Metric, t.Key.Revision).Add(one.Consumer, schema.Sub(nil, t.Quantity))
+				used.of(e.Bill, t.Key.Metric, t.Key.Revision).Add(name, schema.Sub(nil, t.Quantity))
 			}
 		}
-		s.readSeries(used, one, e.Bill)
+		s.readSeries(used, one, e.Bill, name)
 	}
 }
 
-func (s *statement) readSeries(used *consumerUse, one *bill.Series, key schema.BillKey) {
+func (s *statement) readSeries(used *consumerUse, one *bill.Series, key schema.BillKey, name string) {
 	if one.Consumer == "" || one.IsOfQueue() { // jobs are on no bill: see addExpenses
 		return
 	}
 	for _, q := range meter.QuantitiesOf(s.v, one, key.Month, s.sums.versionsOf(key.ProjectPlanKey), s.v.Time) {
-		used.of(key, q.Metric, q.Revision).Add(one.Consumer, q.Quantity)
+		used.of(key, q.Metric, q.Revision).Add(name, q.Quantity)
 	}
 }
 
@@ -139,7 +143,7 @@ func (s *statement) divideLine(line bill.LineID, rows []billRow, used *schema.Ta
 		for _, consumer := range used.Keys {
 			product.Mul(amount, used.Sums[consumer])
 			share.QuoRem(&product, whole, &remainder)
-			byPerson.Add(s.told.In(consumer), &share)
+			byPerson.Add(consumer, &share)
 			divided.Add(divided, &share)
 		}
 		byPerson.Add("", divided.Neg(divided))

@@ -7,6 +7,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/daily"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
@@ -21,7 +22,7 @@ func (l *jobListing) describeEnded(r *bill.Record, s *bill.Series) *pb.SlurmJob 
 		Id: meter.SlurmJobOf(r.ID), Task: r.Slurm.Task, Run: r.ID,
 		Resource: l.told.Of(s.ResourcePath), Cluster: strings.TrimPrefix(r.Source, meter.SlurmSourcePrefix),
 		Project: string(s.ProjectPath), User: s.Consumer, Partition: s.Instance, State: jobFinished,
-		SubmitUnixNanos: submitTime(r), StartUnixNanos: r.Start, EndUnixNanos: r.Key.End,
+		SubmitUnixNanos: submitTime(r), StartUnixNanos: r.Start, EndUnixNanos: r.Key.End, UserNow: l.userNow(daily.WhoseRecord(l.v, s, r)),
 	}
 	if known, _ := allAliases.Get(l.v, funds.AllowanceKey{Project: s.Project, Resource: s.Resource}); len(known.names) > 0 {
 		shown.Account = known.names[0]

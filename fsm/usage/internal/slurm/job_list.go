@@ -6,7 +6,10 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/kv"
+	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
@@ -80,10 +83,12 @@ type jobListing struct {
 	res      *pb.SlurmJobsResponse
 	most     int
 	selector *selector
+	owner    owner
 
 	told  *acl.Names
 	reads *acl.History
 	// The maps save repeating work for each job.
+	usersNow map[past.Reported]string
 	readable map[tree.Ref]bool
 	prices   map[funds.AllowanceKey]queuePrice
 	plans    map[schema.ProjectPlanKey]plan.Versions
@@ -93,7 +98,7 @@ type jobListing struct {
 func newJobListing(v *command.Reading, req *pb.SlurmJobsRequest) (l *jobListing, err error) {
 	l = &jobListing{
 		v: v, req: req, res: &pb.SlurmJobsResponse{User: req.User}, told: acl.NamesFor(v, &v.Caller, v.Time), reads: acl.HistoryFor(v),
-		readable: make(map[tree.Ref]bool), prices: make(map[funds.AllowanceKey]queuePrice),
+		usersNow: make(map[past.Reported]string), readable: make(map[tree.Ref]bool), prices: make(map[funds.AllowanceKey]queuePrice),
 		plans: make(map[schema.ProjectPlanKey]plan.Versions), bills: make(map[schema.BillKey]settle.Reading),
 	}
 	l.most, _ = command.Lines(req.Limit)
@@ -107,9 +112,11 @@ func newJobListing(v *command.Reading, req *pb.SlurmJobsRequest) (l *jobListing,
 	}
 	l.selector.wholeArrays, l.selector.isVisible = true, l.shows
 	l.res.FiltersAccepted = req.FromUnixNanos != 0 && system.CurrentFormat(v) >= meter.SlurmSelectorFormat
-	if !req.All && req.User == "" && req.Job == "" {
-		l.res.User, err = ownUnixName(v)
-		l.selector.user = l.res.User
+	switch named := path.Path(req.User); {
+	case !req.All && req.User == "" && req.Job == "" && !v.Caller.Operator:
+		err = l.selectCaller()
+	case identity.IsPrincipal(tree.Find(v, named)) && l.told.Known(named):
+		l.selectOwner(named)
 	}
 	return l, err
 }
@@ -187,7 +194,7 @@ func (l *jobListing) addEnded(before bill.RecordKey) {
 			return
 		}
 		looked, before = looked+1, r.Key
-		if l.selector.matches(&r) {
+		if l.selector.matches(&r) && l.owner.ownsRecord(l.v, l.selector.seriesOf(&r), &r) {
 			l.res.Jobs = append(l.res.Jobs, l.describeEnded(&r, l.selector.seriesOf(&r)))
 		}
 	}

@@ -136,7 +136,7 @@ func (l *jobListing) queued(resource *tree.Node, queue *Queue, after queuePlace)
 	}
 	projects := make(map[string]tree.Ref)
 	for _, j := range queue.Jobs[first:] {
-		if !l.wantsState(stateOfQueued(j)) || !l.selector.matchesQueued(j, l.v.Time) {
+		if !l.wantsState(stateOfQueued(j)) || !l.selector.matchesQueued(j, l.v.Time) || !l.owner.ownsQueued(l.v, j) {
 			continue
 		}
 		project, known := projects[j.Project]
@@ -184,6 +184,7 @@ func (l *jobListing) describeQueued(j queuedJob) *pb.SlurmJob {
 		Partition: j.Partition, State: stateOfQueued(j.QueuedJob), SlurmState: j.State, SlurmReason: j.Reason,
 		ShortOf: j.ShortOf, Note: shortageNotes[j.ShortOf], Cores: j.Cores, MemoryMib: j.MemoryMib, Gpus: j.Gpus,
 		TimeLimitSeconds: j.TimeLimitSeconds, SubmitUnixNanos: j.SubmitUnixNanos, StartUnixNanos: j.StartUnixNanos,
+		UserNow: l.userNow(whoseQueued(l.v, j.QueuedJob)),
 	}
 	if j.project.Find(l.v) == nil || j.Quantity >= funds.MaxAllowed {
 		return shown

@@ -26,7 +26,7 @@ func (s *selector) candidates(tables []meter.RecordIndexes, before bill.RecordKe
 	if len(s.jobs) > 0 {
 		return mergeStreams(s.namedStreams(tables), before)
 	}
-	if s.user != "" {
+	if len(s.users) > 0 {
 		return mergeStreams(s.periodStreams(tables, s.groupStreams), before)
 	}
 	return func(yield func(bill.Record) bool) {
@@ -102,7 +102,7 @@ func (s *selector) groupedFrom(indexes meter.RecordIndexes) (from int64) {
 func (s *selector) groupStreams(indexes meter.RecordIndexes) (streams []recordStream) {
 	for _, resource := range s.resources {
 		read := 0
-		for group := range indexes.SlurmGroups(s.r, resource.Born, s.user, s.partition) {
+		for group := range s.groupsOn(indexes, resource.Born) {
 			read++
 			if read > maxMergedGroups {
 				return s.ownerStreams(indexes)
@@ -115,11 +115,29 @@ func (s *selector) groupStreams(indexes meter.RecordIndexes) (streams []recordSt
 	return append(streams, s.ungroupedStreams(indexes)...)
 }
 
+func (s *selector) groupsOn(indexes meter.RecordIndexes, resource uint64) iter.Seq[meter.SlurmGroup] {
+	if len(s.users) == 0 {
+		return indexes.SlurmGroups(s.r, resource, "", s.partition)
+	}
+	return func(yield func(meter.SlurmGroup) bool) {
+		for _, user := range s.users {
+			for group := range indexes.SlurmGroups(s.r, resource, user, s.partition) {
+				if !yield(group) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // ungroupedStreams returns the records from before format 5.
 func (s *selector) ungroupedStreams(indexes meter.RecordIndexes) (streams []recordStream) {
-	if s.user != "" {
+	if len(s.users) > 0 {
 		for _, resource := range s.resources {
-			streams = append(streams, termStream(s.r, indexes, meter.UserTerm(resource.Born, s.user)), unindexedStream(s.r, indexes, resource.Born))
+			for _, user := range s.users {
+				streams = append(streams, termStream(s.r, indexes, meter.UserTerm(resource.Born, user)))
+			}
+			streams = append(streams, unindexedStream(s.r, indexes, resource.Born))
 		}
 		return streams
 	}
@@ -132,7 +150,7 @@ func (s *selector) ungroupedStreams(indexes meter.RecordIndexes) (streams []reco
 
 // ownerStreams returns the records of the project, or else of the resources.
 func (s *selector) ownerStreams(indexes meter.RecordIndexes) (streams []recordStream) {
-	if s.user == "" && s.project != "" { // a user's jobs include those of removed subprojects
+	if len(s.users) == 0 && s.project != "" { // a user's jobs include those of removed subprojects
 		streams = s.projectStreams(indexes)
 		if streams != nil {
 			return streams

@@ -64,10 +64,12 @@ func describeFilters(req filters) (text string) {
 // selector decides which jobs a list, a refund or a move is about. An empty field matches every job.
 // Commands use it, so what it reads and matches can only change with a new format.
 type selector struct {
-	r                       kv.Reader
-	resources               []*tree.Node
-	project                 path.Path
-	source, user, partition string
+	r                 kv.Reader
+	resources         []*tree.Node
+	project           path.Path
+	source, partition string
+	// users has several logins only for a list of one person's jobs.
+	users []string
 	// until is schema.MaxTime if the period has no end.
 	from, until int64
 	// jobs are sorted.
@@ -88,10 +90,13 @@ func newSelector(r kv.Reader, req filters, jobs []string) (*selector, error) {
 		return nil, err
 	}
 	s := &selector{
-		r: r, project: in.Project, user: req.GetUser(), partition: req.GetPartition(),
+		r: r, project: in.Project, partition: req.GetPartition(),
 		from: req.GetFromUnixNanos(), until: cmp.Or(req.GetUntilUnixNanos(), schema.MaxTime),
 		jobs:   slices.Compact(slices.Sorted(slices.Values(jobs))),
 		series: make(map[bill.SeriesID]*bill.Series), projects: make(map[uint64]tree.Ref),
+	}
+	if req.GetUser() != "" {
+		s.users = []string{req.GetUser()}
 	}
 	if req.GetCluster() != "" {
 		s.source = meter.SlurmSourcePrefix + strings.ToLower(req.GetCluster())
@@ -176,7 +181,7 @@ func (s *selector) matchesQueued(j *pb.QueuedJob, now int64) bool {
 }
 
 func (s *selector) matchesUser(user string) bool {
-	return s.user == "" || strings.EqualFold(s.user, user)
+	return len(s.users) == 0 || slices.ContainsFunc(s.users, func(one string) bool { return strings.EqualFold(one, user) })
 }
 
 // matchesPartition accepts a list, because a job can wait in several partitions.
@@ -196,7 +201,7 @@ func (s *selector) matchesProject(project tree.Ref) bool {
 		return true
 	}
 	// Only the indexes of users and ids lead to the jobs of a removed subproject.
-	isIndexed := s.user != "" || len(s.jobs) > 0
+	isIndexed := len(s.users) > 0 || len(s.jobs) > 0
 	return isIndexed && project.Born > tree.Find(s.r, s.project).Born
 }
 

@@ -1,0 +1,160 @@
+package meter
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/internal/tenure"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/daily"
+	"acquired/fsm/usage/internal/plan"
+)
+
+// A record belongs to whoever held its consumer's name when the usage began, however late it arrives.
+// Each period of a name has series of its own, so that no total mixes two people.
+
+// attribution is what a batch knows about the persons of its records. A Ref without a Born is nobody.
+type attribution struct {
+	// periods caches the period in which each name was last used, and byName its holder.
+	periods map[string]tenure.Period
+	byName  map[bill.HeldName]tree.Ref
+	// byRecord takes precedence, so that a record that is counted again does not pass to a namesake.
+	byRecord map[bill.SeenKey]tree.Ref
+}
+
+// assign fixes the person of a record that is about to be counted.
+func (a *attribution) assign(record bill.SeenKey, person tree.Ref) {
+	if a.byRecord == nil {
+		a.byRecord = make(map[bill.SeenKey]tree.Ref)
+	}
+	a.byRecord[record] = person
+}
+
+// personOf returns the person of a record that is being counted.
+func (a *attribution) personOf(tx *command.Tx, s *bill.Series, r *bill.Record) tree.Ref {
+	person, known := a.byRecord[r.Seen]
+	if known || s.Consumer == "" {
+		return person
+	}
+	person, known = a.byName[s.HeldName()]
+	if known {
+		return person
+	}
+	if a.byName == nil {
+		a.byName = make(map[bill.HeldName]tree.Ref)
+	}
+	person = consumerOf(tx, s.HeldName(), r.Key.ID)
+	a.byName[s.HeldName()] = person
+	return person
+}
+
+// holderTime returns the time that decides whose usage it is. Slurm rounds a start down to a second, which
+// could put a newcomer's first job before he got the login.
+func holderTime(start, end int64) int64 { return start + min(calendar.Second, end-start) }
+
+// identifySeries sets the id of a new record's series, with the period of its consumer.
+func (batch *Batch) identifySeries(of *bill.Series, s *SubmittedRecord, key bill.SeenKey, version *plan.Version, quantities []*big.Int) {
+	if batch.tx.Format < tenure.Format || s.Consumer == "" {
+		of.ID = of.Hash()
+		return
+	}
+	at := holderTime(s.Start, s.End)
+	if !daily.HasSums(version) { // a level applies from the record's end
+		at = s.End
+	}
+	period := batch.attribution.periodOf(batch.tx, s.Consumer, key, at)
+	levelsBefore := quantities[len(version.Metrics):]
+	if slices.ContainsFunc(levelsBefore, func(q *big.Int) bool { return q.Sign() != 0 }) {
+		period = periodOfStart(batch.tx, of.SeriesNames, period)
+	}
+	of.Since = period.Since
+	of.ID = of.Hash()
+	if period.Pseudonym != "" {
+		batch.attribution.assign(key, period.Holder)
+		of.EraseConsumer(period.Pseudonym)
+	}
+}
+
+// periodOf returns the period of a name at a time. If the record's person is known, it is one of hers.
+func (a *attribution) periodOf(tx *command.Tx, name string, key bill.SeenKey, at int64) tenure.Period {
+	period, known := a.periods[name]
+	if !known || !period.Contains(at) {
+		if a.periods == nil {
+			a.periods = make(map[string]tenure.Period)
+		}
+		period = tenure.At(tx, name, at)
+		a.periods[name] = period
+	}
+	person := a.byRecord[key].Born
+	hasChangedHands := period.Since != 0 || !period.IsPresent()
+	if person == 0 || !hasChangedHands || period.Holder.Born == person {
+		return period
+	}
+	if presentHolder(tx, name).Born == person {
+		return tenure.Present(tx, name)
+	}
+	if last, ok := tenure.LastOf(tx, name, person); ok {
+		return last
+	}
+	return period
+}
+
+// periodOfStart keeps the change or the stop of an interval in the series that started it.
+func periodOfStart(r kv.Reader, names bill.SeriesNames, own tenure.Period) tenure.Period {
+	for period := own; own.Since != 0; period = tenure.At(r, names.Consumer, period.Since-1) {
+		names.Since = period.Since
+		if bill.AllSeries.Ref(r, names.Hash()) != nil {
+			return period
+		}
+		if period.Since == 0 {
+			break
+		}
+	}
+	return own
+}
+
+// consumerOf returns the principal that a record's consumer names by its path or Unix name, or a zero
+// Ref. A principal that was created after the record was counted is a namesake, and has no Born.
+func consumerOf(tx *command.Tx, consumer bill.HeldName, counted command.ID) tree.Ref {
+	var period tenure.Period
+	if tx.Format >= tenure.Format {
+		period = tenure.At(tx, consumer.Name, consumer.Since)
+	}
+	var person tree.Ref
+	switch {
+	case period.IsPresent():
+		person = presentHolder(tx, consumer.Name)
+	case !period.IsImplied:
+		person = tree.Ref{Path: period.Holder.Current(tx), Born: period.Holder.Born}
+	}
+	if tree.IndexOfBirth(person.Born) > counted.Index {
+		person.Born = 0
+	}
+	return person
+}
+
+// presentHolder ignores implied logins, because only a Unix name makes usage count against a cap.
+func presentHolder(r kv.Reader, name string) tree.Ref {
+	p := path.Path(name)
+	if !tenure.IsPath(name) {
+		p = identity.ByUnixName(r, name)
+	}
+	if p == "" || !identity.IsPrincipal(tree.Find(r, p)) {
+		return tree.Ref{}
+	}
+	return tree.RefTo(r, p)
+}
+
+// memberOf returns the person against whose cap a record counts.
+func memberOf(tx *command.Tx, s *bill.Series, r *bill.Record) tree.Ref {
+	if r.Person != 0 {
+		return daily.Person(tx, r.Person)
+	}
+	return consumerOf(tx, s.HeldName(), r.Key.ID)
+}

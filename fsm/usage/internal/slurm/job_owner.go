@@ -1,0 +1,99 @@
+package slurm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/identity"
+	"acquired/fsm/internal/past"
+	"acquired/fsm/internal/tenure"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/daily"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// owner is a person whose jobs are listed, under all logins that she has had. Its zero value is everybody.
+type owner struct {
+	born uint64
+	// login is her present one, if she has one.
+	login string
+}
+
+// selectOwner restricts the list to the jobs of the principal at p.
+func (l *jobListing) selectOwner(p path.Path) {
+	l.owner = owner{born: tree.RefTo(l.v, p).Born, login: identity.UnixName(l.v, p)}
+	if l.owner.login == "" && identity.ByUnixName(l.v, p.Base()) == "" {
+		l.owner.login = p.Base()
+	}
+	users := append(l.selector.users, l.owner.login)
+	for period := range tenure.OfHolder(l.v, l.owner.born) {
+		if !tenure.IsPath(period.Name) {
+			users = append(users, period.Name)
+		}
+	}
+	for i := range users {
+		users[i] = strings.ToLower(users[i])
+	}
+	slices.Sort(users)
+	l.selector.users = slices.DeleteFunc(slices.Compact(users), func(user string) bool { return user == "" })
+}
+
+// selectCaller restricts the list to the caller's own jobs.
+func (l *jobListing) selectCaller() error {
+	l.selectOwner(l.v.Caller.Principal)
+	if len(l.selector.users) == 0 {
+		return fault.Conflict.New("you have no Unix name, and %s is somebody else's: ask an administrator for one, or list the jobs of a user or of all",
+			fault.Quote(l.v.Caller.Principal.Base()))
+	}
+	l.res.User = cmp.Or(l.owner.login, l.selector.users[0])
+	return nil
+}
+
+// ownsRecord reports whether a record with one of the owner's logins is hers.
+func (o owner) ownsRecord(r kv.Reader, s *bill.Series, record *bill.Record) bool {
+	if o.born == 0 || record.Person == o.born {
+		return true
+	}
+	if person := daily.WhoseRecord(r, s, record).Person; person.Born != 0 {
+		return person.Born == o.born
+	}
+	return strings.EqualFold(s.Consumer, o.login) && daily.MayBelongTo(r, s, record, o.born)
+}
+
+// ownsQueued is ownsRecord for a job in the queue.
+func (o owner) ownsQueued(r kv.Reader, j *pb.QueuedJob) bool {
+	if o.born == 0 {
+		return true
+	}
+	period := tenure.At(r, j.User, holderTimeOf(j))
+	if period.IsPresent() {
+		return strings.EqualFold(j.User, o.login)
+	}
+	return period.Holder.Born == o.born
+}
+
+// holderTimeOf rounds up, because Slurm's times are whole seconds.
+func holderTimeOf(j *pb.QueuedJob) int64 {
+	return cmp.Or(j.StartUnixNanos, j.SubmitUnixNanos) + calendar.Second
+}
+
+func whoseQueued(r kv.Reader, j *pb.QueuedJob) past.Reported {
+	since := tenure.At(r, j.User, holderTimeOf(j)).Since
+	return past.Reported{Name: j.User, At: since, Person: past.Holder(r, j.User, since)}
+}
+
+// userNow caches past.Reported.Now.
+func (l *jobListing) userNow(user past.Reported) string {
+	now, known := l.usersNow[user]
+	if !known {
+		now = user.Now(l.v, l.told)
+		l.usersNow[user] = now
+	}
+	return now
+}
