@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"acquired/fsm/internal/past"
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
@@ -261,7 +262,9 @@ func listClaims(v *command.Reading, req *pb.ClaimsRequest) (*pb.ClaimsResponse, 
 		}
 		looked, after = looked+1, at
 		if c != nil && wanted.has(v, c) && !wanted.gave(v, c, at.node) && sees(c) && (!req.Unfit || unfit(c)) {
-			res.Claims = append(res.Claims, describe(v, told, c))
+			shown := describe(v, told, c)
+shown.PrincipalNow = past.IfRemoved(v, told, c.holder())
+res.Claims = append(res.Claims, shown)
 		}
 	}
 	if req.Id != "" && len(res.Claims) == 0 {

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"strings"
 
+	"acquired/fsm/internal/past"
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
@@ -267,6 +268,14 @@ func (d describer) who(ref tree.Ref) string {
 	return d.names.Of(ref.Current(d.r))
 }
 
+// whoNow is empty in the response of a command, which is stored.
+func (d describer) whoNow(ref tree.Ref) string {
+	if _, isCommand := d.r.(*command.Tx); isCommand || d.names == nil || ref.Born == 0 {
+		return ""
+	}
+	return past.IfRemoved(d.r, d.names, ref)
+}
+
 func (d describer) item(path string, it *item) *pb.DriveFile {
 	if it.folder {
 		return &pb.DriveFile{Path: path, Name: baseName(path), Folder: true, Size: it.tally.bytes, Files: it.tally.files}
@@ -278,5 +287,6 @@ func (d describer) version(path string, v *version) *pb.DriveFile {
 	return &pb.DriveFile{
 		Path: path, Name: baseName(path), Size: v.size, Version: v.id.String(), Sha256: hex.EncodeToString(v.sha256[:]), Tier: v.tier, By: d.who(v.by),
 		CreatedUnixNanos: v.created, ModifiedUnixNanos: v.modified, Executable: v.mode == modeExecutable, Symlink: v.mode == modeSymlink,
+		ByNow: d.whoNow(v.by),
 	}
 }

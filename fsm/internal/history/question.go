@@ -229,7 +229,7 @@ func (q *question) nameOf(p path.Path) string {
 // nameNow is past.Now for the caller.
 func (q *question) nameNow(person tree.Ref) string {
 	if q.seesAll {
-		return past.Now(q.present, acl.NamesFor(q.present, &command.Caller{Operator: true}, q.present.Time), person)
+		return past.Now(q.present, past.AllNames(q.present), person)
 	}
 	return past.Now(q.present, q.names, person)
 }

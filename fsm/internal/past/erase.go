@@ -11,10 +11,13 @@ import (
 	"acquired/fsm/path"
 )
 
+// MayName reports whether a reported name is one that a person has had.
+func MayName(p *personal.Person, name string) bool { return p.HasLogin(name) || p.Held(path.Path(name)) }
+
 // Pseudonym returns what replaces a reported name of a time when a person is erased, or "" if it stays.
 // One of her names is also erased for the times when it was nobody's.
 func Pseudonym(r kv.Reader, p *personal.Person, name string, at int64) string {
-	if !p.HasLogin(name) && !p.Held(path.Path(name)) {
+	if !MayName(p, name) {
 		return ""
 	}
 	period := tenure.At(r, name, at)

@@ -28,6 +28,9 @@ func Show(r kv.Reader, told *acl.Names, person tree.Ref) string {
 	return string(last) + " (removed)"
 }
 
+// AllNames hides nobody. It is for a caller who has been authorized to see everything.
+func AllNames(r kv.Reader) *acl.Names { return acl.NamesFor(r, &command.Caller{Operator: true}, 0) }
+
 // Now is Show for a field beside the stored path. It returns "" if that path says the same.
 func Now(r kv.Reader, told *acl.Names, person tree.Ref) string {
 	shown := Show(r, told, person)

@@ -1,0 +1,125 @@
+package job
+
+import (
+	"strconv"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/internal/past"
+	"acquired/fsm/internal/personal"
+	"acquired/fsm/kv"
+)
+
+// Personal exports a person's jobs. An erasure deletes what she has submitted and what it has printed,
+// and keeps each job's size, times and cost.
+var Personal = &personal.Hook{Rules: []personal.TableRule{
+	personal.For(orders, personal.Rule[order]{Kind: "jobs", Export: exportOrder, Erase: eraseOrder}),
+	personal.For(jobs, personal.Rule[record]{Kind: "job output", Owns: ownsResult, Export: exportResult, Erase: eraseResult}),
+	personal.For(outputParts, personal.Rule[part]{Kind: "job output", Owns: ownsPart, Export: exportPart, Erase: erasePart}),
+	personal.For(workers, personal.Rule[worker]{Kind: "workers", Erase: eraseWorker}),
+	personal.Named("jobs", benches),
+	personal.Named("payments", tabs),
+	personal.Skip(places, dues, dependents, tabCosts),
+}}
+
+func isSubmitter(r kv.Reader, p *personal.Person, job command.ID) bool {
+	o := orders.Ref(r, job)
+	return o != nil && o.who.subject.Born == p.ID
+}
+
+// exportOrder leaves out the values of the environment, which are often secrets.
+func exportOrder(r kv.Reader, _ *personal.Person, stored *order, out *personal.Record) {
+	j, _ := jobs.Get(r, stored.id)
+	o := mustOrder(r, stored.id)
+	out.Message(describe(r, past.AllNames(r), &j, &o, sight{listed: true, money: true}))
+	out.Text("command", stored.command...).Text("script", string(stored.script)).Text("payload", string(stored.payload))
+	out.Text("directory", stored.directory).Text("image", stored.image).Text("input", stored.inputs...)
+	for _, t := range stored.tags {
+		out.Text("tag", t.key+"="+t.value)
+	}
+	for _, variable := range stored.environment {
+		out.Text("environment", variable.key)
+	}
+}
+
+func eraseOrder(tx *command.Tx, p *personal.Person, o *order) bool {
+	j, _ := jobs.Get(tx, o.id)
+	if o.who.subject.Born != p.ID {
+		if j.state == ended {
+			o.scrubLabels(p, j.submitted)
+		}
+		return true
+	}
+	o.who.principal, o.who.scopes = p.AliasOf(o.who.principal), nil
+	o.name, o.directory, o.image = "", "", ""
+	o.tags, o.command, o.environment, o.payload, o.script = nil, nil, nil, nil, nil
+	o.files = files{}
+	if j.state != ended {
+		// The per-user limits count an unfinished job by its order, so it must not change while the job counts.
+		jobs.Delete(tx.Tx, j.id)
+		orders.Put(tx.Tx, *o)
+		jobs.Insert(tx.Tx, j)
+	}
+	return true
+}
+
+// scrubLabels erases a person in somebody else's job. What the job runs stays, because it can be retried.
+func (o *order) scrubLabels(p *personal.Person, submitted int64) {
+	p.ScrubAll(submitted, &o.name)
+	for i := range o.tags {
+		p.ScrubAll(submitted, &o.tags[i].value)
+	}
+}
+
+// wasErased reports whether an erasure has replaced the person's name.
+func (p *person) wasErased(tx *command.Tx) bool {
+	id, isAlias := strings.CutPrefix(p.principal.Base(), personal.AliasPrefix)
+	return isAlias && tx.Format >= personal.Format && strings.TrimRight(id, "~") == strconv.FormatUint(p.subject.Born, 10) && p.isGone(tx)
+}
+
+func (j *record) dropResult() { j.result, j.log, j.tail, j.output = nil, "", "", "" }
+
+func ownsResult(r kv.Reader, p *personal.Person, j *record) bool {
+	hasResult := len(j.result) > 0 || j.log != "" || j.tail != "" || j.output != ""
+	return hasResult && isSubmitter(r, p, j.id)
+}
+
+// exportResult leaves out the jobs of others that the person has run as a worker.
+func exportResult(r kv.Reader, p *personal.Person, j *record, out *personal.Record) {
+	if ownsResult(r, p, j) {
+		out.Text("job", j.id.String()).Text("result", string(j.result)).Text("log", j.log).Text("tail", j.tail).Text("output", j.output)
+	}
+}
+
+func eraseResult(tx *command.Tx, p *personal.Person, j *record) bool {
+	if isSubmitter(tx, p, j.id) {
+		j.dropResult()
+	}
+	p.ScrubAll(j.ended, &j.tail)
+	return true
+}
+
+func ownsPart(r kv.Reader, p *personal.Person, one *part) bool {
+	return len(one.data) > 0 && isSubmitter(r, p, one.job)
+}
+
+func exportPart(_ kv.Reader, _ *personal.Person, one *part, out *personal.Record) {
+	out.Text("job", one.job.String()).Text("text", string(one.data))
+}
+
+func erasePart(tx *command.Tx, p *personal.Person, one *part) bool {
+	if ownsPart(tx, p, one) {
+		o := outputOf(tx, one.job)
+		o.bytes -= uint64(len(one.data))
+		outputs.Put(tx.Tx, o)
+		one.data = nil
+	}
+	return true
+}
+
+func eraseWorker(_ *command.Tx, p *personal.Person, w *worker) bool {
+	if w.who.subject.Born == p.ID {
+		w.host, w.fault = p.ScrubOwn(w.host), p.ScrubOwn(w.fault)
+	}
+	return true
+}

@@ -1,0 +1,40 @@
+package funds
+
+import (
+	"cmp"
+
+	"acquired/fsm/command"
+	"acquired/fsm/internal/past"
+	"acquired/fsm/internal/personal"
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// PersonalRules export and erase what the package stores about a person.
+func PersonalRules() []personal.TableRule {
+	return []personal.TableRule{
+		personal.For(Allocations, schema.ReasonRule(func(a *Allocation) []*string { return []*string{&a.Description} })),
+		personal.For(Allowances, personal.Rule[Allowance]{Kind: "waiting Slurm jobs", Erase: eraseWaitingJobs}),
+		personal.For(Captures, personal.Rule[Capture]{Kind: "payments", Export: exportCapture}),
+		personal.For(MemberUses, personal.Rule[MemberUse]{
+			Kind: "member caps",
+			Owns: func(_ kv.Reader, p *personal.Person, u *MemberUse) bool { return u.Key.Member == p.ID },
+			Export: exportMemberUse,
+		}),
+	}
+}
+
+func eraseWaitingJobs(tx *command.Tx, p *personal.Person, a *Allowance) bool {
+	for i := range a.Jobs {
+		job := &a.Jobs[i]
+		job.User = cmp.Or(past.Pseudonym(tx, p, job.User, tx.Time), job.User)
+	}
+	return true
+}
+
+func exportCapture(_ kv.Reader, _ *personal.Person, c *Capture, out *personal.Record) {
+	out.Text("for", c.Purpose.Kind).Path("project", c.Purpose.Project.Path).Path("resource", c.Purpose.Resource).Time("paid", c.LastPaid)
+	for _, payment := range c.Payments {
+		out.Path("account", payment.Account.Path).Text("amount", payment.Amount.Format(c.Scale)+" "+c.Asset)
+	}
+}

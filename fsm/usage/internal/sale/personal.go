@@ -1,0 +1,14 @@
+package sale
+
+import (
+	"acquired/fsm/internal/personal"
+	"acquired/fsm/kv"
+)
+
+// PersonalRules export a person's purchases, which name her only in a reference.
+func PersonalRules() []personal.TableRule {
+	rule := personal.Rule[sale]{Kind: "purchases from services", Export: func(r kv.Reader, _ *personal.Person, s *sale, out *personal.Record) {
+		out.Message(s.describe(r)).Text("action", s.action)
+	}}
+	return []personal.TableRule{personal.For(openSales, rule), personal.For(endedSales, rule)}
+}
