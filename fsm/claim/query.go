@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 
-	"acquired/fsm/internal/past"
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
@@ -263,8 +263,8 @@ func listClaims(v *command.Reading, req *pb.ClaimsRequest) (*pb.ClaimsResponse, 
 		looked, after = looked+1, at
 		if c != nil && wanted.has(v, c) && !wanted.gave(v, c, at.node) && sees(c) && (!req.Unfit || unfit(c)) {
 			shown := describe(v, told, c)
-shown.PrincipalNow = past.IfRemoved(v, told, c.holder())
-res.Claims = append(res.Claims, shown)
+			shown.PrincipalNow = past.IfRemoved(v, told, c.holder())
+			res.Claims = append(res.Claims, shown)
 		}
 	}
 	if req.Id != "" && len(res.Claims) == 0 {

@@ -4,9 +4,9 @@ import (
 	"encoding/hex"
 	"strings"
 
-	"acquired/fsm/internal/past"
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"

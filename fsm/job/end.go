@@ -128,6 +128,9 @@ func (j *record) complete(tx *command.Tx, q *queue, o *order, req *pb.CompleteJo
 	if tx.Format >= 3 {
 		j.output = req.Output
 	}
+	if o.who.wasErased(tx) {
+		j.dropResult()
+	}
 	if q.audit { // its answers are read with an audit line
 		j.output = ""
 	}

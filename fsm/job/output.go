@@ -7,6 +7,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/personal"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
@@ -151,6 +152,9 @@ func appendPart(tx *command.Tx, req *pb.AppendOutputRequest) (*pb.AppendOutputRe
 	}
 	o, size := outputOf(tx, j.id), uint64(len(req.Data))
 	res := &pb.AppendOutputResponse{Index: tx.Index, Followed: q.audit || o.followedUntil > tx.Time}
+	if res.Followed && tx.Format >= personal.Format && orders.Ref(tx, j.id).who.wasErased(tx) {
+		res.Followed = false
+	}
 	switch {
 	case size == 0, o.run == j.runs && req.Offset < o.end, !res.Followed: // nothing, a repeat, or for nobody
 		return res, nil

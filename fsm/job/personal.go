@@ -28,16 +28,15 @@ func isSubmitter(r kv.Reader, p *personal.Person, job command.ID) bool {
 }
 
 // exportOrder leaves out the values of the environment, which are often secrets.
-func exportOrder(r kv.Reader, _ *personal.Person, stored *order, out *personal.Record) {
-	j, _ := jobs.Get(r, stored.id)
-	o := mustOrder(r, stored.id)
-	out.Message(describe(r, past.AllNames(r), &j, &o, sight{listed: true, money: true}))
-	out.Text("command", stored.command...).Text("script", string(stored.script)).Text("payload", string(stored.payload))
-	out.Text("directory", stored.directory).Text("image", stored.image).Text("input", stored.inputs...)
-	for _, t := range stored.tags {
+func exportOrder(r kv.Reader, _ *personal.Person, o *order, out *personal.Record) {
+	j, _ := jobs.Get(r, o.id)
+	out.Message(describe(r, past.AllNames(r), &j, o, sight{listed: true, money: true}))
+	out.Text("command", o.command...).Text("script", string(o.script)).Text("payload", string(o.payload))
+	out.Text("directory", o.directory).Text("image", o.image).Text("input", o.inputs...)
+	for _, t := range o.tags {
 		out.Text("tag", t.key+"="+t.value)
 	}
-	for _, variable := range stored.environment {
+	for _, variable := range o.environment {
 		out.Text("environment", variable.key)
 	}
 }

@@ -41,6 +41,25 @@ type dailyModel struct {
 	// holders has the Born of the person who has a login.
 	holders map[string]uint64
 	runs    []*modelRun
+	// earlier has the holders before each change of a login.
+	earlier []holdersUntil
+}
+
+type holdersUntil struct {
+	holders map[string]uint64
+	until   int64
+}
+
+// holderAt returns who had a login at a time. The time before its first holder is hers too.
+func (m *dailyModel) holderAt(login string, at int64) uint64 {
+	wasHeld := false
+	for _, before := range m.earlier {
+		wasHeld = wasHeld || before.holders[login] != 0
+		if wasHeld && at <= before.until {
+			return before.holders[login]
+		}
+	}
+	return m.holders[login]
 }
 
 var modelLogins = []string{"bo", "cy", "di", "ed"}
@@ -49,6 +68,8 @@ var modelLogins = []string{"bo", "cy", "di", "ed"}
 func (m *dailyModel) changeLogin(login string) {
 	other := modelLogins[m.draw.IntN(len(modelLogins))]
 	p := path.Path("/user/" + login)
+	m.Apply()
+	m.earlier = append(m.earlier, holdersUntil{maps.Clone(m.holders), m.Position().Time})
 	switch {
 	case m.holders[login] == 0:
 		m.Principal(p)
@@ -74,13 +95,13 @@ func (m *dailyModel) count() {
 	login := modelLogins[m.draw.IntN(len(modelLogins))]
 	consumer := []string{login, login, "/user/" + login, ""}[m.draw.IntN(4)]
 	run := &modelRun{project: []string{physics, chemistry}[m.draw.IntN(2)], who: consumer, quantity: m.draw.IntN(400) - 50}
-	if consumer != "" && m.holders[login] != 0 {
-		run.who = fmt.Sprint(m.holders[login])
-	}
 	m.sent++
 	run.sent = m.run(m.sent, consumer, run.project, run.quantity)
 	run.sent.Instance, run.sent.Space = fmt.Sprint("partition", m.sent%3), []string{"", "long"}[m.sent/3%2]
 	run.sent.EndUnixNanos -= m.draw.Int64N(10*24) * hour
+	if holder := m.holderAt(login, run.sent.EndUnixNanos); consumer != "" && holder != 0 {
+		run.who = fmt.Sprint(holder)
+	}
 	run.arrived = m.Position().Time
 	run.booked = run.arrived
 	switch way := m.draw.IntN(5); {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -40,9 +41,10 @@ var (
 // observation is what the live queries answered at a log time.
 type observation struct {
 	time int64
-	// question was asked of Check. verdict is its answer, or the kind of its refusal.
+	// question was asked of Check. verdicts has its answer or the kind of its refusal, also for all other users.
 	question *pb.CheckRequest
-	verdict  string
+	verdicts map[string]string
+	users    roster
 	// readers has the answer of WhoCan Read for each of dataPaths; nil if there was nothing at the path.
 	readers map[string][]string
 }
@@ -52,6 +54,9 @@ type model struct {
 	t    *testing.T
 	rand *rand.Rand
 	seen []observation
+	// today is set after the last change.
+	today          roster
+	authorsChecked int
 	// hasEndDates is set once the format lets memberships end.
 	hasEndDates bool
 }
@@ -121,7 +126,7 @@ func (m *model) randomCommand() *statev1.Command {
 	if m.rand.IntN(5) == 0 {
 		req.Changes = append(req.Changes, m.randomChange())
 	}
-	return fsmtest.Command(m.Operator, acl.Change, req)
+	return fsmtest.Command(m.author(), acl.Change, req)
 }
 
 func verdictOf(allowed, visible bool, err error) string {
@@ -137,8 +142,11 @@ func (m *model) observe() {
 		time: m.Position().Time, readers: make(map[string][]string),
 		question: &pb.CheckRequest{Principal: m.holder(), Operation: m.pick(operations), Path: m.pick(dataPaths)},
 	}
-	checked, err := fsmtest.Ask(m.Operator, acl.Check, o.question)
-	o.verdict = verdictOf(checked.GetAllowed(), checked.GetVisible(), err)
+	o.users, o.verdicts = m.roster(), make(map[string]string)
+	for _, principal := range append(slices.Sorted(maps.Keys(o.users)), o.question.Principal) {
+		checked, err := fsmtest.Ask(m.Operator, acl.Check, &pb.CheckRequest{Principal: principal, Operation: o.question.Operation, Path: o.question.Path})
+		o.verdicts[principal] = verdictOf(checked.GetAllowed(), checked.GetVisible(), err)
+	}
 	for _, p := range dataPaths {
 		res, err := fsmtest.Ask(m.Operator, acl.WhoCan, &pb.WhoCanRequest{Operation: "Read", Path: p})
 		if err != nil {
@@ -192,10 +200,7 @@ func readersAt(spans []*pb.PastAccess, time int64) []string {
 
 func (m *model) checkInstant(o observation) {
 	q := o.question
-	res, err := fsmtest.Ask(m.Operator, history.Check, &pb.PastCheckRequest{Principal: q.Principal, Operation: q.Operation, Path: q.Path, Period: at(o.time)})
-	if got := verdictOf(res.GetAllowed(), res.GetVisible(), err); got != o.verdict {
-		m.t.Fatalf("check %v at %d: got %s (%v), want %s", q, o.time, got, err, o.verdict)
-	}
+	m.checkPerson(o)
 	var got []string
 	if spans := m.pastReaders(q.Path, at(o.time), 8); spans != nil {
 		got = readersAt(spans, o.time)
@@ -299,6 +304,7 @@ func TestThePastIsWhatThePresentWas(t *testing.T) {
 	}
 
 	m.Restart()
+	m.today = m.roster()
 	readers := 0
 	for _, o := range m.seen {
 		m.checkInstant(o)
@@ -312,7 +318,7 @@ func TestThePastIsWhatThePresentWas(t *testing.T) {
 		}
 	}
 	t.Logf("%d changes, %d observations, %d restarts, %d restores, %d readers of /data/p", changes, len(m.seen), restarts, restores, readers)
-	if *modelChanges >= 1000 && (readers < len(m.seen)/2 || restarts == 0 || restores == 0) {
+	if m.authorsChecked == 0 || *modelChanges >= 1000 && (readers < len(m.seen)/2 || restarts == 0 || restores == 0) {
 		t.Error("the history is too dull to show anything")
 	}
 }

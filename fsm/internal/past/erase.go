@@ -12,7 +12,9 @@ import (
 )
 
 // MayName reports whether a reported name is one that a person has had.
-func MayName(p *personal.Person, name string) bool { return p.HasLogin(name) || p.Held(path.Path(name)) }
+func MayName(p *personal.Person, name string) bool {
+	return p.HasLogin(name) || p.Held(path.Path(name))
+}
 
 // Pseudonym returns what replaces a reported name of a time when a person is erased, or "" if it stays.
 // One of her names is also erased for the times when it was nobody's.

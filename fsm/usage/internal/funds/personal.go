@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/internal/past"
 	"acquired/fsm/internal/personal"
 	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -17,8 +18,8 @@ func PersonalRules() []personal.TableRule {
 		personal.For(Allowances, personal.Rule[Allowance]{Kind: "waiting Slurm jobs", Erase: eraseWaitingJobs}),
 		personal.For(Captures, personal.Rule[Capture]{Kind: "payments", Export: exportCapture}),
 		personal.For(MemberUses, personal.Rule[MemberUse]{
-			Kind: "member caps",
-			Owns: func(_ kv.Reader, p *personal.Person, u *MemberUse) bool { return u.Key.Member == p.ID },
+			Kind:   "member caps",
+			Owns:   func(_ kv.Reader, p *personal.Person, u *MemberUse) bool { return u.Key.Member == p.ID },
 			Export: exportMemberUse,
 		}),
 	}
@@ -37,4 +38,14 @@ func exportCapture(_ kv.Reader, _ *personal.Person, c *Capture, out *personal.Re
 	for _, payment := range c.Payments {
 		out.Path("account", payment.Account.Path).Text("amount", payment.Amount.Format(c.Scale)+" "+c.Asset)
 	}
+}
+
+func exportMemberUse(r kv.Reader, _ *personal.Person, u *MemberUse, out *personal.Record) {
+	caps, _ := Caps.Get(r, schema.NodeID(u.Key.Project))
+	limit := caps.Standard
+	if u.HasException {
+		limit = u.Exception
+	}
+	used := schema.FormatSigned(PartsToMinorUnits(u.Used, plan.Down), caps.Scale)
+	out.Number("project_id", u.Key.Project).Text("cap", limit.Format(caps.Scale)).Text("used", used).Text("asset", caps.Asset)
 }
