@@ -182,6 +182,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/acl", base + "fsm/system fsm/policy fsm/tree fsm/identity", domainRule},
 	{"fsm/audit", base + "fsm/internal/salt fsm/system fsm/tree", "it is told what to write by the machine"},
 	{"fsm/notify", base + "fsm/tree fsm/identity fsm/acl", "other domains emit events, and it knows none of them"},
+	{"fsm/internal/erasure/erasuretest", "proto/... fsm/...", "it erases people in tests"},
 	{"fsm/notify/notifytest", "proto/... fsm/...", "it records events in tests"},
 	{"fsm/ledger", base + "fsm/internal/salt fsm/tree fsm/identity fsm/acl fsm/audit", "what a step of an op needs depends on what the steps before it made: the ledger asks acl, and knows of nobody else"},
 	{"fsm/internal/pool", base + "fsm/tree fsm/ledger", "grants and requests both read pools with it"},

@@ -99,7 +99,7 @@ func (m *dailyModel) count() {
 	run.sent = m.run(m.sent, consumer, run.project, run.quantity)
 	run.sent.Instance, run.sent.Space = fmt.Sprint("partition", m.sent%3), []string{"", "long"}[m.sent/3%2]
 	run.sent.EndUnixNanos -= m.draw.Int64N(10*24) * hour
-	if holder := m.holderAt(login, run.sent.EndUnixNanos); consumer != "" && holder != 0 {
+	if holder := m.holderAt(login, run.sent.EndUnixNanos+int64(time.Second)-1); consumer != "" && holder != 0 {
 		run.who = fmt.Sprint(holder)
 	}
 	run.arrived = m.Position().Time

@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
+	"acquired/fsm/internal/erasure/erasuretest"
 	"acquired/fsm/path"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
@@ -20,6 +20,7 @@ import (
 
 // human is a person of the model. Its runs point to her, so it needs no history of names.
 type human struct {
+	id        uint64
 	path      path.Path
 	unixName  string
 	isRemoved bool
@@ -69,6 +70,7 @@ func (m *peopleModel) changeNames() {
 		h = &human{path: path.Path("/user/" + login), unixName: unixName}
 		m.join(physics, h.path)
 		m.setUnixName(h.path, unixName)
+		h.id = erasuretest.IDOf(m.Machine, h.path)
 		m.people = append(m.people, h)
 	case h == nil:
 	case way == 0:
@@ -162,7 +164,7 @@ func (m *peopleModel) compareOwnJobs(h *human) {
 			want = append(want, run.Id)
 		}
 	}
-	for _, j := range m.slurmJobsOf(m.As(command.Caller{Principal: h.path}), &pb.SlurmJobsRequest{}) {
+	for _, j := range m.slurmJobsOf(m.Principal(h.path), &pb.SlurmJobsRequest{}) {
 		got = append(got, j.Run)
 		if j.UserNow != string(h.path) && (j.UserNow != "" || j.User != h.unixName) {
 			m.t.Fatalf("a job of %s is shown as that of %s, now %q", h.path, j.User, j.UserNow)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/path"
 	"acquired/fsm/usage"
@@ -19,7 +18,7 @@ func (e *estate) runNow(job int, user string, billing int) *pb.UsageRecord {
 
 func (e *estate) wantOwnJobs(p path.Path, want string) {
 	e.t.Helper()
-	wantText(e.t, "the jobs of "+string(p), e.jobs(e.As(command.Caller{Principal: p}), nil, &pb.SlurmJobsRequest{}), want)
+	wantText(e.t, "the jobs of "+string(p), e.jobs(e.Principal(p), nil, &pb.SlurmJobsRequest{}), want)
 }
 
 func TestLoginWithoutAUnixNameChangesHands(t *testing.T) {
@@ -106,7 +105,7 @@ func TestInstanceStopsAfterItsConsumerHasLeft(t *testing.T) {
 			e.at(at)
 			r := e.record("vm " + at + " plan=hours " + measures)
 			r.Consumer = "/user/bo"
-			e.connect(r)
+			fsmtest.Must(e.cloud, usage.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{r}})
 			e.rename("/user/bo", fmt.Sprint("left", day))
 			e.join(physics, "/user/bo")
 		}

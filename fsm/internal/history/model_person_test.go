@@ -39,7 +39,9 @@ func (r roster) pathOf(id uint64) string {
 
 // author returns an operator who has the path of a random user.
 func (m *model) author() *fsmtest.Client {
-	return m.As(command.Caller{Principal: path.Path(m.user()), Operator: true})
+	caller := m.Operator.Caller
+	caller.Principal = path.Path(m.user())
+	return m.As(caller)
 }
 
 // checkShown compares a path of the past and its remark with the person whom they must show.

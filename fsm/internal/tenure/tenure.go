@@ -10,6 +10,7 @@ import (
 	"math"
 	"strings"
 
+	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/internal/facts"
 	"acquired/fsm/kv"
@@ -141,6 +142,15 @@ func endPeriod(tx *command.Tx, p Period, leavesVacant bool) {
 func IsVacant(r kv.Reader, name string) bool {
 	h, _ := heads.Get(r, hashOf(name))
 	return h.isVacant
+}
+
+// ReportedTime returns the time to look up for one that a provider reports. Slurm rounds down to seconds,
+// which could put a newcomer's first job before he got the login.
+func ReportedTime(nanos int64) int64 {
+	if nanos%calendar.Second == 0 {
+		return nanos + calendar.Second - 1
+	}
+	return nanos
 }
 
 // At returns the period of a name that contains a time.

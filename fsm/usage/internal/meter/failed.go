@@ -99,7 +99,7 @@ func Backlog(r kv.Reader) (failed, due int64) {
 // withoutErasedName returns a record as it is kept when it has failed.
 func (s SubmittedRecord) withoutErasedName(tx *command.Tx) SubmittedRecord {
 	if tx.Format >= tenure.Format && s.Consumer != "" {
-		s.Consumer = cmp.Or(tenure.At(tx, s.Consumer, holderTime(s.Start, s.End)).Pseudonym, s.Consumer)
+		s.Consumer = cmp.Or(tenure.At(tx, s.Consumer, tenure.ReportedTime(s.Start)).Pseudonym, s.Consumer)
 	}
 	return s
 }

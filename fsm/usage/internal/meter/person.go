@@ -4,7 +4,6 @@ import (
 	"math/big"
 	"slices"
 
-	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/internal/tenure"
@@ -54,19 +53,15 @@ func (a *attribution) personOf(tx *command.Tx, s *bill.Series, r *bill.Record) t
 	return person
 }
 
-// holderTime returns the time that decides whose usage it is. Slurm rounds a start down to a second, which
-// could put a newcomer's first job before he got the login.
-func holderTime(start, end int64) int64 { return start + min(calendar.Second, end-start) }
-
 // identifySeries sets the id of a new record's series, with the period of its consumer.
 func (batch *Batch) identifySeries(of *bill.Series, s *SubmittedRecord, key bill.SeenKey, version *plan.Version, quantities []*big.Int) {
 	if batch.tx.Format < tenure.Format || s.Consumer == "" {
 		of.ID = of.Hash()
 		return
 	}
-	at := holderTime(s.Start, s.End)
+	at := tenure.ReportedTime(s.Start)
 	if !daily.HasSums(version) { // a level applies from the record's end
-		at = s.End
+		at = tenure.ReportedTime(s.End)
 	}
 	period := batch.attribution.periodOf(batch.tx, s.Consumer, key, at)
 	levelsBefore := quantities[len(version.Metrics):]

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/internal/past"
 	"acquired/fsm/internal/personal"
+	"acquired/fsm/internal/tenure"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/usage/internal/bill"
@@ -70,7 +71,7 @@ func eraseRecord(tx *command.Tx, p *personal.Person, r *bill.Record) bool {
 
 func ownsFailed(r kv.Reader, p *personal.Person, f *FailedRecord) bool {
 	s := &f.Submitted
-	return past.MayName(p, s.Consumer) && past.Holder(r, s.Consumer, holderTime(s.Start, s.End)).Born == p.ID
+	return past.MayName(p, s.Consumer) && past.Holder(r, s.Consumer, tenure.ReportedTime(s.Start)).Born == p.ID
 }
 
 func exportFailed(_ kv.Reader, _ *personal.Person, f *FailedRecord, out *personal.Record) {
@@ -79,7 +80,7 @@ func exportFailed(_ kv.Reader, _ *personal.Person, f *FailedRecord, out *persona
 
 func eraseFailed(tx *command.Tx, p *personal.Person, f *FailedRecord) bool {
 	s := &f.Submitted
-	s.Consumer = cmp.Or(past.Pseudonym(tx, p, s.Consumer, holderTime(s.Start, s.End)), s.Consumer)
+	s.Consumer = cmp.Or(past.Pseudonym(tx, p, s.Consumer, tenure.ReportedTime(s.Start)), s.Consumer)
 	if sender := path.Path(s.Source); p.HeldAt(sender, f.When) {
 		s.Source = string(p.AliasOf(sender))
 		f.Seen = SeenKeyOf(f.Seen.Resource, s.Source, s.ID)

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/calendar"
 	"acquired/fsm/identity"
 	"acquired/fsm/internal/past"
 	"acquired/fsm/internal/tenure"
@@ -78,9 +77,8 @@ func (o owner) ownsQueued(r kv.Reader, j *pb.QueuedJob) bool {
 	return period.Holder.Born == o.born
 }
 
-// holderTimeOf rounds up, because Slurm's times are whole seconds.
 func holderTimeOf(j *pb.QueuedJob) int64 {
-	return cmp.Or(j.StartUnixNanos, j.SubmitUnixNanos) + calendar.Second
+	return tenure.ReportedTime(cmp.Or(j.StartUnixNanos, j.SubmitUnixNanos))
 }
 
 func whoseQueued(r kv.Reader, j *pb.QueuedJob) past.Reported {
