@@ -22,7 +22,7 @@ func TestClaimOutlivesTheErasureOfItsHolder(t *testing.T) {
 	}
 	e.Remove("/user/bo")
 	e.Principal("/user/bo")
-	res, err := fsmtest.Ask(e.Operator, claim.List, &pb.ClaimsRequest{Project: "/project/physics"})
+	res, err := fsmtest.Ask(e.Operator, claim.Claims, &pb.ClaimsRequest{Project: "/project/physics"})
 	if err != nil || res.Claims[0].PrincipalNow != "/user/bo (removed)" {
 		t.Errorf("got %v and %v, want the claim of a removed user", res, err)
 	}

@@ -45,7 +45,7 @@ func slurmRunFacts(v *visit, vs values) ([]field, error) {
 	}
 	j := res.Jobs[0]
 	return []field{
-		{"Job", cmp.Or(j.Task, j.Id) + " on " + resourceName(j.Resource)}, {"Project", v.titleOf(j.Project)}, {"User", j.User},
+		{"Job", cmp.Or(j.Task, j.Id) + " on " + resourceName(j.Resource)}, {"Project", v.titleOf(j.Project)}, {"User", cmp.Or(j.UserNow, j.User)},
 		{"Ended", timeText(j.EndUnixNanos)}, {"Cost", unit.Amount(j.Cost, j.Asset)},
 	}, nil
 }

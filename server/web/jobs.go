@@ -144,7 +144,7 @@ func jobs(v *visit) (err error) {
 	person, _ := v.findPerson(page.Text) // the text need not name anybody
 	if page.Text != "" {
 		fetch = filtered(fetch, maxItems, func(j *pb.JobDescription) bool {
-			return j.Submitter == person || matches(page.Text, j.Id, j.Name, j.Submitter, j.Project)
+			return cmp.Or(j.SubmitterNow, j.Submitter) == person || matches(page.Text, j.Id, j.Name, j.Submitter, j.Project)
 		})
 	}
 	if page.Jobs, err = scanList(v, "cursor", rows, maxJobFetches, fetch); err != nil {
@@ -207,7 +207,7 @@ func (l *slurmListing) search(text, person string) fetchFunc[*pb.SlurmJob] {
 		return l.fetch
 	}
 	return filtered(l.fetch, maxItems, func(j *pb.SlurmJob) bool {
-		return j.User == login || matches(text, j.Id, j.Task, j.User, j.Project, j.Account, j.Partition)
+		return j.User == login && j.UserNow == "" || matches(text, j.Id, j.Task, j.User, j.Project, j.Account, j.Partition)
 	})
 }
 

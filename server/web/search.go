@@ -162,7 +162,7 @@ func searchAccounts(v *visit, r *results, text string) error {
 // searchJobs finds any job by its id and the user's own by name, and searches the newest for the rest.
 func searchJobs(v *visit, r *results, text string) error {
 	add := func(j *pb.JobDescription) {
-		h := hit{Address: "/jobs/" + j.Id, Name: strings.TrimSpace(j.Name + " " + j.Id), Detail: j.Submitter, State: j.State}
+		h := hit{Address: "/jobs/" + j.Id, Name: strings.TrimSpace(j.Name + " " + j.Id), Detail: cmp.Or(j.SubmitterNow, j.Submitter), State: j.State}
 		if j.Outcome != "" {
 			h.State = j.Outcome
 		}
@@ -207,7 +207,7 @@ func searchSlurmJobs(v *visit, r *results, text string) error {
 	found, more, err := listing.fetch("", searchRows)
 	for _, j := range found {
 		id := cmp.Or(j.Task, j.Id)
-		r.add(hit{Address: address("/jobs/", "q", id), Name: "Slurm job " + id, Detail: j.User + " " + j.Project, State: j.State})
+		r.add(hit{Address: address("/jobs/", "q", id), Name: "Slurm job " + id, Detail: cmp.Or(j.UserNow, j.User) + " " + j.Project, State: j.State})
 	}
 	r.Partial = more != "" || len(listing.notes) > 0
 	return err

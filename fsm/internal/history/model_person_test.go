@@ -39,9 +39,7 @@ func (r roster) pathOf(id uint64) string {
 
 // author returns an operator who has the path of a random user.
 func (m *model) author() *fsmtest.Client {
-	caller := m.Operator.Caller
-	caller.Principal = path.Path(m.user())
-	return m.As(caller)
+	return m.As(command.Caller{Principal: path.Path(m.user()), Operator: true, Method: command.ByCertificate, Issued: m.Position().Time})
 }
 
 // checkShown compares a path of the past and its remark with the person whom they must show.

@@ -1,8 +1,6 @@
 package daily
 
 import (
-	"math"
-
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
@@ -16,8 +14,6 @@ type Consumer struct {
 	Person uint64
 	// Label stands for the name as the record has it.
 	Label command.ID
-	// IsEarly says that the name came from an import, and had not yet matched anybody: see Names.FirstPerson.
-	IsEarly bool
 }
 
 // label numbers the name of a consumer in one period, with the id of the first record that named it.
@@ -25,18 +21,12 @@ type label struct {
 	key bill.ConsumerID
 	bill.HeldName
 	id command.ID
-	// Records without a person are early if they ended or were counted before earlyUntil. It is 0 unless
-	// an import introduced the name before its user existed, and unmatched until first is known.
-	earlyUntil int64
-	first      uint64
 	// oldIndex is the lowest oldIndexOf among the records without a person, or 0.
 	oldIndex uint64
 }
 
-const unmatched = math.MaxInt64
-
 func (l *label) fields(f kv.Fields) kv.Fields {
-	return l.id.Fields(f.Array(l.key[:]).Text(&l.Name)).Int(&l.Since, &l.earlyUntil).Uint(&l.first, &l.oldIndex)
+	return l.id.Fields(f.Array(l.key[:]).Text(&l.Name)).Int(&l.Since).Uint(&l.oldIndex)
 }
 
 var (
@@ -85,7 +75,7 @@ func findConsumer(r kv.Reader, s *bill.Series, record *bill.Record) Consumer {
 }
 
 func (l *label) consumerOf(r *bill.Record) Consumer {
-	return Consumer{Person: r.Person, Label: l.id, IsEarly: r.Person == 0 && min(r.Key.End, r.Counted) < l.earlyUntil}
+	return Consumer{Person: r.Person, Label: l.id}
 }
 
 // storeConsumer returns the consumer of a new record, and brings its label up to date.
@@ -98,16 +88,8 @@ func (w *Writer) storeConsumer(tx *command.Tx, s *bill.Series, r *bill.Record) C
 	if l == nil {
 		l = labels.Ref(tx, key)
 	}
-	switch {
-	case l == nil:
+	if l == nil {
 		l = &label{key: key, HeldName: s.HeldName(), id: r.Key.ID}
-		if w.IsImporting && r.Person == 0 && !IsBackfilling(tx) { // the backfill may find a former holder's records
-			l.earlyUntil = unmatched
-		}
-		l.store(tx)
-	case l.earlyUntil == unmatched && r.Person != 0:
-		l = new(*l)
-		l.earlyUntil, l.first = tx.Time+1, r.Person
 		l.store(tx)
 	}
 	if r.Person == 0 && r.Key.ID.Index < tx.Index { // the backfill adds it

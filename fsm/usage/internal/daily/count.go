@@ -14,8 +14,6 @@ import (
 
 // Writer changes the sums. Its zero value stores each change at once.
 type Writer struct {
-	// IsImporting says that the records are history, whose users may not have been created yet.
-	IsImporting bool
 	// buffered has the rows that were changed since Buffer, and order the same rows as they were met.
 	buffered map[rowID]*changedRow
 	order    []*changedRow
@@ -49,7 +47,7 @@ func (w *Writer) Flush(tx *command.Tx) {
 	for _, row := range w.order {
 		row.store(tx)
 	}
-	*w = Writer{IsImporting: w.IsImporting}
+	*w = Writer{}
 }
 
 // Add sets the person of a record, and adds the record to the sums. The caller stores it.

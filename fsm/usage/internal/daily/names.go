@@ -24,9 +24,6 @@ func NewNames(r kv.Reader) *Names {
 // Label returns a consumer as its records name it.
 func (n *Names) Label(c Consumer) string { return n.findLabel(c.Label).Name }
 
-// FirstPerson returns the Born of the first person who was counted under an early consumer's name, or 0.
-func (n *Names) FirstPerson(c Consumer) uint64 { return n.findLabel(c.Label).first }
-
 func (n *Names) findLabel(id command.ID) label {
 	found, ok := n.labels[id]
 	if ok {

@@ -35,8 +35,7 @@ func (k Key) AppendKey(b []byte) []byte {
 	b = kv.AppendUint(schema.MonthFirstKey(k.BillKey).AppendKey(b), uint64(k.Version))
 	b = kv.AppendBool(kv.AppendInt(b, k.Late), k.Paid)
 	b = kv.AppendUint(kv.AppendUint(b, uint64(k.Place)), k.Person)
-	b = kv.AppendUint(kv.AppendUint(b, k.Label.Index), uint64(k.Label.Counter))
-	return kv.AppendBool(b, k.IsEarly)
+	return kv.AppendUint(kv.AppendUint(b, k.Label.Index), uint64(k.Label.Counter))
 }
 
 // firstKey returns the key at which the rows of a bill begin.
@@ -53,7 +52,7 @@ type Row struct {
 func (row *Row) Fields(f kv.Fields) kv.Fields {
 	k := &row.Key
 	f = k.BillKey.Fields(f).Uint32(&k.Version).Int(&k.Late).Bool(&k.Paid)
-	f = f.Uint32(&k.Place).Uint(&k.Person, &k.Label.Index).Uint32(&k.Label.Counter).Bool(&k.IsEarly)
+	f = f.Uint32(&k.Place).Uint(&k.Person, &k.Label.Index).Uint32(&k.Label.Counter)
 	return f.Bytes((*[]byte)(&row.Total)).Bytes((*[]byte)(&row.days))
 }
 

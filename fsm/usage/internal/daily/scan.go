@@ -59,7 +59,6 @@ func (d *decoder) readRest(row *Row) {
 	row.Key.Person = d.unsigned()
 	row.Key.Label.Index = d.unsigned()
 	row.Key.Label.Counter = uint32(d.unsigned())
-	row.Key.IsEarly = d.unsigned() == 1
 	row.Total = d.bytes()
 	row.days = d.bytes()
 }

@@ -49,7 +49,6 @@ func noteImport(req *pb.ImportUsageRequest) *command.Note {
 func importRecords(tx *command.Tx, req *pb.ImportUsageRequest) (*pb.SubmitUsageResponse, error) {
 	batch := NewBatch(tx)
 	batch.rewriteBills = req.Charge
-	batch.sums.IsImporting = true
 	res, err := batch.submitLabelled(req.Label, req.Records, CountOptions{imported: true, uncharged: !req.Charge})
 	if err != nil {
 		return nil, err

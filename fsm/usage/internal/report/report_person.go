@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"acquired/fsm/internal/past"
-	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/daily"
 	"acquired/proto/fault"
 )
@@ -26,22 +25,9 @@ func (b *builder) nameOf(c daily.Consumer) string {
 	if !b.isByPerson {
 		return b.names.Label(c)
 	}
-	person := b.personOf(c)
+	person := b.names.WhoseRow(c).Person
 	if person.Born != 0 && b.told.Known(person.Current(b.v)) {
 		return past.Show(b.v, b.told, person)
 	}
 	return past.AsReported(b.names.Label(c))
-}
-
-// personOf gives history that was imported before its user existed to the first person who was counted under
-// its name. Until there is one, it belongs to the first holder of the name.
-func (b *builder) personOf(c daily.Consumer) tree.Ref {
-	if !c.IsEarly {
-		return b.names.Person(c.Person)
-	}
-	first := b.names.FirstPerson(c)
-	if first != 0 {
-		return b.names.Person(first)
-	}
-	return b.names.WhoseRow(c).Person
 }
