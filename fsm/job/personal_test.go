@@ -1,6 +1,7 @@
 package job_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -14,7 +15,7 @@ func TestErasureKeepsTheCostOfJobsInEveryState(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t)
 	submit := func(array string) string {
-		s := spec(short, func(s *pb.JobSpec) { s.Name = array + "paul" })
+		s := spec(short, func(s *pb.JobSpec) { s.Name = fmt.Sprint("paul", c.Position().Index) })
 		s.Command, s.Array = []string{"ls", "/home/paul"}, array
 		return c.submit(c.paul, s)
 	}

@@ -285,7 +285,7 @@ func parseHolder(v *command.Reading, name string) (path.Path, error) {
 // describeAccess says what has become of a principal of the past.
 func (q *question) describeAccess(who tree.Ref, span *pb.HistorySpan) *pb.PastAccess {
 	access := &pb.PastAccess{Principal: string(who.Path), Span: span}
-	switch today := who.Find(q.present); {
+	switch today := past.Find(q.present, who); {
 	case today == nil:
 		access.Removed = true
 	case today.Path != who.Path:

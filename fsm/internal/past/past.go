@@ -18,7 +18,7 @@ func Show(r kv.Reader, told *acl.Names, person tree.Ref) string {
 	if person.Born == 0 {
 		return told.Of(person.Path)
 	}
-	if n := person.Find(r); n != nil {
+	if n := Find(r, person); n != nil {
 		return told.Of(n.Path)
 	}
 	last := tenure.LastKnown(r, person).Path
@@ -26,6 +26,19 @@ func Show(r kv.Reader, told *acl.Names, person tree.Ref) string {
 		return told.Of(last)
 	}
 	return string(last) + " (removed)"
+}
+
+// Find is tree.Ref.Find, also for a path from a rename that a restore has undone.
+func Find(r kv.Reader, person tree.Ref) *tree.Node {
+	if n := person.Find(r); n != nil || person.Born == 0 {
+		return n
+	}
+	for period := range tenure.OfHolder(r, person.Born) {
+		if n := period.Holder.Find(r); n != nil {
+			return n
+		}
+	}
+	return nil
 }
 
 // AllNames hides nobody. It is for a caller who has been authorized to see everything.

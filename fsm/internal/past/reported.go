@@ -32,7 +32,7 @@ func AsReported(name string) string {
 
 // Now is like the function Now. It returns "" if a reader who looks up the name finds nobody else.
 func (n Reported) Now(r kv.Reader, told *acl.Names) string {
-	today := n.Person.Find(r)
+	today := Find(r, n.Person)
 	switch {
 	case today != nil && leadsTo(r, n.Name, today), today == nil && !n.wasTaken(r):
 		return ""
@@ -48,7 +48,7 @@ func (n Reported) Show(r kv.Reader, told *acl.Names) string {
 	if now == "" {
 		return told.In(n.Name)
 	}
-	today := n.Person.Find(r)
+	today := Find(r, n.Person)
 	if today == nil || now != string(today.Path) || tenure.IsPath(n.Name) {
 		return now
 	}

@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/internal/tenure"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
@@ -126,7 +127,10 @@ func consumerOf(tx *command.Tx, consumer bill.HeldName, counted command.ID) tree
 	case period.IsPresent():
 		person = presentHolder(tx, consumer.Name)
 	case !period.IsImplied:
-		person = tree.Ref{Path: period.Holder.Current(tx), Born: period.Holder.Born}
+		person = period.Holder
+		if n := past.Find(tx, person); n != nil {
+			person.Path = n.Path
+		}
 	}
 	if tree.IndexOfBirth(person.Born) > counted.Index {
 		person.Born = 0
