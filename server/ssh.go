@@ -25,7 +25,7 @@ func (n *Node) startSSH(ctx context.Context, logins *identityapi.API) error {
 	}
 	n.ssh, err = sshlogin.Start(sshlogin.Config{
 		Listener: listener, HostKey: hostKey, Log: n.log,
-		Known: logins.KnowsSSHKey, Issue: logins.LoginSSH,
+		Known: logins.KnowsSSHKey, Issue: logins.LoginSSH, Exists: n.authn.Exists,
 	})
 	if err != nil {
 		return errors.Join(err, listener.Close())

@@ -32,6 +32,8 @@ const (
 	// cannot use up the audit log's limit on refusals.
 	maxUnknownAudited = 100
 	unknownAuditedKey = "audited"
+	// From namelessFormat on, the audit log does not have an unknown name. Nodes send only a stand-in for it.
+	namelessFormat = 5
 )
 
 // failures counts consecutive failed logins.
@@ -104,14 +106,14 @@ func recordLogin(tx *command.Tx, req *statev1.RecordLoginRequest) (*statev1.Reco
 	if until := c.lockedUntil(); until != 0 {
 		note.Details += ", locked for " + strconv.FormatInt((until-tx.Time)/second, 10) + " seconds"
 	}
-	if IsPrincipal(tree.Find(tx, p)) || auditUnknown(tx, note) {
+	if IsPrincipal(tree.Find(tx, p)) || auditUnknown(tx, note, req.Source) {
 		tx.Note(note)
 	}
 	return &statev1.RecordLoginResponse{}, nil
 }
 
 // auditUnknown reports whether the failure of an unknown name is audited, and adapts its note.
-func auditUnknown(tx *command.Tx, note *command.Note) bool {
+func auditUnknown(tx *command.Tx, note *command.Note, source string) bool {
 	c, _ := loginFailures.Get(tx, unknownAuditedKey)
 	if c.last/hourNanos != tx.Time/hourNanos {
 		c.count = 0
@@ -121,6 +123,9 @@ func auditUnknown(tx *command.Tx, note *command.Note) bool {
 	}
 	loginFailures.Put(tx.Tx, failures{unknownAuditedKey, c.count + 1, tx.Time})
 	note.Accounts = []path.Path{path.Root}
+	if tx.Format >= namelessFormat {
+		note.What = "failed login of an unknown name from " + source
+	}
 	if c.count+1 == maxUnknownAudited {
 		note.Details += "; further unknown names of this hour are only in the nodes' logs"
 	}

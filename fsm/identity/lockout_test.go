@@ -91,7 +91,7 @@ func TestFailuresAreAudited(t *testing.T) {
 	}
 	var unknown, bob int
 	for _, line := range res.Lines {
-		unknown += strings.Count(line.What, "failed login of /user/unknown")
+		unknown += strings.Count(line.What, "failed login of an unknown name")
 		bob += strings.Count(line.What, "failed login of /user/team/bob from 192.0.2.7")
 	}
 	if unknown != 100 || bob != 1 {

@@ -211,6 +211,9 @@ func (l *login) logRefused(err error) {
 }
 
 func (l *login) attributes(principal string) []slog.Attr {
+	if exists := l.server.config.Exists; exists != nil && !exists(principal) {
+		principal = ""
+	}
 	return []slog.Attr{
 		slog.String("source", l.conn.RemoteAddr().String()),
 		slog.String("principal", quoted(principal)),

@@ -34,7 +34,7 @@ import (
 	"acquired/proto/fault"
 )
 
-// Config says what a Server serves. All but Log and Limits are required.
+// Config says what a Server serves. All but Log, Exists and Limits are required.
 type Config struct {
 	// Listener gives the connections. A Server that was started owns it.
 	Listener net.Listener
@@ -53,6 +53,9 @@ type Config struct {
 	// Log takes a line for each login and each refusal, with no credential in
 	// them. Nil discards it.
 	Log *slog.Logger
+	// Exists reports whether somebody has a name. Other names are not logged, because they may be
+	// passwords. Nil logs all names.
+	Exists func(principal string) bool
 	// Limits bound what clients may use.
 	Limits Limits
 }

@@ -4,18 +4,23 @@ import (
 	"context"
 	"log/slog"
 
+	"acquired/fsm/command"
 	"acquired/fsm/path"
+	"acquired/fsm/tree"
 )
 
 // These limit how much unauthenticated callers can make a node log.
 const failureLinesPerSecond, failureLineBurst = 10, 100
 
 // LogLoginFailure writes a line for the site's security tools. A line says how many were
-// suppressed before it.
+// suppressed before it. A name that nobody has is left out: it is often a password.
 func (a *Authenticator) LogLoginFailure(ctx context.Context, method string, principal path.Path, source, reason string) {
 	if !a.failureLog.Allow() {
 		a.suppressed.Add(1)
 		return
+	}
+	if !a.Exists(string(principal)) {
+		principal = ""
 	}
 	attrs := []slog.Attr{
 		slog.String("method", method), slog.String("principal", string(principal)), slog.String("source", source), slog.String("reason", reason),
@@ -24,4 +29,15 @@ func (a *Authenticator) LogLoginFailure(ctx context.Context, method string, prin
 		attrs = append(attrs, slog.Int64("suppressed", suppressed))
 	}
 	a.log.LogAttrs(ctx, slog.LevelWarn, "login failed", attrs...)
+}
+
+// Exists reports whether a name is the path of a node, and so safe to log.
+func (a *Authenticator) Exists(name string) bool {
+	p, err := path.Parse(name)
+	if err != nil {
+		return false
+	}
+	v := a.store.View(command.Caller{})
+	defer v.Close()
+	return tree.Find(v, p) != nil
 }

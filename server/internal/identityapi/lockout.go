@@ -2,12 +2,16 @@ package identityapi
 
 import (
 	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
 	"time"
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/path"
 	"acquired/fsm/system"
+	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
 	"acquired/server/internal/limit"
@@ -36,10 +40,27 @@ func (try loginAttempt) nameKey() string {
 	return string(try.principal)
 }
 
+// countedName returns the name under which the cluster counts the failures of a login. A name that nobody
+// has is often a password, so it must not leave this node. Its stand-in has 16 bits of a keyed hash: enough
+// to lock it like a real name, so that a lockout does not reveal who exists.
+func (a *API) countedName(v *command.Reading, typed path.Path) path.Path {
+	key, err := a.keyring.Derive(v, passwords, "acquired unknown name v1", sha256.Size)
+	if err != nil { // the cluster has no seed yet
+		key = a.passwords.fallbackKey
+	}
+	mac := hmac.New(sha256.New, key)
+	mac.Write([]byte(typed))
+	standIn := tree.Users + "/~unknown-" + path.Path(hex.EncodeToString(mac.Sum(nil)[:2]))
+	if identity.IsPrincipal(tree.Find(v, typed)) { // last, so that both take as long
+		return typed
+	}
+	return standIn
+}
+
 // checkLockout refuses an attempt whose name or network address has failed too often.
 func (a *API) checkLockout(ctx context.Context, v *command.Reading, try loginAttempt) (err error) {
 	now := a.server.Clock().Real(time.Now())
-	_, until := identity.Lockout(v, try.principal, try.remembered)
+	_, until := identity.Lockout(v, a.countedName(v, try.principal), try.remembered)
 	switch wait := time.Unix(0, until).Sub(a.server.Clock().Now()); {
 	case wait > 0:
 		err = fault.Exhausted.New("too many failed logins for this user: wait %s", (wait + time.Second - 1).Truncate(time.Second))
@@ -58,16 +79,17 @@ func (a *API) checkLockout(ctx context.Context, v *command.Reading, try loginAtt
 // is empty. If the cluster does not count a failure, this node does.
 func (a *API) recordAttempt(ctx context.Context, v *command.Reading, try loginAttempt, failure string) {
 	now := a.server.Clock().Real(time.Now())
+	name := a.countedName(v, try.principal)
 	if failure != "" {
 		a.authn.LogLoginFailure(ctx, command.ByPassword, try.principal, try.source, failure)
 		a.passwords.sources.Attempt(limit.Source(try.source), now, true)
-	} else if failed, _ := identity.Lockout(v, try.principal, try.remembered); failed == 0 {
+	} else if failed, _ := identity.Lockout(v, name, try.remembered); failed == 0 {
 		return
 	}
 	// A client that hangs up is counted all the same.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordLoginTimeout)
 	defer cancel()
-	req := &statev1.RecordLoginRequest{Principal: string(try.principal), Remembered: try.remembered, Failure: failure, Source: try.source}
+	req := &statev1.RecordLoginRequest{Principal: string(name), Remembered: try.remembered, Failure: failure, Source: try.source}
 	if system.CurrentFormat(v) < identity.RecordLogin.Since || a.server.ForwardSystem(ctx, identity.RecordLogin.Name, req) != nil {
 		a.passwords.names.Attempt(try.nameKey(), now, failure != "")
 	}

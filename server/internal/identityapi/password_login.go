@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/base32"
@@ -45,12 +46,15 @@ type passwordLogins struct {
 	// hashing has room for one hash at a time: it takes a core and memory. places has room for
 	// that call and those that wait.
 	hashing, places chan struct{}
+	// fallbackKey is for countedName.
+	fallbackKey []byte
 }
 
 func newPasswordLogins() *passwordLogins {
 	return &passwordLogins{
 		names: limit.NewFailures(failuresByName), sources: limit.NewFailures(failuresBySource), codes: limit.NewFailures(failuresByName),
 		hashing: make(chan struct{}, 1), places: make(chan struct{}, 1+maxWaitingPasswords),
+		fallbackKey: []byte(rand.Text()),
 	}
 }
 

@@ -188,5 +188,6 @@ func (f *Federation) dropForeignAffiliations(p *Provider, a Attributes) {
 }
 
 func errScope(p *Provider, name, value string) error {
-	return fault.Denied.New("%s sent the %s %s, which is outside of its scopes", p.EntityID, name, fault.Quote(value))
+	_, domain, _ := strings.Cut(value, "@") // the refusal is stored, so it names nobody
+	return fault.Denied.New("%s sent the %s with the domain %s, which is outside of its scopes", p.EntityID, name, fault.Quote(domain))
 }
