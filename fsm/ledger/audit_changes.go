@@ -75,6 +75,9 @@ func (s *auditSeen) seesChange(c *audit.Change, index uint64) bool {
 	if s.auditor {
 		return true
 	}
+	if s.hidesCap(c, index) {
+		return false
+	}
 	if c.Audience == facts.Admins {
 		return s.history.MayAsOf(c.Node, index, command.Admin, command.Audit)
 	}

@@ -91,7 +91,7 @@ func (s *auditSeen) of(l *audit.Line) sight {
 		return nothing
 	case l.Command == historyReadCommand && !s.isOwn(l) && !mayNow(s.v, command.Admin, path.Root):
 		return nothing
-	case !s.isOwn(l) && !s.seesRequestOf(l):
+	case !s.isOwn(l) && (!s.seesRequestOf(l) || s.hidesCapSummary(l)):
 		return nothing
 	case ofRights(l):
 		return s.ofRights(l)
