@@ -33,6 +33,8 @@ func Through(o *pb.ChangeOrigin) string {
 		return "a login at source " + o.Source
 	case o.Source != "":
 		return "a sync of source " + o.Source
+	case o.Command == "project.record_acceptance":
+		return "an invitation"
 	case o.Command == "cluster.restore":
 		return "a restore"
 	case o.Index == 0 || o.Command == "expiry":
@@ -109,9 +111,12 @@ func Role(row *pb.AccessReviewRow) string {
 	}
 }
 
-// ReviewStatus is Status for a row. It adds the backers of a share or a link, unless that is only its creator.
+// ReviewStatus is Status for a row. It marks a deputy, and adds the backers of a share or a link, unless that is only its creator.
 func ReviewStatus(row *pb.AccessReviewRow) string {
 	status := Status(row.Disabled, row.Removed, row.RenamedTo)
+	if row.Grant.GetDeputy() {
+		return strings.TrimSuffix("deputy, "+status, ", ")
+	}
 	kind, backers := row.Delegated.GetKind(), strings.Join(row.Delegated.GetBy(), " ")
 	if kind != "share" && kind != "link" || backers == row.Grant.GetGranted().GetBy() {
 		return status

@@ -95,8 +95,15 @@ func (c *changer) putClause(p path.Path, header tree.Header, in *pb.Clause, ifVe
 	if err := eachRole(clause.Sets, func(role path.Path) error { return c.mayName(command.UseRole, role) }); err != nil {
 		return header, err
 	}
+	if err := CheckGrantEnd(c.tx, command.Admin, p, header.End); err != nil {
+		return header, err
+	}
 	if before, ok := c.findClause(p, header.Unique); ok {
 		if err := c.mayAlterClause(before); err != nil {
+			return header, err
+		}
+		// Replacing or removing a clause lifts its restriction for as long as it would have held.
+		if err := CheckGrantEnd(c.tx, command.Admin, p, before.End); err != nil {
 			return header, err
 		}
 		c.lost.rewritten(c.tx.Time, p, &before, &clause)
@@ -233,6 +240,9 @@ func (c *changer) applyRole(p path.Path, header tree.Header, name *pb.RoleName, 
 	if err := cmp.Or(c.mayName(command.ApplyRole, role), c.checkGiven(role)); err != nil {
 		return header, err
 	}
+	if err := c.checkRoleEnd(p, role, header.End); err != nil {
+		return header, err
+	}
 	for _, before := range identity.Applied(c.tx, p) {
 		if before.Unique == header.Unique {
 			c.lost.role(c.tx, p) // its times may change
@@ -264,6 +274,9 @@ func (c *changer) takeOff(p path.Path, req *pb.Unannotate) error {
 			return fault.NotFound.New("no clause %d on %s", req.Unique, p)
 		}
 		if err := c.mayAlterClause(clause); err != nil {
+			return err
+		}
+		if err := CheckGrantEnd(c.tx, command.Admin, p, clause.End); err != nil {
 			return err
 		}
 		c.lost.clause(p, clause.Operation)

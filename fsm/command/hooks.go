@@ -40,6 +40,10 @@ type Hooks struct {
 	// MappedBy returns the name of an identity source of a principal that maps a group to a role or a
 	// project, or "".
 	MappedBy func(r kv.Reader, principal, target path.Path) string
+	// MembershipEnds lists the projects in which a principal's membership has an end date. One domain has it.
+	MembershipEnds func(r kv.Reader, principal path.Path, add func(project path.Path, end int64))
+	// ProjectOfAllocation returns the project of the allocation with an id, or zero values. One domain has it.
+	ProjectOfAllocation func(r kv.Reader, id string) (project path.Path, born uint64)
 	// LoginPolicy returns what identity sources require of a principal. One domain has it.
 	LoginPolicy func(r kv.Reader, principal path.Path) LoginPolicy
 	// SeesRequest reports whether the caller may see the request for approval with an id. One domain has it.

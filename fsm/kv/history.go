@@ -75,10 +75,13 @@ type History[V any] struct {
 	Reduce func(V) V
 	// Boundary returns the next log time after now at which a record starts or stops having an effect.
 	Boundary func(record *V, now int64) (at int64, ok bool)
+	// Since is the first format in which changes are kept: see Tx.SetHistoryFormat.
+	Since uint32
 }
 
 // tableHistory is History without its type.
 type tableHistory struct {
+	since    uint32
 	append   func(b []byte, record any) []byte
 	boundary func(record any, now int64) (at int64, ok bool)
 }
@@ -87,6 +90,7 @@ type tableHistory struct {
 // keep history in a later format seems never to have changed before.
 func (t *Table[K, V]) KeepHistory(h History[V]) *Table[K, V] {
 	history := t.t.keepHistory()
+	history.since = h.Since
 	if h.Reduce != nil {
 		history.append = func(b []byte, record any) []byte { return t.t.append(b, new(h.Reduce(*record.(*V)))) }
 	}
@@ -182,11 +186,18 @@ type edit struct {
 	before, after any
 }
 
+// SetHistoryFormat sets the cluster's format, which decides whose changes are saved: see History.Since.
+func (tx *Tx) SetHistoryFormat(format uint32) { tx.historyFormat = format }
+
+func (tx *Tx) savesHistoryOf(t *table) bool {
+	return t.history != nil && t.history.since <= tx.historyFormat
+}
+
 // HasUnsavedHistory reports whether a table that keeps history has changed since the last SaveHistory
 // or DiscardHistory.
 func (tx *Tx) HasUnsavedHistory() bool {
 	for ; tx.saved < len(tx.changes); tx.saved++ {
-		if tx.changes[tx.saved].table.history != nil {
+		if tx.savesHistoryOf(tx.changes[tx.saved].table) {
 			return true
 		}
 	}
@@ -304,7 +315,7 @@ func (tx *Tx) ContinueHistory(replaced Reader, last Moment, now int64, cause Cau
 	tx.copyHistory(replaced)
 	var edits []edit
 	for _, t := range tx.store.tables {
-		if t.history == nil {
+		if !tx.savesHistoryOf(t) {
 			continue
 		}
 		for key, before := range replaced.rows(t, t.prefix, t.end(), false) {

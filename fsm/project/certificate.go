@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/kv"
@@ -120,6 +121,12 @@ func issueCertificate(tx *command.Tx, req *pb.IssueCertificateRequest) (*pb.Issu
 	lifetime := req.LifetimeSeconds
 	if lifetime == 0 {
 		lifetime = defaultLifetime
+	}
+	// The caller has the key, and a certificate is revoked only when its holder's membership ends.
+	if tx.Format >= ownEndFormat && principal != tx.Caller.Principal {
+		if err := acl.CheckGrantEnd(tx, command.Admin, p, tx.Time+lifetime*calendar.Second); err != nil {
+			return nil, err
+		}
 	}
 	c := Certificate{Project: in.Born, Holder: of.Born, Principal: principal, Created: tx.Time, Expires: tx.Time + lifetime*1e9}
 	if err := identity.MayIssue(tx, principal, c.Expires); err != nil {

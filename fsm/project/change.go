@@ -84,19 +84,27 @@ func (p *project) appoint(tx *command.Tx, name string) error {
 	if next == before {
 		return nil
 	}
+	if err := acl.CheckGrantEnd(tx, command.Admin, p.path, 0); err != nil {
+		return err
+	}
 	var roles []acl.RoleChange
 	m := membershipOf(tx, next, p.path)
-	if m.bindsCaller(tx) {
+	if m.bindsCallerFormat4(tx) {
 		return fault.Conflict.New("a deputy with an end date cannot become the manager on their own: ask the manager").With("path", string(next))
 	}
 	if !m.deputy {
 		roles = append(roles, acl.RoleChange{Principal: next, Role: role(p.path, manager)})
 	}
-	if before != "" { // a backup's manager may have been erased since
+	if before != "" { // a backup's manager may have been erased since, and handOver can fail
 		roles = append(roles, acl.RoleChange{Principal: before, Role: role(p.path, manager), Take: true})
 	}
 	p.notifyReplaced(tx, before, next)
 	m.forget(tx) // a manager is no deputy, and has no end date
+	if tx.Format >= ownEndFormat {
+		appointed := membership{project: p.path, member: m.member, inviter: m.inviter, through: selfGrantedThrough(tx, next, p.path)}
+		appointed.store(tx)
+		appointed.moveDependentEnds(tx, m.end)
+	}
 	if !isMember(tx, next, p.path) {
 		if err := p.admit(tx); err != nil {
 			return err

@@ -70,11 +70,16 @@ func create(tx *command.Tx, req *pb.CreateProjectRequest) (*pb.CreateProjectResp
 	if err := CheckNotArchived(tx, p.Parent()); err != nil {
 		return nil, err
 	}
+	end := acl.EndOfPermission(tx, &tx.Caller, command.Write, p.Parent())
+	if end != 0 && p.Parent() == tree.Projects { // no manager above it could take over
+		return nil, acl.CheckGrantEnd(tx, command.Write, tree.Projects, 0)
+	}
 	if err := makeNodes(tx, p); err != nil {
 		return nil, err
 	}
 	roles := []acl.RoleChange{{Principal: first, Role: role(p, manager)}}
 	for _, one := range people {
+		startMembership(tx, one, p, end)
 		roles = append(roles, acl.RoleChange{Principal: one, Role: role(p, member)})
 	}
 	if err := acl.ChangeRoles(tx, roles...); err != nil {
@@ -89,7 +94,7 @@ func create(tx *command.Tx, req *pb.CreateProjectRequest) (*pb.CreateProjectResp
 		return nil, err
 	}
 	if !req.Quiet {
-		of.welcome(tx, people, 0)
+		of.welcome(tx, people, end)
 	}
 	for _, h := range tx.Hooks {
 		if h.CreateProject == nil {
@@ -104,7 +109,7 @@ func create(tx *command.Tx, req *pb.CreateProjectRequest) (*pb.CreateProjectResp
 			return nil, err
 		}
 	}
-	return &pb.CreateProjectResponse{Index: tx.Index}, nil
+	return &pb.CreateProjectResponse{Index: tx.Index, LimitedToUnixNanos: end}, nil
 }
 
 // principals gives the principals of the names, each once. All must be there.

@@ -71,6 +71,17 @@ func (l lapse) end(tx *command.Tx) {
 		return
 	}
 	principal := m.member.Current(tx)
+	if tx.Format >= ownEndFormat && isManager(tx, principal, l.project) {
+		next := handOver(tx, l.project)
+		if next != "" {
+			tx.Note(note("make "+string(next)+" the permanent manager of "+string(l.project), string(l.project), string(next)))
+		}
+		if next == principal {
+			m.end, m.through = 0, ""
+			m.store(tx)
+			return
+		}
+	}
 	of, _ := projects.Get(tx, l.project)
 	// An end date holds even if it leaves something that only an operator can administer.
 	acl.TakeRoles(tx, of.dismiss(tx, principal)...)

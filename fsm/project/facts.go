@@ -82,13 +82,15 @@ func (p *Payer) addFacts(o *facts.Object) {
 }
 
 var _ = facts.Watch(memberships, func(_ kv.Reader, m *membership, s *facts.Set) {
-	s.AddFor(facts.At(m.project), "membership", facts.Node(m.member)).Time("until", m.end).Flag("deputy", m.deputy)
-})
+	if m.end != 0 || m.deputy {
+		s.AddFor(facts.At(m.project), "membership", facts.Node(m.member)).Time("until", m.end).Flag("deputy", m.deputy)
+	}
+}).Omit(facts.InLine, "inviter", "through")
 
 var _ = facts.Watch(invitations, func(_ kv.Reader, i *invitation, s *facts.Set) {
 	o := s.Add(facts.At(i.project), "invitation", i.id.String()).SeenBy(facts.Admins)
 	o.Text("address", i.address).Time("expires", i.expires).Time("member_until", i.end)
-}).Omit(facts.InLine, "byOperator", "inviter")
+}).Omit(facts.InLine, "byOperator", "inviter", "createdAccount")
 
 var _ = facts.Watch(fieldSets, func(_ kv.Reader, set *fieldSet, s *facts.Set) {
 	for _, d := range set.all {

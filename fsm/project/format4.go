@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/command"
 	"acquired/fsm/path"
 	"acquired/proto/fault"
 )
@@ -87,4 +88,26 @@ func (p *payersOf) cut(at int64) {
 	if last := len(p.all) - 1; last >= 0 && p.all[last].at(at) {
 		p.all[last].Until = at
 	}
+}
+
+// bindsCallerFormat4 reports whether the caller is a deputy, and this membership is what ends that.
+func (m membership) bindsCallerFormat4(tx *command.Tx) bool {
+	return tx.Format < ownEndFormat && m.deputy && m.end != 0 && m.member.Path == tx.Caller.Principal && !tx.Caller.Operator
+}
+
+func (i invitation) grantFormat4(tx *command.Tx, principal path.Path) error {
+	if isMember(tx, principal, i.project) {
+		if m := membershipOf(tx, principal, i.project); i.end == 0 && !m.deputy {
+			m.forget(tx)
+		} else {
+			extend(tx, principal, i.project, i.end)
+		}
+	} else {
+		of, _ := projects.Get(tx, i.project)
+		if err := of.join(tx, principal, i.end); err != nil {
+			return err
+		}
+		projects.Put(tx.Tx, of)
+	}
+	return nil
 }

@@ -12,7 +12,7 @@ import (
 
 // Hooks keep the manager of a project from being removed, and delete the levels, payer entries, end dates
 // and invitations of removed nodes. They revoke the certificates of a removed project and of a renamed holder.
-var Hooks = command.Hooks{CheckRemove: checkNotManager, Remove: onRemove, Rename: revokeOnRename}
+var Hooks = command.Hooks{CheckRemove: checkNotManager, Remove: onRemove, Rename: revokeOnRename, MembershipEnds: listMembershipEnds}
 
 func checkNotManager(tx *command.Tx, p path.Path) error {
 	for _, applied := range identity.Applied(tx, p) {

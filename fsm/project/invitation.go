@@ -49,10 +49,16 @@ type invitation struct {
 	byOperator bool
 	// expires is when the code stops working, and end when the membership ends.
 	expires, end int64
+	// createdAccount is set by AdmitGuest.
+	createdAccount bool
 }
 
 func (i *invitation) fields(f kv.Fields) kv.Fields {
-	return f.With(i.id.Fields).Path(&i.project).Text(&i.address).With(i.inviter.Fields).Bool(&i.byOperator).Int(&i.expires, &i.end)
+	f = f.With(i.id.Fields).Path(&i.project).Text(&i.address).With(i.inviter.Fields).Bool(&i.byOperator).Int(&i.expires, &i.end)
+	if f.End(!i.createdAccount) {
+		return f
+	}
+	return f.Bool(&i.createdAccount)
 }
 
 // addressKey ignores the letter case of the address, as mail systems do.
@@ -226,22 +232,39 @@ func recordAcceptance(tx *command.Tx, req *statev1.InvitationId) (*pb.AcceptInvi
 		return nil, err
 	}
 	open.forget(tx)
-	if isMember(tx, principal, open.project) {
-		if m := membershipOf(tx, principal, open.project); open.end == 0 && !m.deputy {
-			m.forget(tx)
-		} else {
-			extend(tx, principal, open.project, open.end)
-		}
-	} else {
-		of, _ := projects.Get(tx, open.project)
-		if err := of.join(tx, principal, open.end); err != nil {
-			return nil, err
-		}
-		projects.Put(tx.Tx, of)
+	if err := open.grant(tx, principal); err != nil {
+		return nil, err
 	}
 	inviter := string(open.inviter.Current(tx))
 	tx.Note(note("add "+string(principal)+" to "+string(open.project)+", invited by "+inviter, string(open.project), string(principal)))
 	return &pb.AcceptInvitationResponse{Index: tx.Index, Project: string(open.project)}, nil
+}
+
+// grant gives a principal the membership on the inviter's authority, or extends the one that it has.
+func (i invitation) grant(tx *command.Tx, principal path.Path) error {
+	if tx.Format < ownEndFormat {
+		return i.grantFormat4(tx, principal)
+	}
+	inviter := command.Caller{Principal: i.inviter.Current(tx), Operator: i.byOperator}
+	defer tx.SetCause(tx.SetCause(&kv.Cause{By: inviter.Principal}))
+	end := i.end
+	if limit := acl.EndOfPermission(tx, &inviter, command.Admin, i.project); outlasts(end, limit) {
+		end = limit // it was set after the invitation
+	}
+	m := membershipOf(tx, principal, i.project)
+	switch {
+	case !isMember(tx, principal, i.project):
+		of, _ := projects.Get(tx, i.project)
+		if err := of.join(tx, principal, end); err != nil {
+			return err
+		}
+		projects.Put(tx.Tx, of)
+	case !outlasts(end, m.end) || m.leads(tx):
+		return nil
+	}
+	m.end, m.inviter, m.through = end, i.inviter, ""
+	m.store(tx)
+	return nil
 }
 
 func noteAcceptance(req *statev1.InvitationId) *command.Note {

@@ -42,17 +42,19 @@ func addMember(tx *command.Tx, req *pb.AddMemberRequest) (*pb.AddMemberResponse,
 	if isMember(tx, one[0], p) {
 		return nil, fault.Exists.New("%s is a member of %s already", one[0], p).With("path", string(one[0]))
 	}
-	if err := checkEnd(tx, req.EndUnixNanos); err != nil {
+	limit := endLimitIn(tx, p)
+	end, err := limit.resolve(tx, req.EndUnixNanos)
+	if err != nil {
 		return nil, err
 	}
-	if err := of.join(tx, one[0], req.EndUnixNanos); err != nil {
+	if err := of.join(tx, one[0], end); err != nil {
 		return nil, err
 	}
 	projects.Put(tx.Tx, of)
 	if !req.Quiet {
-		of.welcome(tx, one, req.EndUnixNanos)
+		of.welcome(tx, one, end)
 	}
-	return &pb.AddMemberResponse{Index: tx.Index}, nil
+	return &pb.AddMemberResponse{Index: tx.Index, LimitedToUnixNanos: limit.applied}, nil
 }
 
 // admit counts one more member, if there is room.

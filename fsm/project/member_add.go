@@ -81,9 +81,10 @@ func addMembers(tx *command.Tx, req *pb.AddMembersRequest) (*pb.AddMembersRespon
 	var ends []int64
 	added := make(map[int64][]path.Path)
 	var invited []invitation
+	limit := endLimitIn(tx, p)
 	for _, one := range req.Members {
-		end := one.EndUnixNanos
-		if err := checkEnd(tx, end); err != nil {
+		end, err := limit.resolve(tx, one.EndUnixNanos)
+		if err != nil {
 			return nil, err
 		}
 		if one.Address != "" {
@@ -105,11 +106,14 @@ func addMembers(tx *command.Tx, req *pb.AddMembersRequest) (*pb.AddMembersRespon
 			}
 			added[end] = append(added[end], principal)
 			res.Added++
-		case extend(tx, principal, p, end):
+		case extend(tx, principal, p, one.EndUnixNanos):
 			res.Extended++
 		default:
 			res.Unchanged++
 		}
+	}
+	if res.Added+res.Invited > 0 {
+		res.LimitedToUnixNanos = limit.applied
 	}
 	if res.Invited > 0 {
 		if err := checkInvitationRoom(tx, p); err != nil {
@@ -133,10 +137,10 @@ func addMembers(tx *command.Tx, req *pb.AddMembersRequest) (*pb.AddMembersRespon
 // never shortens a membership, gives an end to one that has none, or prolongs a deputy's permissions.
 func extend(tx *command.Tx, principal, p path.Path, end int64) bool {
 	m := membershipOf(tx, principal, p)
-	if m.end == 0 || m.deputy || end <= m.end {
+	if m.end == 0 || end <= m.end || m.leads(tx) {
 		return false
 	}
-	m.end = end
+	m.end, m.through = end, selfGrantedThrough(tx, principal, p)
 	m.store(tx)
 	return true
 }

@@ -41,23 +41,29 @@ func changeMember(tx *command.Tx, req *pb.ChangeMemberRequest) (*pb.ChangeMember
 	if err := checkEnd(tx, req.GetEndUnixNanos()); err != nil {
 		return nil, err
 	}
+	limit := endLimitIn(tx, p)
 	switch {
-	case isManager(tx, principal, p):
+	case isManager(tx, principal, p) && !movesManagersEnd(tx, req, principal, p):
 		return nil, fault.Conflict.New("%s manages %s, so cannot be a deputy or have an end date: name another manager first", principal, p).
 			With("path", string(principal))
 	case isMember(tx, principal, p):
 	case !req.GetDeputy():
 		return nil, fault.NotFound.New("%s is not a member of %s", principal, p).With("path", string(principal))
 	default:
-		if err := of.join(tx, principal, 0); err != nil {
+		end, err := limit.resolve(tx, req.GetEndUnixNanos())
+		if err != nil {
+			return nil, err
+		}
+		if err := of.join(tx, principal, limit.applied); err != nil {
 			return nil, err
 		}
 		projects.Put(tx.Tx, of)
-		of.welcome(tx, []path.Path{principal}, req.GetEndUnixNanos())
+		of.welcome(tx, []path.Path{principal}, end)
 	}
 	m := membershipOf(tx, principal, p)
+	before := m
 	if req.EndUnixNanos != nil {
-		if end := *req.EndUnixNanos; m.bindsCaller(tx) && (end == 0 || end > m.end) {
+		if end := *req.EndUnixNanos; m.bindsCallerFormat4(tx) && (end == 0 || end > m.end) {
 			return nil, fault.Conflict.New("a deputy cannot extend their own membership: ask the manager").With("field", "end")
 		}
 		m.end = *req.EndUnixNanos
@@ -65,6 +71,12 @@ func changeMember(tx *command.Tx, req *pb.ChangeMemberRequest) (*pb.ChangeMember
 			return nil, fault.Conflict.New("%s is a member through a group of the identity source %s, which would undo an end date: remove them from the group instead",
 				principal, source).With("field", "end")
 		}
+	}
+	if outlasts(m.end, before.end) || req.GetDeputy() && !m.deputy {
+		if err := acl.CheckGrantEnd(tx, command.Admin, p, m.end); err != nil {
+			return nil, err
+		}
+		m.through = selfGrantedThrough(tx, principal, p)
 	}
 	if req.Deputy != nil && *req.Deputy != m.deputy {
 		m.deputy = *req.Deputy
@@ -76,12 +88,13 @@ func changeMember(tx *command.Tx, req *pb.ChangeMemberRequest) (*pb.ChangeMember
 		}
 	}
 	m.store(tx)
-	return &pb.ChangeMemberResponse{Index: tx.Index}, nil
+	m.moveDependentEnds(tx, before.end)
+	return &pb.ChangeMemberResponse{Index: tx.Index, LimitedToUnixNanos: limit.applied}, nil
 }
 
-// bindsCaller reports whether the caller is a deputy, and this membership is what ends that.
-func (m membership) bindsCaller(tx *command.Tx) bool {
-	return m.deputy && m.end != 0 && m.member.Path == tx.Caller.Principal && !tx.Caller.Operator
+// movesManagersEnd reports whether a request changes only the end that a subproject's manager already has.
+func movesManagersEnd(tx *command.Tx, req *pb.ChangeMemberRequest, principal, p path.Path) bool {
+	return tx.Format >= ownEndFormat && req.Deputy == nil && membershipOf(tx, principal, p).end != 0
 }
 
 // leadersOf returns the manager of a project, and its deputies in order.

@@ -14,7 +14,7 @@ import (
 	"acquired/proto/fault"
 )
 
-// membership is what roles do not say about a member. A permanent member who is no deputy has no record.
+// membership is what roles do not say about a member. There is no record if they say it all.
 type membership struct {
 	project path.Path
 	member  tree.Ref
@@ -23,11 +23,21 @@ type membership struct {
 	// deputy tells a deputy from the manager. Both hold the manager's role, so that every clause that
 	// names it, however old, applies to both.
 	deputy bool
+	// inviter is whose invitation the member accepted, if any.
+	inviter tree.Ref
+	// through is set if the member granted this membership, as a leader of that project above.
+	through path.Path
 }
 
 func (m *membership) fields(f kv.Fields) kv.Fields {
-	return f.Path(&m.project).With(m.member.Fields).Int(&m.end).Bool(&m.deputy)
+	f = f.Path(&m.project).With(m.member.Fields).Int(&m.end).Bool(&m.deputy)
+	if f.End(!m.hasOrigin()) {
+		return f
+	}
+	return f.With(m.inviter.Fields).Path(&m.through)
 }
+
+func (m *membership) hasOrigin() bool { return m.inviter.Path != "" || m.through != "" }
 
 // membershipKey does not change when the member is renamed.
 type membershipKey struct {
@@ -60,7 +70,7 @@ func (m membership) store(tx *command.Tx) {
 	if old, ok := memberships.Get(tx, m.key()); ok {
 		old.forget(tx)
 	}
-	if m.end != 0 || m.deputy {
+	if m.end != 0 || m.deputy || m.hasOrigin() {
 		memberships.Put(tx.Tx, m)
 	}
 	if m.end != 0 {
@@ -112,10 +122,15 @@ func (p *project) join(tx *command.Tx, principal path.Path, end int64) error {
 	if err := p.admit(tx); err != nil {
 		return err
 	}
-	if end != 0 {
-		membership{project: p.path, member: tree.RefTo(tx, principal), end: end}.store(tx)
-	}
+	startMembership(tx, principal, p.path, end)
 	return acl.ChangeRoles(tx, acl.RoleChange{Principal: principal, Role: role(p.path, member)})
+}
+
+// startMembership stores the record of a new member, if one is needed.
+func startMembership(tx *command.Tx, principal, p path.Path, end int64) {
+	if through := selfGrantedThrough(tx, principal, p); end != 0 || through != "" {
+		membership{project: p, member: tree.RefTo(tx, principal), end: end, through: through}.store(tx)
+	}
 }
 
 // dismiss ends all of a membership except its roles, which it returns for the caller to take.

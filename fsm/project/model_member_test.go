@@ -1,8 +1,11 @@
 package project_test
 
 import (
+	"cmp"
 	"maps"
+	"math"
 	"slices"
+	"strings"
 
 	"pgregory.net/rapid"
 
@@ -25,7 +28,7 @@ type plainInvitation struct {
 func newPlainProject(manager string) *plainProject {
 	return &plainProject{
 		manager: manager, members: map[string]bool{manager: true},
-		sysadmins: map[string]bool{}, deputies: map[string]bool{}, ends: map[string]int64{},
+		sysadmins: map[string]bool{}, deputies: map[string]bool{}, ends: map[string]int64{}, selfGranted: map[string]bool{},
 	}
 }
 
@@ -34,14 +37,66 @@ func (p *plainProject) dismiss(who string) {
 	delete(p.sysadmins, who)
 	delete(p.deputies, who)
 	delete(p.ends, who)
+	delete(p.selfGranted, who)
 }
 
-func (p *plainProject) isTemporaryDeputy(who string) bool { return p.deputies[who] && p.ends[who] != 0 }
+func (p *plainProject) leads(who string) bool {
+	return p != nil && (p.manager == who || p.deputies[who])
+}
+
+// later compares ends, of which 0 is never.
+func later(a, b int64) bool { return cmp.Or(a, math.MaxInt64) > cmp.Or(b, math.MaxInt64) }
+
+// limitOf returns until when somebody administers a project.
+func (w *plain) limitOf(who, p string) int64 {
+	if w.superuser(who) {
+		return 0
+	}
+	limit := int64(1)
+	for name, of := range w.projects {
+		if strings.HasPrefix(p, name) && of.leads(who) && later(of.ends[who], limit) {
+			limit = of.ends[who]
+		}
+	}
+	return limit
+}
+
+func (w *plain) grantsSelf(who, other, p string) bool {
+	return who == other && p == names[1] && w.projects[names[0]].leads(who)
+}
+
+// setEnd also moves the end of what the member has taken in the subproject.
+func (w *plain) setEnd(p, who string, end int64) {
+	before := w.projects[p].ends[who]
+	w.projects[p].ends[who] = end
+	below := w.projects[names[1]]
+	if p != names[0] || end == before || below == nil || !below.selfGranted[who] {
+		return
+	}
+	if below.ends[who] == before || later(below.ends[who], end) {
+		below.ends[who] = end
+	}
+}
+
+func (w *plain) appoint(p, who string, self bool) {
+	of := w.projects[p]
+	of.manager, of.members[who], of.deputies[who], of.selfGranted[who] = who, true, false, self
+	w.setEnd(p, who, 0)
+}
+
+// handOver gives the subproject to the manager above, whose own membership may have ended first.
+func (w *plain) handOver(p string) {
+	of, next := w.projects[p], w.projects[names[0]].manager
+	if later(of.ends[of.manager], of.ends[next]) {
+		of.dismiss(next)
+	}
+	w.appoint(p, next, false)
+}
 
 // admit adds a member, or moves an end to a later one.
-func (p *plainProject) admit(who string, end int64) {
-	if !p.members[who] || p.ends[who] != 0 && !p.deputies[who] && end > p.ends[who] {
-		p.members[who], p.ends[who] = true, end
+func (p *plainProject) admit(who string, end int64, self bool) {
+	if !p.members[who] || !p.leads(who) && later(end, p.ends[who]) {
+		p.members[who], p.ends[who], p.selfGranted[who] = true, end, self
 	}
 }
 
@@ -76,11 +131,16 @@ func (r *run) memberStep(t *rapid.T) {
 			want = kind
 		}
 	}
+	limit, self := w.limitOf(who, p), w.grantsSelf(who, other, p)
 	switch what {
 	case "deputy":
+		refuse(of != nil && of.members[other] && !of.deputies[other] && later(of.ends[other], limit), fault.Conflict)
 		refuse(of != nil && of.manager == other, fault.Conflict)
-		if _, err = fsmtest.Do(c, project.ChangeMember, &pb.ChangeMemberRequest{Project: p, Principal: other, Deputy: new(true)}); want == "" {
-			of.members[other], of.deputies[other] = true, true
+		if _, err = fsmtest.Do(c, project.ChangeMember, &pb.ChangeMemberRequest{Project: p, Principal: other, Deputy: new(true)}); want == "" && !of.deputies[other] {
+			if !of.members[other] {
+				of.admit(other, limit, self)
+			}
+			of.deputies[other], of.selfGranted[other] = true, self
 		}
 	case "demote":
 		refuse(of != nil && of.manager == other, fault.Conflict)
@@ -89,26 +149,33 @@ func (r *run) memberStep(t *rapid.T) {
 			delete(of.deputies, other)
 		}
 	case "end":
-		refuse(of != nil && of.manager == other, fault.Conflict)
+		refuse(of != nil && of.manager == other && of.ends[other] == 0, fault.Conflict)
 		refuse(of != nil && !of.members[other], fault.NotFound)
-		refuse(of != nil && who == other && of.isTemporaryDeputy(who) && (end == 0 || end > of.ends[who]), fault.Conflict)
+		refuse(of != nil && later(end, of.ends[other]) && later(end, limit), fault.Conflict)
 		if _, err = fsmtest.Do(c, project.ChangeMember, &pb.ChangeMemberRequest{Project: p, Principal: other, EndUnixNanos: &end}); want == "" {
-			of.ends[other] = end
+			if later(end, of.ends[other]) {
+				of.selfGranted[other] = self
+			}
+			w.setEnd(p, other, end)
 		}
 	case "class":
+		refuse(end != 0 && later(end, limit), fault.Conflict)
 		req := &pb.AddMembersRequest{Project: p}
 		for _, one := range people {
 			req.Members = append(req.Members, &pb.NewMember{Principal: one, EndUnixNanos: end})
 		}
 		if _, err = fsmtest.Do(c, project.AddMembers, req); want == "" {
 			for _, one := range people {
-				of.admit(one, end)
+				if end != 0 || !of.members[one] {
+					of.admit(one, cmp.Or(end, limit), w.grantsSelf(who, one, p))
+				}
 			}
 		}
 	case "invite":
+		refuse(end != 0 && later(end, limit), fault.Conflict)
 		_, err = fsmtest.Do(c, project.AddMembers, &pb.AddMembersRequest{Project: p, Members: []*pb.NewMember{{Address: address, EndUnixNanos: end}}})
 		if want == "" && err == nil {
-			r.noteInvitation(t, &plainInvitation{project: p, address: address, inviter: who, end: end, open: true})
+			r.noteInvitation(t, &plainInvitation{project: p, address: address, inviter: who, end: cmp.Or(end, limit), open: true})
 		}
 	case "revoke":
 		id := w.invitationTo(p, address)
@@ -128,10 +195,10 @@ func (r *run) memberStep(t *rapid.T) {
 		if _, err = fsmtest.Do(r.as(other), project.RecordAcceptance, &statev1.InvitationId{Id: id}); want == "" {
 			one.open = false
 			of = w.projects[one.project]
-			of.admit(other, one.end)
-			if one.end == 0 && !of.deputies[other] {
-				delete(of.ends, other)
+			if limit := w.limitOf(one.inviter, one.project); later(one.end, limit) {
+				one.end = limit
 			}
+			of.admit(other, one.end, false)
 		}
 	case "wait":
 		want = ""
@@ -176,7 +243,10 @@ func (r *run) wait(nanos int64) {
 	r.machine.Wait(nanos)
 	r.machine.Apply()
 	now := r.machine.Position().Time
-	for _, of := range r.plain.projects {
+	for p, of := range r.plain.projects {
+		if end := of.ends[of.manager]; end != 0 && end <= now {
+			r.plain.handOver(p)
+		}
 		for who, end := range of.ends {
 			if end != 0 && end <= now {
 				of.dismiss(who)

@@ -22,6 +22,8 @@ type plainProject struct {
 	manager                      string
 	members, sysadmins, deputies map[string]bool
 	ends                         map[string]int64
+	// selfGranted marks the members who let themselves in, as leaders of the project above.
+	selfGranted map[string]bool
 }
 
 // plain is what a cluster has, without a tree or clauses.
@@ -119,7 +121,7 @@ func TestAgreesWithThePlainModel(t *testing.T) {
 		fsmtest.Must(m.Operator, project.Create, &pb.CreateProjectRequest{Path: names[0], Manager: people[0], Members: people[1:]})
 		r.plain.projects[names[0]] = newPlainProject(people[0])
 		for _, who := range people {
-			r.plain.projects[names[0]].admit(who, 0)
+			r.plain.projects[names[0]].admit(who, 0, false)
 		}
 		t.Repeat(map[string]func(*rapid.T){"": r.compare, "step": r.step, "member": r.memberStep})
 	})
@@ -158,11 +160,13 @@ func (r *run) step(t *rapid.T) {
 			want = kind
 		}
 	}
+	limit, self := w.limitOf(who, p), w.grantsSelf(who, other, p)
 	switch what {
 	case "create":
 		want = w.mayCreate(who, p)
 		if _, err = fsmtest.Do(c, project.Create, &pb.CreateProjectRequest{Path: p, Manager: other}); want == "" {
 			w.projects[p] = newPlainProject(other)
+			w.projects[p].ends[other], w.projects[p].selfGranted[other] = limit, self
 		}
 	case "remove":
 		refuse(w.hasChildren(p), fault.Conflict)
@@ -175,7 +179,7 @@ func (r *run) step(t *rapid.T) {
 	case "add":
 		refuse(of != nil && of.members[other], fault.Exists)
 		if _, err = fsmtest.Do(c, project.AddMember, &pb.AddMemberRequest{Project: p, Principal: other}); want == "" {
-			of.members[other] = true
+			of.admit(other, limit, self)
 		}
 	case "leave":
 		if of != nil && who == other && of.members[other] {
@@ -187,6 +191,7 @@ func (r *run) step(t *rapid.T) {
 			of.dismiss(other)
 		}
 	case "give":
+		refuse(of != nil && later(of.ends[other], limit), fault.Conflict)
 		refuse(of != nil && of.sysadmins[other], fault.Exists)
 		if _, err = fsmtest.Do(c, project.GiveRole, &pb.GiveRoleRequest{Project: p, Principal: other, Role: "sysadmin"}); want == "" {
 			of.sysadmins[other] = true
@@ -197,9 +202,9 @@ func (r *run) step(t *rapid.T) {
 			delete(of.sysadmins, other)
 		}
 	case "appoint":
-		refuse(of != nil && who == other && of.isTemporaryDeputy(who), fault.Conflict)
-		if _, err = fsmtest.Do(c, project.Change, &pb.ChangeProjectRequest{Path: p, Manager: other}); want == "" {
-			of.manager, of.members[other], of.deputies[other], of.ends[other] = other, true, false, 0
+		refuse(of != nil && of.manager != other && limit != 0, fault.Conflict)
+		if _, err = fsmtest.Do(c, project.Change, &pb.ChangeProjectRequest{Path: p, Manager: other}); want == "" && of.manager != other {
+			w.appoint(p, other, self)
 		}
 	case "forget": // and make another principal of that name
 		want = ""

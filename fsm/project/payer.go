@@ -183,6 +183,11 @@ func setPayer(tx *command.Tx, req *pb.SetPayerRequest) (*pb.SetPayerResponse, er
 	if err != nil {
 		return nil, err
 	}
+	for _, account := range next.Accounts {
+		if err := acl.CheckGrantEnd(tx, command.Spend, account.Path, next.Until); err != nil {
+			return nil, err
+		}
+	}
 	of = payersOf{p, slices.Clone(of.all), slices.Clone(of.replaced), of.atUpgrade}
 	if tx.Format >= 4 {
 		of.rememberPayerAtUpgrade(tx.Time)

@@ -89,6 +89,12 @@ func find(r kv.Reader, p path.Path) (project, error) {
 	return found, nil
 }
 
+// CreatedAt returns the log time at which the project at a path was created, or 0 if there is none.
+func CreatedAt(r kv.Reader, p path.Path) int64 {
+	found, _ := projects.Get(r, p)
+	return found.created
+}
+
 // The last segments of the two roles that only their own commands give.
 const (
 	member  = tree.MemberRole

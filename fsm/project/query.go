@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/kv"
 	"acquired/fsm/notify"
 	"acquired/fsm/path"
@@ -192,7 +193,10 @@ func listMembers(v *command.Reading, req *pb.ProjectMembersRequest) (*pb.Project
 
 func describeMember(v *command.Reading, principal, p path.Path) *pb.ProjectMember {
 	m := membershipOf(v, principal, p)
-	shown := &pb.ProjectMember{Principal: string(principal), EndUnixNanos: m.end}
+	shown := &pb.ProjectMember{Principal: string(principal), EndUnixNanos: m.end, Disabled: identity.Disabled(v, principal)}
+	if m.inviter.Path != "" {
+		shown.InvitedBy = past.Show(v, acl.NamesFor(v, &v.Caller, v.Time), m.inviter)
+	}
 	shown.DisplayName, _ = notify.ContactOf(v, principal, v.Time)
 	for _, role := range rolesIn(v, principal, p) {
 		name := nameOf(role)

@@ -56,6 +56,11 @@ func changeRole(tx *command.Tx, project, name, called string, take bool) error {
 	if err != nil {
 		return err
 	}
+	if !take && tx.Format >= ownEndFormat { // the role lasts as long as the membership
+		if err := acl.CheckGrantEnd(tx, command.Admin, p, membershipOf(tx, one[0], p).end); err != nil {
+			return err
+		}
+	}
 	role := role(p, "+"+called)
 	if n := countHolders(tx, role); !take && n >= MaxMembers {
 		return fault.Exhausted.New("%d principals have the role %s in %s, which is the most", n, called, p).With("path", string(p))

@@ -6,6 +6,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -77,6 +78,12 @@ var heads = kv.NewTable(&Schema, "history/head", (*head).fields, func(head) kv.S
 // horizon returns the earliest log time within the retention.
 func (h *head) horizon(now int64) int64 { return now - int64(h.days)*calendar.Day }
 
+// Retention returns how long history is kept, in nanoseconds.
+func Retention(r kv.Reader) int64 {
+	h, _ := heads.Get(r, theHead)
+	return int64(cmp.Or(h.days, defaultDays)) * calendar.Day
+}
+
 // earliest returns the earliest log time that can be asked about.
 func (h *head) earliest(now int64) int64 { return max(h.start, h.horizon(now)) }
 
@@ -87,6 +94,7 @@ func (h *head) needsPruning(now int64) bool {
 // Save adds what a command has changed to the history. The machine calls it when the command has ended,
 // so this work is not in the command's budget. It is proportional to the writes that are.
 func Save(tx *command.Tx) {
+	tx.SetHistoryFormat(tx.Format)
 	if tx.HasUnsavedHistory() {
 		save(tx, kv.Cause{Index: tx.Index, Command: tx.Command, By: tx.Caller.Principal})
 	}
@@ -94,6 +102,7 @@ func Save(tx *command.Tx) {
 
 // SaveExpiry is Save for what has expired at the start of a log entry.
 func SaveExpiry(tx *command.Tx) {
+	tx.SetHistoryFormat(tx.Format)
 	if tx.HasUnsavedHistory() {
 		save(tx, kv.Cause{Index: tx.Index, Command: "expiry", By: command.System})
 	}
@@ -144,6 +153,7 @@ func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
 // history, in which the restore is one more change. A new cluster takes that of the backup, and cannot
 // tell what happened since.
 func AfterRestore(tx *command.Tx, r *command.Restore) {
+	tx.SetHistoryFormat(tx.Format)
 	cause := kv.Cause{Index: tx.Index, Command: "cluster.restore", By: r.Record.By}
 	h, clusterHasHistory := heads.Get(r.Cluster, theHead)
 	saved, backupHasHistory := heads.Get(r.Backup, theHead)

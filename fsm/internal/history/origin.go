@@ -70,6 +70,7 @@ func (q *question) grantOf(principal, role path.Path, at kv.Moment) *pb.RoleGran
 			if changed != (kv.Moment{}) {
 				grant.Changed = q.originAt(changed)
 			}
+			addTerms(grant, v, holder, role)
 			return grant
 		}
 	}

@@ -75,7 +75,11 @@ func rolesReport(all *pb.PastRolesResponse, roleName func(string) string) report
 		if r.Grant.AppliedTo != r.Holder.Principal {
 			granted = "to " + r.Grant.AppliedTo + " " + granted
 		}
-		rows = append(rows, []string{r.Holder.Principal, roleName(r.Grant.Role), from, until, granted, statusOf(r.Holder)})
+		note := statusOf(r.Holder)
+		if r.Grant.Deputy {
+			note = strings.TrimSuffix("deputy, "+note, ", ")
+		}
+		rows = append(rows, []string{r.Holder.Principal, roleName(r.Grant.Role), from, until, granted, note})
 	}
 	return newReport(all, rows)
 }

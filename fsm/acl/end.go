@@ -1,0 +1,137 @@
+package acl
+
+import (
+	"math"
+	"slices"
+	"sort"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/policy"
+	"acquired/fsm/tree"
+	"acquired/proto/fault"
+)
+
+// ownEndFormat is the first format in which nobody grants access beyond their own end date.
+const ownEndFormat = 5
+
+// EndOfPermission returns the log time at which a caller loses a permission because memberships of
+// projects end, or 0 for never. Access that the caller grants with that permission must end by then.
+func EndOfPermission(tx *command.Tx, caller *command.Caller, o command.Operation, p path.Path) int64 {
+	if !hasEnds(tx, caller) {
+		return 0
+	}
+	return lostAt(tx, caller, membershipEnds(tx, caller.Principal), o, p)
+}
+
+// CheckGrantEnd refuses access until end, where 0 is never, if the caller grants it with a permission
+// that ends earlier.
+func CheckGrantEnd(tx *command.Tx, o command.Operation, p path.Path, end int64) error {
+	return checkEndsBy(end, EndOfPermission(tx, &tx.Caller, o, p), o, p)
+}
+
+func checkEndsBy(end, limit int64, o command.Operation, p path.Path) error {
+	if limit == 0 || end != 0 && end <= limit {
+		return nil
+	}
+	return fault.Conflict.New("your %s permission on %s ends at %s, so you cannot grant access that lasts longer: ask somebody without an end date",
+		o, p, calendar.Format(limit)).With("field", "end")
+}
+
+// hasEnds is false in the trial of a request, where the asker stands in for an unknown approver.
+func hasEnds(tx *command.Tx, caller *command.Caller) bool {
+	return tx.Format >= ownEndFormat && !caller.Operator && caller.Principal != command.System && caller.Supposing == nil
+}
+
+// roleEnds says when roles end. The key for the roles of a project is the project.
+type roleEnds map[path.Path]int64
+
+func (ends roleEnds) of(role path.Path) int64 {
+	if tree.ProjectRoles.Covers(role) {
+		role = tree.ProjectOf(role)
+	}
+	if end := ends[role]; end != 0 {
+		return end
+	}
+	return math.MaxInt64
+}
+
+func membershipEnds(tx *command.Tx, principal path.Path) roleEnds {
+	ends := make(roleEnds)
+	for i := range tx.Hooks {
+		if list := tx.Hooks[i].MembershipEnds; list != nil {
+			list(tx, principal, func(project path.Path, end int64) { ends[project] = end })
+		}
+	}
+	return ends
+}
+
+// lostAt returns the first end after which the caller's remaining roles lack the permission, or 0.
+func lostAt(tx *command.Tx, caller *command.Caller, ends roleEnds, o command.Operation, p path.Path) int64 {
+	if len(ends) == 0 {
+		return 0
+	}
+	roles := identity.CallerRoles(tx, caller, tx.Time)
+	var times []int64
+	for _, role := range roles {
+		if end := ends.of(role); end != math.MaxInt64 {
+			times = append(times, end)
+		}
+	}
+	slices.Sort(times)
+	rights := rightsAt(tx, p, tx.Time)
+	// Fewer roles never allow more, so a permission that is lost stays lost.
+	first := sort.Search(len(times), func(i int) bool {
+		kv.MeterOf(tx).Charge(2 * len(roles))
+		var remaining []string
+		for _, role := range roles {
+			if ends.of(role) > times[i] {
+				remaining = append(remaining, string(role))
+			}
+		}
+		closure := policy.NewClosure(remaining)
+		return !closure.May(command.View, rights) || !closure.May(o, rights)
+	})
+	if first == len(times) {
+		return 0
+	}
+	return times[first]
+}
+
+// checkRoleEnd is CheckGrantEnd for applying a role to a holder. A temporary administrator may give
+// lasting roles to others, but not to themselves.
+func (c *changer) checkRoleEnd(holder, role path.Path, end int64) error {
+	tx := c.tx
+	if !hasEnds(tx, &tx.Caller) {
+		return nil
+	}
+	ends := membershipEnds(tx, tx.Caller.Principal)
+	if holder.Covers(tx.Caller.Principal) {
+		ends.addApplied(tx, tx.Caller.Principal)
+	}
+	for _, need := range []command.Need{{Operation: command.ApplyRole, Path: role}, {Operation: command.Admin, Path: holder}} {
+		limit := lostAt(tx, &tx.Caller, ends, need.Operation, need.Path)
+		if err := checkEndsBy(end, limit, need.Operation, need.Path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addApplied adds the ends of a principal's applied roles. Of several grants of a role, the longest counts.
+func (ends roleEnds) addApplied(tx *command.Tx, principal path.Path) {
+	for holder := range principal.Ancestors() {
+		for _, applied := range identity.Applied(tx, holder) {
+			switch {
+			case holder == path.Root || !applied.InForce(tx.Time):
+			case applied.End == 0:
+				ends[applied.Role] = math.MaxInt64
+			default:
+				ends[applied.Role] = max(ends[applied.Role], applied.End)
+			}
+		}
+	}
+}
