@@ -69,7 +69,7 @@ func checkKindSettings(c *pb.SourceConfig) error {
 		{"user-base", c.UserBase != "", ldap}, {"group-base", c.GroupBase != "", ldap}, {"ldap", len(c.FallbackUrls) > 0, ldap},
 		{"no-passwords", c.NoPasswords, ldap}, {"unix-name", c.UnixName != "", ldap}, {"login-domain", len(c.LoginDomains) > 0, ldap},
 		{"exclusive", c.Exclusive, ldap}, {"disable-after", c.DisableAfterSeconds != 0, !ldap},
-		{"title", c.Title != "", !ldap}, {"create", c.Create, !ldap}, {"contact", c.Contact != "", !ldap}, {"groups", c.Groups != "", !ldap},
+		{"title", c.Title != "", !ldap}, {"create", c.Create, !ldap}, {"no-guests", c.NoGuests, !ldap}, {"contact", c.Contact != "", !ldap}, {"groups", c.Groups != "", !ldap},
 		{"client", c.Client != "", openID}, {"scope", len(c.Scopes) > 0, openID},
 		{"signed-by", c.SignedBy != "", saml}, {"provider", len(c.Providers) > 0, saml},
 	} {

@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/identity"
+	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"
@@ -198,15 +199,21 @@ func (m *matcher) create() error {
 	switch {
 	case err != nil || m.user.Locked || s.wasErased(m.tx, m.user.Id):
 		return err
+	case !s.create && s.guests == guestsAdmitted && m.invitation != "":
+		return m.createGuest(p)
 	case m.user.UntrustedName && !s.create:
 		return fault.Denied.New("the name %s could come from any provider of the federation: ask %s", name, m.contact("an admin to use scoped user names"))
 	case s.Kind != LDAP && !s.create:
 		return fault.Denied.New("you are logged in at your provider as %s, but have no account here: ask %s (account %s)", name, m.contact("an admin to create "+string(p)), m.user.Id)
 	}
+	return m.createAt(p, "create")
+}
+
+func (m *matcher) createAt(p path.Path, action string) error {
 	if err := change(m.tx, &pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: string(p)}}}); err != nil {
 		return err
 	}
-	m.Created = m.did("create", nil)
+	m.Created = m.did(action, nil)
 	m.link = link{principal: tree.RefTo(m.tx, p), known: recognition{origin: linkedByCreation}}
 	return nil
 }

@@ -44,7 +44,7 @@ func acceptLogin(tx *command.Tx, req *statev1.AcceptSourceLoginRequest) (*statev
 	if tx.Caller, err = s.Caller(tx); err != nil {
 		return nil, err
 	}
-	o := s.Reconcile(tx, req.User)
+	o := s.reconcile(tx, req.User, req.Invitation)
 	if err := o.LoginError(tx); err != nil {
 		return nil, err
 	}
@@ -57,6 +57,19 @@ func acceptLogin(tx *command.Tx, req *statev1.AcceptSourceLoginRequest) (*statev
 	tx.Note(note)
 	audit.End(tx, nil)
 	return &statev1.SourceResponse{}, nil
+}
+
+// TryLogin returns why AcceptLogin would refuse an account, or nil. Call it on a trial transaction.
+func TryLogin(tx *command.Tx, req *statev1.AcceptSourceLoginRequest) error {
+	s, err := findVersion(tx, req.Source, req.Version)
+	if err != nil {
+		return err
+	}
+	if tx.Caller, err = s.Caller(tx); err != nil {
+		return err
+	}
+	o := s.reconcile(tx, req.User, req.Invitation)
+	return o.LoginError(tx)
 }
 
 // LoginError returns why the account cannot log in, or nil.

@@ -68,7 +68,11 @@ func (s *Source) Caller(r kv.Reader) (command.Caller, error) {
 // Reconcile makes an account's principal match what the source reports, as far as tx.Caller may. It
 // is idempotent, so the server runs it on a trial transaction to see whether to propose it.
 func (s *Source) Reconcile(tx *command.Tx, user *statev1.SourceUser) Outcome {
-	r := &reconciler{tx: tx, source: s, user: user}
+	return s.reconcile(tx, user, "")
+}
+
+func (s *Source) reconcile(tx *command.Tx, user *statev1.SourceUser, invitation string) Outcome {
+	r := &reconciler{tx: tx, source: s, user: user, invitation: invitation}
 	before := tx.Changes()
 	defer tx.SetCause(tx.SetCause(&kv.Cause{By: tx.Caller.Principal, Source: s.Name}))
 	if r.Refusal = checkID(user.GetId()); r.Refusal != nil {
@@ -110,6 +114,8 @@ type reconciler struct {
 	source *Source
 	user   *statev1.SourceUser
 	link   link
+	// invitation is the id of the one that a login came with, or "".
+	invitation string
 }
 
 func perform[Req, Res proto.Message](tx *command.Tx, c command.Command[Req, Res], req Req) error {

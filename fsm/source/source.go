@@ -76,6 +76,7 @@ type Source struct {
 	linkRules  linkRules
 	loginRules loginRules
 	inherited  inherited
+	guests     guestPolicy
 }
 
 func (s *Source) fields(f kv.Fields) kv.Fields {
@@ -83,15 +84,15 @@ func (s *Source) fields(f kv.Fields) kv.Fields {
 	f = f.Text(&s.url, &s.userName, &s.ca, &s.bindDN, &s.base, &s.userFilter, &s.groupFilter, &s.title, &s.contact, &s.groups, &s.client, &s.signedBy)
 	f = f.Texts(&s.members, maxListed).Texts(&s.roles, maxListed).Texts(&s.scopes, maxListed).Texts(&s.providers, maxListed)
 	f = f.Uint32(&s.intervalSeconds).Bool(&s.create)
-	inheritsNothing := s.inherited == inherited{}
-	if f.End(s.syncSettings.empty() && s.loginRules.isZero() && s.linkRules.isZero() && inheritsNothing) {
+	fitsFormat4 := s.inherited == inherited{} && s.guests == guestsUnset
+	if f.End(s.syncSettings.empty() && s.loginRules.isZero() && s.linkRules.isZero() && fitsFormat4) {
 		return f
 	}
 	f = f.With(s.syncSettings.fields, s.loginRules.fields, s.linkRules.fields)
-	if f.End(inheritsNothing) {
+	if f.End(fitsFormat4) {
 		return f
 	}
-	return f.With(s.inherited.fields)
+	return f.With(s.inherited.fields).Uint8((*uint8)(&s.guests))
 }
 
 var sources = kv.NewTable(&Schema, "source/source", (*Source).fields, func(s Source) kv.StringKey { return kv.StringKey(s.Name) }, kv.Resident)
@@ -102,7 +103,7 @@ func (s *Source) Config(r kv.Reader) *pb.SourceConfig {
 		Name: s.Name, Kind: s.Kind, Url: s.url, Into: string(s.into.Current(r)), By: string(s.by.Current(r)),
 		Members: s.members, Roles: s.roles, UserName: s.userName, Ca: s.ca,
 		BindDn: s.bindDN, Base: s.base, UserFilter: s.userFilter, GroupFilter: s.groupFilter, IntervalSeconds: s.intervalSeconds,
-		Title: s.title, Create: s.create, Contact: s.contact, Groups: s.groups,
+		Title: s.title, Create: s.create, NoGuests: s.guests == guestsRefused, Contact: s.contact, Groups: s.groups,
 		Client: s.client, Scopes: s.scopes, SignedBy: s.signedBy, Providers: s.providers,
 	}
 	s.syncSettings.addTo(c)
@@ -184,6 +185,7 @@ func record(tx *command.Tx, req *statev1.RecordSourceRequest) (*pb.PutSourceResp
 		syncSettings: syncSettingsOf(c),
 		linkRules:    linkRules{c.Link, c.LinkDomains},
 		loginRules:   loginRulesOf(c),
+		guests:       guestPolicyOf(tx, c),
 	}
 	if by != "" {
 		s.by = tree.RefTo(tx, by)

@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/identity"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/internal/invitation"
 	"acquired/server/internal/sourceapi"
 	"acquired/server/rest"
 	"acquired/server/token"
@@ -71,6 +72,9 @@ type loginForm struct {
 	// Sources are the identity providers to offer.
 	Sources []sourceapi.Link
 }
+
+// Invited reports whether the user is on the way to an invitation.
+func (f loginForm) Invited() bool { return invitation.CodeIn(f.Next) != "" }
 
 func (s *site) writeLogin(w http.ResponseWriter, status int, form loginForm) {
 	if s.Sources != nil {

@@ -9,6 +9,7 @@ import (
 
 	"acquired/proto/fault"
 	"acquired/server/internal/idp"
+	"acquired/server/internal/invitation"
 	"acquired/server/internal/oauthapi"
 	"acquired/server/internal/sourceapi"
 	"acquired/server/rest"
@@ -76,6 +77,7 @@ func (s *site) beginLogin(w http.ResponseWriter, r *http.Request) error {
 	page := ssoPage{Next: ours(query.Get("next")), Again: query.Has("again"), Start: sourceapi.Start{
 		Source: r.PathValue("source"), Provider: query.Get("provider"), Trial: query.Get("trial"), Search: query.Get("q"), Address: clientAddress(r),
 	}}
+	page.Invitation = invitation.CodeIn(page.Next)
 	page.Freshness = freshness(page.Next, page.Again)
 	var err error
 	if page.Started, err = s.Sources.Begin(r.Context(), page.Start); err != nil {

@@ -123,6 +123,7 @@ and the bind DN or client stay the same.`,
 	flags.StringVar(&c.GroupFilter, "group-filter", "", "LDAP: filter for groups (default: the usual object classes)")
 	cli.DurationVar(flags, &f.interval, "interval", 0, "LDAP: time between syncs (default: 5m)")
 	flags.BoolVar(&c.Create, "create", false, "OpenID, SAML: create unknown users at their first login")
+	flags.BoolVar(&c.NoGuests, "no-guests", false, "OpenID, SAML: do not create accounts for people who are invited to a project")
 	cli.DurationVar(flags, &f.disableAfter, "disable-after", 0, "OpenID, SAML: disable users who are in no LDAP source after this time without a login (default: never)")
 	flags.StringVar(&c.Title, "title", "", "OpenID, SAML: name on the login page (default: NAME)")
 	flags.StringVar(&c.Contact, "contact", "", "OpenID, SAML: whom unknown users should ask, such as an e-mail address")

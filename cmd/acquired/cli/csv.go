@@ -71,7 +71,7 @@ func rowsOf(s Shape) [][]string {
 }
 
 // addedColumns are nested fields that are newer than a released column which follows them in JSON.
-var addedColumns = []string{"allocation.renews", "allocation.renewed_by", "allocation.archived"}
+var addedColumns = []string{"allocation.renews", "allocation.renewed_by", "allocation.archived", "source.no_guests"}
 
 // withAddedColumnsLast keeps the released columns in their positions.
 func withAddedColumnsLast(fields []named) []named {

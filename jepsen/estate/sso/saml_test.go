@@ -134,6 +134,12 @@ func (f federation) metadataChecks() {
 	f.put("--saml", f.home.Getenv("SAML_METADATA"), "--signed-by", "")
 	b := f.newBrowser()
 	b.wantRefusal(b.submit(b.answer(f.console+"/login/fed")), "no account here: ask an admin to create "+fedRosa)
+
+	// The answer comes without cookies, so the invitation travels in RelayState.
+	b = f.newBrowser()
+	b.submit(b.answer(f.invite("fed")))
+	f.audited(fedRosa, "guest of /project/physics")
+	f.Run("acl", "rm", fedRosa)
 }
 
 func (f federation) users() {

@@ -5,6 +5,7 @@ package invitation
 import (
 	"crypto/subtle"
 	"encoding/hex"
+	"net/url"
 	"strings"
 
 	"acquired/fsm/command"
@@ -32,6 +33,15 @@ func Link(console, code string) string {
 		return ""
 	}
 	return strings.TrimSuffix(console, "/") + Page + "?code=" + code
+}
+
+// CodeIn returns the code in an address of Page, or "".
+func CodeIn(address string) string {
+	u, err := url.Parse(address)
+	if err != nil || u.Path != Page {
+		return ""
+	}
+	return u.Query().Get("code")
 }
 
 // Verify returns the id for which a code was made. That invitation may have ended since.

@@ -49,6 +49,8 @@ type Start struct {
 	Provider string
 	// Trial is the token in the address that Try returns.
 	Trial string
+	// Invitation is the code of the invitation that the user is about to accept, if any.
+	Invitation string
 	// Search narrows the providers to choose from.
 	Search    string
 	Freshness idp.Freshness
@@ -76,7 +78,7 @@ func (a *API) Begin(ctx context.Context, start Start) (Started, error) {
 			return Started{}, err
 		}
 	}
-	state, secret, err := a.newState(s.Name, start.Trial != "")
+	state, secret, err := a.newState(s.Name, start.Trial != "", a.invitationOf(start.Invitation))
 	if err != nil {
 		return Started{}, err
 	}
@@ -135,7 +137,7 @@ func (a *API) finish(ctx context.Context, kind, stateText, address string, verif
 		ticket, err = a.accept(ctx, s, state, user, address)
 	}
 	if err != nil {
-		return Finished{}, a.refuse(ctx, s, address, err)
+		return Finished{}, a.refuse(ctx, s, user, address, err)
 	}
 	loginTime, err := a.signLoginTime(state, attributes.LoginTime())
 	return Finished{Ticket: ticket, LoginTime: loginTime}, err
@@ -147,10 +149,14 @@ func (a *API) accept(ctx context.Context, s loaded, state loginState, user idp.U
 	if err != nil {
 		return "", err
 	}
-	err = a.server.ForwardSystem(ctx, source.AcceptLogin.Name, &statev1.AcceptSourceLoginRequest{
+	req := &statev1.AcceptSourceLoginRequest{
 		Source: s.Name, Version: s.Version, Id: state.id(), ExpiresUnixNanos: state.expires.UnixNano(), User: want, Address: address,
-	})
-	if err != nil {
+		Invitation: state.invitation,
+	}
+	if err := a.tryLogin(ctx, req); err != nil {
+		return "", err
+	}
+	if err := a.server.ForwardSystem(ctx, source.AcceptLogin.Name, req); err != nil {
 		return "", err
 	}
 	after, err := a.server.LatestView(ctx, command.Caller{})
@@ -193,7 +199,7 @@ func (a *API) Redeem(ctx context.Context, ticket, loginTime, browserSecret, addr
 	p := path.Path(identified[16:])
 	switch {
 	case !state.startedBy(browserSecret):
-		return nil, a.refuse(ctx, s, address, errOtherBrowser())
+		return nil, a.refuse(ctx, s, idp.User{}, address, errOtherBrowser())
 	case string(identify(v, p)) != string(identified):
 		return nil, fault.Denied.New("your account has just changed: log in again")
 	}
@@ -207,8 +213,8 @@ func errOtherBrowser() error {
 }
 
 // refuse logs and audits a failed login, and returns the error for its user.
-func (a *API) refuse(ctx context.Context, s loaded, address string, cause error) error {
-	reason := audit.Clip(cause.Error(), audit.MaxDetails)
+func (a *API) refuse(ctx context.Context, s loaded, user idp.User, address string, cause error) error {
+	reason := audit.Clip(a.withoutStranger(cause.Error(), s, user), audit.MaxDetails)
 	a.authn.LogLoginFailure(ctx, command.BySource, path.Path(s.config.Into), address, reason)
 	if a.auditedFailures.Allow() {
 		// If this fails, the node's log has the failure.

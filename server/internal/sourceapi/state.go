@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/hex"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,6 +24,9 @@ const (
 	ticketLifetime = time.Minute
 
 	bindingBytes, macBytes = 16, 16
+	// The state of a guest's login has a shorter binding, to make room for the id of the invitation: 6 bytes
+	// of its index, and 3 of its counter.
+	guestBindingBytes, indexBytes, counterBytes = 12, 6, 3
 )
 
 var encoding = base64.RawURLEncoding.Strict()
@@ -37,7 +41,9 @@ type loginState struct {
 	trial bool
 	// binding is the hash of the secret in the cookie of the browser that started the login.
 	binding []byte
-	text    string
+	// invitation is the id of the one whose code the browser showed, or "".
+	invitation string
+	text       string
 }
 
 func bindingOf(browserSecret string) []byte {
@@ -46,7 +52,7 @@ func bindingOf(browserSecret string) []byte {
 }
 
 func (s loginState) startedBy(browserSecret string) bool {
-	return subtle.ConstantTimeCompare(s.binding, bindingOf(browserSecret)) == 1
+	return subtle.ConstantTimeCompare(s.binding, bindingOf(browserSecret)[:max(len(s.binding), guestBindingBytes)]) == 1
 }
 
 // id identifies the login in the log, without revealing its state.
@@ -101,12 +107,16 @@ func (a *API) verify(purpose, subject, token string) (expires time.Time, data []
 }
 
 // newState returns the state of a new login, and the secret for the browser's cookie.
-func (a *API) newState(source string, trial bool) (state loginState, browserSecret string, err error) {
+func (a *API) newState(source string, trial bool, invited command.ID) (state loginState, browserSecret string, err error) {
 	browserSecret = rand.Text()
 	state = loginState{source: source, expires: a.server.Clock().Now().Add(loginLifetime), trial: trial, binding: bindingOf(browserSecret)}
 	data := bytes.Clone(state.binding)
 	if trial {
 		data = append(data, 1)
+	} else if invited != (command.ID{}) {
+		index := binary.LittleEndian.AppendUint64(nil, invited.Index)
+		counter := binary.LittleEndian.AppendUint32(nil, invited.Counter)
+		data = slices.Concat(data[:guestBindingBytes], index[:indexBytes], counter[:counterBytes])
 	}
 	signed, err := a.sign("state", source, state.expires, data)
 	state.text = source + "." + signed
@@ -118,6 +128,13 @@ func (a *API) parseState(text string) (loginState, error) {
 	expires, data, err := a.verify("state", source, signed)
 	if err != nil {
 		return loginState{}, err
+	}
+	if len(data) == guestBindingBytes+indexBytes+counterBytes {
+		var index, counter [8]byte
+		copy(index[:indexBytes], data[guestBindingBytes:])
+		copy(counter[:], data[guestBindingBytes+indexBytes:])
+		invited := command.ID{Index: binary.LittleEndian.Uint64(index[:]), Counter: binary.LittleEndian.Uint32(counter[:])}
+		return loginState{source: source, expires: expires, binding: data[:guestBindingBytes], invitation: invited.String(), text: text}, nil
 	}
 	return loginState{source: source, expires: expires, trial: len(data) > bindingBytes, binding: data[:bindingBytes], text: text}, nil
 }
