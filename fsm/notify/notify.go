@@ -30,6 +30,7 @@ type Type string
 // The types of events.
 const (
 	RequestWaiting      Type = "request.waiting"
+	RequestExpiring     Type = "request.expiring"
 	RequestDecided      Type = "request.decided"
 	RequestQuestion     Type = "request.question"
 	RequestAnswered     Type = "request.answered"
@@ -54,12 +55,14 @@ var types = []Type{
 	BudgetLow, BudgetExhausted, BillUnpaid, JobsWaiting, JobEnded, ChangesHeld,
 	RequestQuestion, RequestAnswered,
 	MemberAdded, MemberInvited,
-	AllocationEnded, ManagerReplaced,
+	AllocationEnded, ManagerReplaced, RequestExpiring,
 }
 
 // leaderFindsRecipients reports whether the mail goes to whoever has a permission when it is sent: the
 // approvers of a request, or the administrators of a resource.
-func (t Type) leaderFindsRecipients() bool { return t == RequestWaiting || t == ChangesHeld }
+func (t Type) leaderFindsRecipients() bool {
+	return t == RequestWaiting || t == RequestExpiring || t == ChangesHeld
+}
 
 // matches reports whether the filter is the type, or its group: the part before the dot.
 func (t Type) matches(filter string) bool {

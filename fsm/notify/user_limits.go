@@ -34,7 +34,7 @@ func init() {
 // count for nobody, so that they arrive however busy its manager is.
 func (m *Message) findCause(r kv.Reader) userlimit.User {
 	switch m.Type {
-	case RequestWaiting, RequestQuestion, RequestAnswered:
+	case RequestWaiting, RequestExpiring, RequestQuestion, RequestAnswered:
 		for _, detail := range m.Details {
 			if detail.Key == "asker" {
 				return userlimit.User(tree.RefTo(r, path.Path(detail.Value)))

@@ -169,15 +169,19 @@ func withdraw(tx *command.Tx, req *pb.WithdrawRequestRequest) (*pb.WithdrawReque
 	return &pb.WithdrawRequestResponse{Index: tx.Index}, nil
 }
 
-// Due gives the log time at which the next request ends or is forgotten.
+// Due gives the log time at which the next request gets its reminder, ends, is retired or leaves the archive.
 func Due(r kv.Reader, _ int64) (nanos int64, ok bool) {
+	_, nanos, ok = oldestArchived(r)
 	for l := range lapses.All(r) {
+		if ok {
+			return min(nanos, l.nanos), true
+		}
 		return l.nanos, true
 	}
-	return 0, false
+	return nanos, ok
 }
 
-// Expire ends the requests whose time has come, and forgets those that ended long ago.
+// Expire sends reminders, ends the requests whose time has come, and retires those that ended long ago.
 func Expire(tx *command.Tx) (all bool) {
 	var over []lapse
 	all = true
@@ -196,13 +200,16 @@ func Expire(tx *command.Tx) (all bool) {
 		}
 		r, _ := requests.Get(tx, number(l.number))
 		switch {
+		case l.nanos != r.until:
+			lapses.Delete(tx.Tx, lapseKey(l))
+			r.remind(tx)
 		case r.state != open:
-			r.forget(tx)
+			r.retire(tx)
 		case r.current(tx) == revoked:
 			r.end(tx, revoked)
 		default:
 			r.end(tx, expired)
 		}
 	}
-	return all
+	return all && pruneArchive(tx)
 }

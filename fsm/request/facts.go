@@ -14,5 +14,5 @@ var _ = facts.Watch(policies, func(_ kv.Reader, p *sitePolicy, s *facts.Set) {
 
 var (
 	_ = facts.Ignore("each step of a request has a line, and an approval has the changes that it made", requests)
-	_ = facts.Ignore(facts.Derived, lapses, counts)
+	_ = facts.Ignore(facts.Derived, lapses, counts, archive)
 )

@@ -131,6 +131,9 @@ func ask(tx *command.Tx, req *pb.MakeRequestRequest) (*pb.MakeRequestResponse, e
 	if c.kept >= MaxRequests {
 		return nil, fault.Exhausted.New("there are %d requests, which is the most; those that ended are forgotten after %d days", c.kept, int64(keptAge/day))
 	}
+	if c.archived >= maxArchived {
+		return nil, fault.Exhausted.New("%d decided requests are kept, which is the limit: an administrator must shorten the retention of the history", c.archived)
+	}
 	c.kept++
 	counts.Put(tx.Tx, c)
 	r.number = numbers.Next(tx.Tx)
@@ -213,7 +216,7 @@ func (r *request) makeRoom(tx *command.Tx) error {
 	}
 	if tx.Format >= 3 && pending+len(ended) >= MaxKept {
 		oldest, _ := requests.Get(tx, ended[0])
-		oldest.forget(tx)
+		oldest.retire(tx)
 	}
 	return nil
 }

@@ -1,7 +1,9 @@
 package request
 
 import (
+	"cmp"
 	"iter"
+	"math"
 	"strconv"
 
 	"google.golang.org/protobuf/proto"
@@ -10,7 +12,9 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/internal/explain"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/kv"
+	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
@@ -33,8 +37,13 @@ func newReader(v *command.Reading) *reader {
 	return &reader{v, acl.NamesFor(v, &v.Caller, v.Time), v.Trial(system.CurrentFormat(v))}
 }
 
-// sees reports whether the reader asked for the request, decided it, or could decide it.
+// sees reports whether the reader may read the request.
 func (v *reader) sees(r *request) bool {
+	return acl.IsAuditor(v.Reading) || v.takesPart(r) || r.state != open && v.oversees(r)
+}
+
+// takesPart reports whether the reader asked for the request, decided it, or could decide it.
+func (v *reader) takesPart(r *request) bool {
 	if r.isOwn(v.tx) {
 		return true
 	}
@@ -49,7 +58,7 @@ func (v *reader) describe(r *request) *pb.AskedCommand {
 	current := r.current(v.tx)
 	res := &pb.AskedCommand{
 		Id: r.id(), State: stateNames[current], Asker: v.nameOf(r.asker), Command: r.command(), Reason: r.reason,
-		AskedUnixNanos: r.asked, Decider: v.nameOf(r.decider), Answer: r.answer,
+		AskedUnixNanos: r.asked, ClosedUnixNanos: r.closedAt(), Decider: v.nameOf(r.decider), Answer: r.answer,
 		Message: &anypb.Any{TypeUrl: "type.googleapis.com/" + r.kind, Value: r.message},
 	}
 	if current != denied { // the answer is a refusal, which was worded for the approver
@@ -85,11 +94,12 @@ func (v *reader) explain(res *pb.AskedCommand, r *request, req proto.Message) {
 	}
 	res.ApprovedAmount, res.ApprovedEndUnixNanos = r.amendment.amount, r.amendment.end
 	words := explain.New(v.Reading, v.told)
+	res.AskerName = words.Name(past.Show(v, v.told, r.asker))
 	words.Explain(res, req)
-	res.AskerName, res.DeciderName = words.Name(res.Asker), words.Name(res.Decider)
+	res.DeciderName = words.Name(past.Show(v, v.told, r.decider))
 	for _, c := range r.comments {
-		author := v.nameOf(c.author)
-		res.Comments = append(res.Comments, &pb.RequestComment{Author: author, AuthorName: words.Name(author), UnixNanos: c.time, Text: c.text})
+		author, name := v.nameOf(c.author), words.Name(past.Show(v, v.told, c.author))
+		res.Comments = append(res.Comments, &pb.RequestComment{Author: author, AuthorName: name, UnixNanos: c.time, Text: c.text})
 	}
 }
 
@@ -131,6 +141,11 @@ func mayList(_ kv.Reader, req *pb.RequestsRequest) ([]command.Need, error) {
 	if _, err := after(req.Cursor); err != nil {
 		return nil, err
 	}
+	if req.Project != "" {
+		if _, err := path.ParseBelow(tree.Projects, "project", req.Project); err != nil {
+			return nil, err
+		}
+	}
 	return command.Public(nil, req)
 }
 
@@ -153,23 +168,40 @@ func list(v *command.Reading, req *pb.RequestsRequest) (*pb.RequestsResponse, er
 	}
 	most, _ := command.Lines(req.Limit)
 	reader, res := newReader(v), &pb.RequestsResponse{}
-	all, listed := openOnes.Scan(v, 0, last, false), func(r *request) bool { return r.current(reader.tx) == open && reader.sees(r) }
+	all, listed := openOnes.Scan(v, 0, last, false), func(r *request) bool { return r.current(reader.tx) == open && reader.takesPart(r) }
 	if req.Mine {
 		all, listed = reader.ownRequests(last), func(r *request) bool { return r.isOwn(reader.tx) }
 	}
+	if req.Closed {
+		all = requests.Before(v, cmp.Or(last, math.MaxUint64))
+		listed = func(r *request) bool { return r.state != open && (r.isOwn(reader.tx) || !req.Mine && reader.sees(r)) }
+	}
+	about, _ := path.Parse(req.Project)
 	tried, size := 0, 0
 	for r := range all {
-		if tried == maxTried || tried > 0 && kv.MeterOf(v).HalfUsed() || len(res.Requests) == most || size >= maxPageBytes {
+		// Closed requests need no trial, so only the budget limits how many are looked at.
+		if tried == maxTried && !req.Closed || tried > 0 && kv.MeterOf(v).HalfUsed() || len(res.Requests) == most || size >= maxPageBytes {
 			res.Cursor = strconv.FormatUint(uint64(last), 10)
 			break
 		}
-		if last = number(r.number); listed(&r) {
+		last = number(r.number)
+		if (about == "" || reader.isAbout(&r, about)) && listed(&r) {
 			described := reader.describe(&r)
 			res.Requests, size = append(res.Requests, described), size+proto.Size(described)
 		}
 		tried++
 	}
 	return res, nil
+}
+
+// isAbout reports whether a request is about the project at a path or, if there is none, an earlier one.
+func (v *reader) isAbout(r *request, p path.Path) bool {
+	of := r.findProject(v.tx)
+	if of.Path != p || !v.told.Known(p) {
+		return false
+	}
+	present := tree.RefTo(v, p)
+	return present.Born == 0 || present.Born == of.Born
 }
 
 // ownRequests yields the candidates for a page of the reader's own requests, and one more.

@@ -90,20 +90,27 @@ type request struct {
 	comments []comment
 	// amendment is what the approver changed.
 	amendment amendment
+
+	// Since format 5, retire sets these. project saves lists the work of findProject.
+	project  tree.Ref
+	archived bool
 }
 
 func (r *request) fields(f kv.Fields) kv.Fields {
 	f = r.asker.Fields(f.Uint(&r.number, (*uint64)(&r.state))).Text(&r.kind).Bytes(&r.message)
 	f = f.Text(&r.reason).Int(&r.asked, &r.until).Path(&r.decider.Path).Text(&r.answer)
-	if f.End(r.decider.Born == 0 && r.targets.index == 0) {
+	if f.End(r.decider.Born == 0 && r.targets.index == 0 && !r.archived) {
 		return f
 	}
 	f = kv.List(f.Uint(&r.decider.Born), &r.vouchers, identity.MaxActors, (*tree.Ref).Fields)
-	if f = r.targets.fields(f); f.End(r.twin == 0 && len(r.comments) == 0 && r.amendment == amendment{}) {
+	if f = r.targets.fields(f); f.End(r.twin == 0 && len(r.comments) == 0 && r.amendment == amendment{} && !r.archived) {
 		return f
 	}
 	f = kv.List(f.Uint(&r.twin), &r.comments, 2*maxComments, (*comment).fields)
-	return f.Text(&r.amendment.amount).Int(&r.amendment.end)
+	if f = f.Text(&r.amendment.amount).Int(&r.amendment.end); f.End(!r.archived) {
+		return f
+	}
+	return f.With(r.project.Fields).Bool(&r.archived)
 }
 
 var requests = kv.NewTable(&Schema, "request/request", (*request).fields, func(r request) number { return number(r.number) }, 0)
@@ -112,7 +119,11 @@ var requests = kv.NewTable(&Schema, "request/request", (*request).fields, func(r
 type number = kv.Uint64Key
 
 var (
-	byAsker = kv.NewIndex(&Schema, requests, "request/by_asker", func(r request, add func(path.Path)) { add(r.asker.Path) })
+	byAsker = kv.NewIndex(&Schema, requests, "request/by_asker", func(r request, add func(path.Path)) {
+		if !r.archived {
+			add(r.asker.Path)
+		}
+	})
 
 	// openOnes lead to the requests that are open.
 	openOnes = kv.NewIndex(&Schema, requests, "request/open", func(r request, add func(number)) {
@@ -122,7 +133,7 @@ var (
 	})
 )
 
-// lapse is when a request ends or is forgotten.
+// lapse is when a request gets its reminder, ends or is retired.
 type lapse struct {
 	nanos  int64
 	number uint64
@@ -139,10 +150,15 @@ func (k lapseKey) AppendKey(b []byte) []byte {
 
 var lapses = kv.NewTable(&Schema, "request/lapse", (*lapse).fields, func(l lapse) lapseKey { return lapseKey(l) }, kv.Resident)
 
-// count is how many requests there were, and how many there are.
-type count struct{ last, kept uint64 }
+// count is how many requests there were, and how many there are outside and in the archive.
+type count struct{ last, kept, archived uint64 }
 
-func (c *count) fields(f kv.Fields) kv.Fields { return f.Uint(&c.last, &c.kept) }
+func (c *count) fields(f kv.Fields) kv.Fields {
+	if f = f.Uint(&c.last, &c.kept); f.End(c.archived == 0) {
+		return f
+	}
+	return f.Uint(&c.archived)
+}
 
 const theCount = kv.StringKey("count")
 
@@ -168,7 +184,14 @@ func (r request) put(tx *command.Tx, until int64) {
 	if r.until != 0 {
 		lapses.Delete(tx.Tx, lapseKey{r.until, r.number})
 	}
+	if tx.Format >= recordFormat && r.state != open {
+		lapses.Delete(tx.Tx, lapseKey(r.reminder()))
+	}
+	isNew := r.until == 0
 	r.until = until
+	if tx.Format >= recordFormat && isNew {
+		lapses.Put(tx.Tx, r.reminder())
+	}
 	lapses.Put(tx.Tx, lapse{until, r.number})
 	requests.Put(tx.Tx, r)
 }
@@ -185,5 +208,6 @@ func (r *request) forget(tx *command.Tx) {
 	lapses.Delete(tx.Tx, lapseKey{r.until, r.number})
 	requests.Delete(tx.Tx, number(r.number))
 	c, _ := counts.Get(tx, theCount)
-	counts.Put(tx.Tx, count{c.last, c.kept - 1})
+	c.kept--
+	counts.Put(tx.Tx, c)
 }

@@ -1,6 +1,8 @@
 package usage
 
 import (
+	"strconv"
+
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
@@ -24,7 +26,8 @@ import (
 // still accrues. Records, totals and bills stay as history.
 var Hooks = command.Hooks{
 	CheckRemove: checkRemove, Remove: onRemove, Holds: listHolds, CreateProject: admin.GrantFirst, UnarchiveProject: admin.ResumeAllocations, PayClaim: postClaim,
-	SetDefaults: startBilling,
+	ProjectOfAllocation: projectOfAllocation,
+	SetDefaults:         startBilling,
 }
 
 // startBilling prepares a cluster that has no usage yet, and so nothing to convert.
@@ -155,4 +158,10 @@ func postClaim(tx *command.Tx, paid command.ClaimPayment) {
 	}
 	var routine *posting.Cause
 	routine.PostUnbilled(tx, p)
+}
+
+func projectOfAllocation(r kv.Reader, id string) (path.Path, uint64) {
+	number, _ := strconv.ParseUint(id, 10, 64) // no allocation has the id 0
+	a, _ := funds.FindAllocation(r, number)
+	return a.Project.Path, a.Project.Born
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -128,11 +129,15 @@ var policyVerbs = []cli.Verb{{
 }}
 
 var verbs = []cli.Verb{{
-	Method:       pb.Request_Requests_FullMethodName,
-	Use:          "list",
-	Short:        "List your open requests and those that you could approve",
-	Example:      "  acquired request list --mine",
-	Flags:        map[string]string{"mine": "list only your own requests, including those that have ended"},
+	Method:  pb.Request_Requests_FullMethodName,
+	Use:     "list",
+	Short:   "List your open requests and those that you could approve",
+	Example: "  acquired request list --mine\n  acquired request list --closed --project /project/physics",
+	Flags: map[string]string{
+		"mine":    "list only your own requests, including those that have ended",
+		"closed":  "list the past decisions and other closed requests that you may read, the newest first",
+		"project": "list only the requests about this project",
+	},
 	Print:        printRequests,
 	WholeSeconds: true,
 }, {
@@ -171,9 +176,18 @@ var verbs = []cli.Verb{{
 
 func printRequests(w io.Writer, answer proto.Message) {
 	list := answer.(*pb.RequestsResponse)
-	cli.Row(w, "ID", "STATE", "ASKER", "COMMAND", "REASON", "UNTIL")
+	withDecisions := slices.ContainsFunc(list.Requests, func(r *pb.AskedCommand) bool { return r.ClosedUnixNanos != 0 })
+	header := []string{"ID", "STATE", "ASKER", "COMMAND", "REASON", "UNTIL"}
+	if withDecisions {
+		header = append(header, "CLOSED", "DECIDER")
+	}
+	cli.Row(w, header...)
 	for _, r := range list.Requests {
-		cli.Row(w, r.Id, r.State, r.Asker, cli.Printable(headline(r)), cli.OrDash(cli.Printable(r.Reason)), cli.OrDash(cli.FormatNanos(r.UntilUnixNanos)))
+		cells := []string{r.Id, r.State, r.Asker, cli.Printable(headline(r)), cli.OrDash(cli.Printable(r.Reason)), cli.OrDash(cli.FormatNanos(r.UntilUnixNanos))}
+		if withDecisions {
+			cells = append(cells, cli.OrDash(cli.FormatNanos(r.ClosedUnixNanos)), cli.OrDash(cli.Printable(r.DeciderName)))
+		}
+		cli.Row(w, cells...)
 	}
 	cli.RowCursor(w, list.Cursor)
 }

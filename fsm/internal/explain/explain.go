@@ -32,7 +32,7 @@ type Explainer struct {
 // New returns an Explainer for the caller of a query.
 func New(v *command.Reading, names *acl.Names) *Explainer { return &Explainer{v: v, names: names} }
 
-// Explain adds the headline, project, asset and resource to a request that has its asker and summary.
+// Explain adds the headline, project, asset and resource to a request that has its asker's name and summary.
 // One that has not ended also gets its changes and warnings. A renewal that is no longer possible becomes outdated.
 func (e *Explainer) Explain(res *pb.AskedCommand, req proto.Message) {
 	e.res = res
@@ -50,7 +50,7 @@ func (e *Explainer) Explain(res *pb.AskedCommand, req proto.Message) {
 	if !e.isOpen() {
 		verb, res.Changes, res.Warnings = " asked ", nil, nil
 	}
-	res.Headline = e.Name(res.Asker) + verb + cmp.Or(wish, "for "+res.Command)
+	res.Headline = res.AskerName + verb + cmp.Or(wish, "for "+res.Command)
 	if decision := Decision(e.v, res); decision != "" {
 		res.Headline += "; approved: " + decision
 	}

@@ -119,6 +119,9 @@ func renderEvent(v *command.Reading, d *notify.Destination, m *notify.Message) (
 		return out, !isMail || m.Type == notify.RequestDecided
 	}
 	described := res.(*pb.AskedCommand)
+	if isMail && described.ClosedUnixNanos != 0 && m.Type != notify.RequestDecided {
+		return out, false // there is nothing left to do
+	}
 	out.request, out.summary = described, described.Summary
 	if more := len(out.summary) - maxSummaryLines; more > 0 {
 		out.summary = append(out.summary[:maxSummaryLines], fmt.Sprintf("and %d more lines, which \"acquired request show %s\" lists", more, m.Request))
@@ -147,6 +150,9 @@ func (a *api) recipients(v *command.Reading, m *notify.Message) (found []string)
 				}
 			}
 		}
+	}
+	for _, asker := range m.To { // of a reminder
+		found = append(found, string(asker))
 	}
 	for p := range deciders {
 		if len(found) == maxApprovers {

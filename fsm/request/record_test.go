@@ -1,0 +1,111 @@
+package request_test
+
+import (
+	"slices"
+	"testing"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/fsmtest"
+	"acquired/fsm/internal/history"
+	"acquired/fsm/notify"
+	"acquired/fsm/notify/notifytest"
+	"acquired/fsm/project"
+	"acquired/fsm/request"
+	pb "acquired/proto/acquired/v1"
+)
+
+// closed lists closed requests a page at a time.
+func (w *world) closed(reader *fsmtest.Client, of string) (ids []string) {
+	w.t.Helper()
+	req := &pb.RequestsRequest{Closed: true, Project: of, Limit: 1}
+	for {
+		res, err := fsmtest.Ask(reader, request.Requests, req)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		for _, r := range res.Requests {
+			ids = append(ids, r.Id)
+		}
+		if req.Cursor = res.Cursor; req.Cursor == "" {
+			return ids
+		}
+	}
+}
+
+func (w *world) passDays(days int64) {
+	w.Wait(days * calendar.Day)
+	w.Apply()
+}
+
+func TestDecisionsAreRecords(t *testing.T) {
+	t.Parallel()
+	const lab = "/project/lab"
+	w := newWorldAt(t, 4)
+	auditor, admin := w.Principal("/user/auditor", "/role/auditor"), w.Principal("/user/admin", "/role/admin", "/role/cloudadmin")
+	w.Clause("/", command.Audit, "/role/auditor")
+	w.LocalClause("/", command.Admin, "/role/admin")
+	w.Directory("/project")
+	created := fsmtest.Must(w.clerk, request.Make, w.wish(&pb.CreateProjectRequest{Path: lab, Manager: "/user/boss", Members: []string{"/user/clerk", "/user/stranger"}})).Id
+	fsmtest.Must(w.Operator, request.Approve, &pb.ApproveRequestRequest{Id: created})
+	w.Upgrade()
+	denied := fsmtest.Must(w.clerk, request.Make, w.wish(&pb.AddMemberRequest{Project: lab, Principal: "/user/admin"})).Id
+	fsmtest.Must(w.Operator, request.Deny, &pb.DenyRequestRequest{Id: denied})
+	payment, withdrawn := w.pay("a"), w.pay("b")
+	fsmtest.Must(w.Operator, request.Deny, &pb.DenyRequestRequest{Id: payment})
+	fsmtest.Must(w.clerk, request.Withdraw, &pb.WithdrawRequestRequest{Id: withdrawn})
+
+	wantSeen := func(who string, reader *fsmtest.Client, of string, want ...string) {
+		t.Helper()
+		if got := w.closed(reader, of); !slices.Equal(got, want) {
+			t.Errorf("%s sees %v, want %v", who, got, want)
+		}
+	}
+	wantSeen("the admin", admin, "", withdrawn, payment, denied, created)
+	w.passDays(3000)
+	w.Restore(w.Save())
+	wantSeen("the auditor", auditor, "", payment, denied, created)
+	wantSeen("the asker", w.clerk, "", payment, denied, created)
+	wantSeen("the admin", admin, lab, denied, created)
+	wantSeen("the manager", w.boss, "", denied, created)
+	wantSeen("a member", w.stranger, "")
+
+	fsmtest.Must(w.Operator, project.Remove, &pb.RemoveProjectRequest{Path: lab})
+	fsmtest.Must(w.Operator, project.Create, &pb.CreateProjectRequest{Path: lab, Manager: "/user/stranger"})
+	wantSeen("the manager of a namesake", w.stranger, "")
+	wantSeen("the admin", admin, "", payment, denied, created)
+
+	w.Remove("/user/clerk")
+	wantSeen("a namesake of the asker", w.Principal("/user/clerk"), "")
+	shown, err := fsmtest.Ask(auditor, request.Describe, &pb.DescribeRequestRequest{Id: denied})
+	if shown.GetReason() == "" || shown.AskerName != "clerk (removed)" {
+		t.Errorf("got %v and %v, want the reason of a removed asker", shown, err)
+	}
+
+	fsmtest.Must(w.Operator, history.SetRetention, &pb.SetHistoryRetentionRequest{Days: 3001})
+	w.passDays(2)
+	wantSeen("after the retention, the auditor", auditor, "")
+}
+
+func TestAnOpenRequestGetsOneReminder(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	notifytest.Record(w.Machine)
+	waiting := w.pay("a")
+	fsmtest.Must(w.boss, request.Deny, &pb.DenyRequestRequest{Id: w.pay("b")})
+	for day := 1; day <= 31; day++ {
+		w.passDays(1)
+		var got, want []string
+		for _, e := range notifytest.Events(w.Machine) {
+			if e.Type == notify.RequestExpiring {
+				got = append(got, e.Request)
+			}
+		}
+		if day >= 23 {
+			want = []string{waiting}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("day %d: reminders of %v, want %v", day, got, want)
+		}
+	}
+}
