@@ -53,7 +53,11 @@ func Refusal(match *pb.PersonMatch) error {
 	}
 	var described, paths []string
 	for _, p := range match.Candidates {
-		described, paths = append(described, Describe(p)), append(paths, p.Path)
+		text := Describe(p)
+		if p.Disabled {
+			text += " [disabled]"
+		}
+		described, paths = append(described, text), append(paths, p.Path)
 	}
 	kind, message := fault.Conflict, match.Problem
 	if match.Reason == "unknown" {

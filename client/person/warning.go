@@ -3,6 +3,7 @@ package person
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -22,6 +23,26 @@ func DisabledWarning(ctx context.Context, people pb.PeopleClient, principal stri
 	}
 	user := matches[0].Person
 	return "the user " + cmp.Or(user.DisplayName, user.Login) + " is disabled, and cannot log in to manage the project"
+}
+
+// DisabledAmong names those of the principals who are disabled, or is empty.
+func DisabledAmong(ctx context.Context, people pb.PeopleClient, principals ...string) string {
+	paths := slices.DeleteFunc(slices.Clone(principals), func(name string) bool { return !IsPath(name) })
+	slices.Sort(paths)
+	matches, _ := Match(ctx, people, slices.Compact(paths))
+	var disabled []string
+	for _, match := range matches {
+		if match.Person.GetDisabled() {
+			disabled = append(disabled, Describe(match.Person))
+		}
+	}
+	switch len(disabled) {
+	case 0:
+		return ""
+	case 1:
+		return "the user " + disabled[0] + " is disabled, and cannot log in"
+	}
+	return "these users are disabled, and cannot log in: " + strings.Join(disabled, ", ")
 }
 
 // ManagerWarning names the projects of which a disabled user is the manager, or is empty.

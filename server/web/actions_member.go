@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"acquired/client/person"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -17,7 +18,7 @@ var memberActions = map[string]action{
 	"add-member": {
 		title: "Add a member to {project}", call: pb.Project_AddMember_FullMethodName, allowed: requires("Admin", "project"),
 		inputs: []input{inProject, personInput, memberUntil},
-		done:   "Added {principal} to {project}.", next: toProject,
+		done:   "Added {principal} to {project}.", next: toProject, answer: warnOfNewMember,
 	},
 	"invite-guest": {
 		title: "Invite a guest to {project}", call: pb.Project_AddMembers_FullMethodName, allowed: requires("Admin", "project"), button: "Invite",
@@ -96,7 +97,21 @@ func warnIfNotMailed(_ *visit, _ values, res proto.Message) (done string, warnin
 	if res.(*pb.AddMembersResponse).NotMailed {
 		warnings = []string{"this site does not mail invitations, so pass on the link yourself: it is in the list of members"}
 	}
-	return "", warnings
+	return "", append(warnings, ownEndWarning(res)...)
+}
+
+func warnOfNewMember(v *visit, vs values, answer proto.Message) (string, []string) {
+	disabled := person.DisabledAmong(v.Context(), pb.NewPeopleClient(v.Caller), vs["principal"])
+	return "", append(unlessEmpty(disabled), ownEndWarning(answer)...)
+}
+
+// ownEndWarning says that new memberships got the user's own end date, if they did.
+func ownEndWarning(answer proto.Message) []string {
+	limited, ok := answer.(interface{ GetLimitedToUnixNanos() int64 })
+	if !ok || limited.GetLimitedToUnixNanos() == 0 {
+		return nil
+	}
+	return []string{"The access that you granted ends with your own, after " + lastDay(limited.GetLimitedToUnixNanos()) + "."}
 }
 
 func setDeputy(deputy bool) func(*visit, proto.Message) error {

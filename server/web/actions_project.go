@@ -183,8 +183,9 @@ func warnOfDebt(v *visit, _ values, res proto.Message) (done string, warnings []
 
 // warnOfDisabled warns if the person in an input cannot log in to manage the project.
 func warnOfDisabled(name string) func(*visit, values, proto.Message) (string, []string) {
-	return func(v *visit, vs values, _ proto.Message) (string, []string) {
-		return "", unlessEmpty(person.DisabledWarning(v.Context(), pb.NewPeopleClient(v.Caller), vs[name]))
+	return func(v *visit, vs values, answer proto.Message) (string, []string) {
+		disabled := person.DisabledWarning(v.Context(), pb.NewPeopleClient(v.Caller), vs[name])
+		return "", append(unlessEmpty(disabled), ownEndWarning(answer)...)
 	}
 }
 

@@ -196,7 +196,7 @@ func (p *classPage) confirm(v *visit, res *pb.AddMembersResponse) error {
 			done += fmt.Sprintf(" %s: %d.", more.what, more.count)
 		}
 	}
-	var warnings []string
+	warnings := ownEndWarning(res)
 	if res.NotMailed {
 		warnings = append(warnings, "This site does not mail invitations. Pass on each link yourself: they are in the list of members.")
 	}

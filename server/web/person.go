@@ -67,6 +67,9 @@ func (v *visit) fillNames(page string) string {
 		if known := v.known[principal]; found[1] == "login" && known.GetDisplayName() != "" {
 			shown += " <small>" + html.EscapeString(known.Login) + "</small>"
 		}
+		if v.known[principal].GetDisabled() {
+			shown += " <small>(disabled)</small>"
+		}
 		return shown
 	})
 }

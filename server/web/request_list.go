@@ -2,6 +2,7 @@ package web
 
 import (
 	"slices"
+	"strconv"
 
 	pb "acquired/proto/acquired/v1"
 )
@@ -29,6 +30,38 @@ func requests(v *visit) (err error) {
 		return err
 	}
 	return v.show("requests", "Requests", "acquired request list", page)
+}
+
+// decisionsPage lists the closed requests that the user may read, of one project or of all.
+type decisionsPage struct {
+	Project string
+	Closed  list[*pb.AskedCommand]
+}
+
+func decisions(v *visit) (err error) {
+	page := decisionsPage{Project: v.URL.Query().Get("project")}
+	page.Closed, err = fetchList(v, "cursor", rows, func(cursor string, limit uint32) ([]*pb.AskedCommand, string, error) {
+		res, err := v.request.Requests(v.Context(), &pb.RequestsRequest{Closed: true, Project: page.Project, Cursor: cursor, Limit: limit})
+		return res.GetRequests(), res.GetCursor(), err
+	})
+	if err != nil {
+		return err
+	}
+	verb := "acquired request list --closed"
+	if page.Project != "" {
+		verb += " --project " + page.Project
+	}
+	return v.show("decisions", "Past decisions", verb, page)
+}
+
+// takesPartIn reports whether an open request is in the user's list. An auditor can also read the others.
+func (v *visit) takesPartIn(id string) (bool, error) {
+	number, err := strconv.ParseUint(id, 10, 64)
+	if err != nil {
+		return false, err
+	}
+	res, err := v.request.Requests(v.Context(), &pb.RequestsRequest{Cursor: strconv.FormatUint(number-1, 10), Limit: 1})
+	return len(res.GetRequests()) == 1 && res.Requests[0].Id == id, err
 }
 
 // openRequests fetches the user's own open requests, or those of others.

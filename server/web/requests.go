@@ -25,6 +25,8 @@ type requestPage struct {
 	Fields []field
 	// Own: the person asked, and so cannot approve.
 	Own bool
+	// Answers reports whether the request is open, and the user can withdraw or decide it.
+	Answers bool
 	// Once identifies this copy of the page's forms.
 	Once string
 	// Payments are set while the request is open.
@@ -68,6 +70,11 @@ func showRequest(v *visit, status int, refusal string, typed url.Values) error {
 	page.Typed = values{}
 	for name := range typed {
 		page.Typed[name] = typed.Get(name)
+	}
+	if r.UntilUnixNanos != 0 {
+		if page.Answers, err = v.takesPartIn(r.Id); err != nil {
+			return err
+		}
 	}
 	policy, err := v.requestPolicy()
 	if err != nil {

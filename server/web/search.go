@@ -118,6 +118,9 @@ func searchUsers(v *visit, r *results, text string) error {
 	found, more, err := v.searchPeople(&pb.SearchPeopleRequest{Text: text})("", searchRows)
 	for _, p := range found {
 		login := strings.TrimPrefix(p.Path, "/user/")
+		if p.Disabled {
+			login += " (disabled)"
+		}
 		r.add(hit{Address: pageOf(p.Path), Name: cmp.Or(p.DisplayName, p.Login), Detail: strings.TrimSpace(login + " " + p.Email)})
 	}
 	r.Partial = more != ""

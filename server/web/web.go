@@ -99,6 +99,7 @@ func New(config Config) (http.Handler, error) {
 		"GET /spending/{path...}":   projectSpending,
 		"GET /claims/{path...}":     claims,
 		"GET /requests/{$}":         requests,
+		"GET /requests/closed":      decisions,
 		"GET /requests/{id}":        request,
 		"POST /requests/{id}":       answerRequest,
 		"GET /jobs/{$}":             jobs,

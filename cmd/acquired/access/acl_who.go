@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/client"
+	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/past"
 	"acquired/fsm/path"
@@ -65,6 +66,7 @@ func aclWhoCanCommand(g *cli.Globals) *cobra.Command {
 				if err != nil {
 					return nil, cli.HintRead(cli.HintVisible(err))
 				}
+				cli.Warn(cmd, person.DisabledAmong(ctx, c.People, principals...))
 				if p, err := path.Parse(args[1]); err == nil && p.Under(tree.Drives) {
 					fmt.Fprintln(cmd.ErrOrStderr(), "note: shares and public links are not listed: add --at now, which requires Audit")
 				}

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
+	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
@@ -43,7 +44,7 @@ unfinished jobs can cost; Slurm jobs count once they run.`,
 	Example:      "  acquired project cap list /project/course\n  acquired project cap list /project/course -o csv",
 	Flags:        map[string]string{"member": "only this member"},
 	Print:        printCaps,
-	Warning:      warnIfCounting,
+	Warning:      warnOfCaps,
 	WholeSeconds: true,
 	Hint:         cli.HintVisible,
 }, {
@@ -58,11 +59,12 @@ unfinished jobs can cost; Slurm jobs count once they run.`,
 	Hint:     cli.HintVisible,
 }}
 
-func warnIfCounting(_ context.Context, _ *client.Client, _, answer proto.Message) string {
-	if answer.(*pb.MemberCapsResponse).Counting {
+func warnOfCaps(ctx context.Context, c *client.Client, _, answer proto.Message) string {
+	res := answer.(*pb.MemberCapsResponse)
+	if res.Counting {
 		return "earlier usage is still being counted, so the members may have used more: look again in a minute"
 	}
-	return ""
+	return person.DisabledAmong(ctx, c.People, cli.Described(res.Members, (*pb.MemberCap).GetMember)...)
 }
 
 func printCaps(w io.Writer, answer proto.Message) {

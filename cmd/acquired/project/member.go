@@ -28,6 +28,8 @@ func peopleCommands(g *cli.Globals) []*cobra.Command {
 	}
 }
 
+const ownEndNote = "[. The access that you granted ends with your own, at {limited_to}]"
+
 const sourceWarning = "[. Source {granted_by} will add the member again: remove them from the mapped group too]" +
 	"[. Source {mapped_by} will add the member again if they are in a group that it maps to the project]"
 
@@ -49,12 +51,13 @@ var memberVerbs = []cli.Verb{{
 	Hint:         cli.HintVisible,
 }}
 
-// printMembers has the columns of names and ends only if somebody has one.
+// printMembers has the columns of names, ends and notes only if somebody has one.
 func printMembers(w io.Writer, answer proto.Message) {
 	res := answer.(*pb.ProjectMembersResponse)
 	withNames := slices.ContainsFunc(res.Members, func(m *pb.ProjectMember) bool { return m.DisplayName != "" })
 	withEnds := slices.ContainsFunc(res.Members, func(m *pb.ProjectMember) bool { return m.EndUnixNanos != 0 })
-	row := func(principal, roles, name, end string) {
+	withNotes := slices.ContainsFunc(res.Members, func(m *pb.ProjectMember) bool { return noteOn(m) != "" })
+	row := func(principal, roles, name, end, note string) {
 		cells := []string{principal, roles}
 		if withNames {
 			cells = append(cells, cli.OrDash(name))
@@ -62,13 +65,27 @@ func printMembers(w io.Writer, answer proto.Message) {
 		if withEnds {
 			cells = append(cells, cli.OrDash(end))
 		}
+		if withNotes {
+			cells = append(cells, cli.OrDash(note))
+		}
 		cli.Row(w, cells...)
 	}
-	row("PRINCIPAL", "ROLES", "NAME", "LAST DAY")
+	row("PRINCIPAL", "ROLES", "NAME", "LAST DAY", "NOTE")
 	for _, m := range res.Members {
-		row(m.Principal, strings.Join(m.Roles, " "), m.DisplayName, lastDayOf(m.EndUnixNanos))
+		row(m.Principal, strings.Join(m.Roles, " "), m.DisplayName, lastDayOf(m.EndUnixNanos), noteOn(m))
 	}
 	cli.RowCursor(w, res.Cursor)
+}
+
+func noteOn(m *pb.ProjectMember) string {
+	var notes []string
+	if m.Disabled {
+		notes = append(notes, "disabled")
+	}
+	if m.InvitedBy != "" {
+		notes = append(notes, "invited by "+m.InvitedBy)
+	}
+	return strings.Join(notes, ", ")
 }
 
 // lastDayOf writes an end as --end takes it: the last day if it is at midnight, or else the instant.
@@ -132,7 +149,7 @@ var deputyVerbs = []cli.Verb{{
 	Args:    "project principal",
 	Short:   "Name a deputy",
 	Long:    "add lets a person do everything that the manager can, and get the manager's mail. A deputy becomes a member.",
-	Says:    "{principal} is a deputy of {project}",
+	Says:    "{principal} is a deputy of {project}" + ownEndNote,
 	Example: "  acquired project deputy add /project/physics bo",
 	Warning: func(ctx context.Context, c *client.Client, request, _ proto.Message) string {
 		return person.DisabledWarning(ctx, c.People, request.(*pb.ChangeMemberRequest).Principal)

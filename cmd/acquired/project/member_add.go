@@ -52,9 +52,9 @@ Rows with a status such as dropped or withdrawn are left out.`,
 			}
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				if len(args) == 2 && !a.invite && !a.dryRun {
-					return a.addOne(ctx, c)
+					return a.addOne(ctx, cmd, c)
 				}
-				return a.addAll(ctx, c)
+				return a.addAll(ctx, cmd, c)
 			})
 		},
 	}
@@ -99,7 +99,7 @@ func (a *adding) read(cmd *cobra.Command, args []string) error {
 const inviteHint = "to invite an address that no user has, add --invite"
 
 // addOne makes the call that clusters of every format have.
-func (a *adding) addOne(ctx context.Context, c *client.Client) (cli.Shape, error) {
+func (a *adding) addOne(ctx context.Context, cmd *cobra.Command, c *client.Client) (cli.Shape, error) {
 	name := a.entries[0].Name
 	principal, err := cli.FindPerson(ctx, c, name)
 	if fault.KindOf(err) == fault.NotFound && strings.Contains(name, "@") {
@@ -110,10 +110,14 @@ func (a *adding) addOne(ctx context.Context, c *client.Client) (cli.Shape, error
 	}
 	req := &pb.AddMemberRequest{Project: a.project, Principal: principal, EndUnixNanos: a.end, Quiet: a.quiet}
 	res, err := c.Project.AddMember(client.WithRequestID(ctx, a.request.Resolve()), req)
-	return cli.Say(cli.Written{Index: res.GetIndex()}, "Added %s to %s", principal, a.project), a.request.Explain(cli.HintVisible(err))
+	if err != nil {
+		return nil, a.request.Explain(cli.HintVisible(err))
+	}
+	cli.Warn(cmd, person.DisabledAmong(ctx, c.People, principal))
+	return cli.Say(cli.Written{Index: res.Index}, "Added %s to %s%s", principal, a.project, cli.Expand(ownEndNote, res.ProtoReflect())), nil
 }
 
-func (a *adding) addAll(ctx context.Context, c *client.Client) (cli.Shape, error) {
+func (a *adding) addAll(ctx context.Context, cmd *cobra.Command, c *client.Client) (cli.Shape, error) {
 	matches, err := person.MatchEntries(ctx, c.People, a.entries)
 	if err != nil {
 		return nil, err
@@ -122,6 +126,7 @@ func (a *adding) addAll(ctx context.Context, c *client.Client) (cli.Shape, error
 		return nil, err
 	}
 	req := &pb.AddMembersRequest{Project: a.project, Members: person.NewMembers(a.entries, matches, a.end), Quiet: a.quiet}
+	cli.Warn(cmd, person.DisabledAmong(ctx, c.People, cli.Described(req.Members, (*pb.NewMember).GetPrincipal)...))
 	if a.dryRun {
 		present, err := presentMembers(ctx, c, a.project)
 		printPlan := func(w io.Writer, _ proto.Message) { printNewMembers(w, req.Members, present) }
@@ -131,7 +136,7 @@ func (a *adding) addAll(ctx context.Context, c *client.Client) (cli.Shape, error
 	if err != nil {
 		return nil, a.request.Explain(cli.HintVisible(err))
 	}
-	said := cli.Expand("[, invited {invited}][, extended {extended}][; already in the project and unchanged: {unchanged}]", res.ProtoReflect())
+	said := cli.Expand("[, invited {invited}][, extended {extended}][; already in the project and unchanged: {unchanged}]"+ownEndNote, res.ProtoReflect())
 	if res.NotMailed {
 		said += "\nNo mail server sends invitations. Pass on each link: acquired project invitation link " + a.project + " ADDRESS"
 	}

@@ -55,7 +55,7 @@ var create = cli.Verb{
 	Method: pb.Project_Create_FullMethodName,
 	Use:    "create PATH --manager PRINCIPAL",
 	Short:  "Create a project",
-	Says:   "Created project {path}",
+	Says:   "Created project {path}" + ownEndNote,
 	Long: `create creates a project with a manager and members. It requires Write on the parent path. A project
 cannot be renamed.`,
 	Example: `  acquired project create /project/physics --manager /user/ada
@@ -68,7 +68,7 @@ cannot be renamed.`,
 		"description":    "a description, at most 4096 bytes (default: the name)",
 	},
 	Hint:    cli.HintVisible,
-	Warning: warnOfDisabledManager,
+	Warning: warnOfDisabled,
 }
 
 var change = cli.Verb{
@@ -86,21 +86,28 @@ var change = cli.Verb{
 		"description": "a description, at most 4096 bytes",
 	},
 	Hint:    cli.HintVisible,
-	Warning: warnOfDisabledManager,
+	Warning: warnOfDisabled,
 }
 
-func warnOfDisabledManager(ctx context.Context, c *client.Client, request, _ proto.Message) string {
+func warnOfDisabled(ctx context.Context, c *client.Client, request, _ proto.Message) string {
+	if created, ok := request.(*pb.CreateProjectRequest); ok && len(created.Members) > 0 {
+		return person.DisabledAmong(ctx, c.People, append([]string{created.Manager}, created.Members...)...)
+	}
 	return person.DisabledWarning(ctx, c.People, request.(interface{ GetManager() string }).GetManager())
 }
 
 var verbs = []cli.Verb{{
-	Method:       pb.Project_Projects_FullMethodName,
-	Use:          "list [PATH]",
-	Args:         "under",
-	Short:        "List the projects that you may View, at and below a path",
-	Example:      "  acquired project list --member /user/bo",
-	Flags:        map[string]string{"member": "only projects of which this principal is a member"},
-	Print:        printProjects,
+	Method:  pb.Project_Projects_FullMethodName,
+	Use:     "list [PATH]",
+	Args:    "under",
+	Short:   "List the projects that you may View, at and below a path",
+	Example: "  acquired project list --member /user/bo",
+	Flags:   map[string]string{"member": "only projects of which this principal is a member"},
+	Print:   printProjects,
+	Warning: func(ctx context.Context, c *client.Client, _, answer proto.Message) string {
+		managers := cli.Described(answer.(*pb.ProjectsResponse).Projects, (*pb.ProjectDescription).GetManager)
+		return person.DisabledAmong(ctx, c.People, managers...)
+	},
 	WholeSeconds: true,
 	Hint:         cli.HintVisible,
 }, {
@@ -109,7 +116,11 @@ var verbs = []cli.Verb{{
 	Short:   "Show a project",
 	Example: "  acquired project show /project/physics",
 	Print:   printProject,
-	Hint:    cli.HintVisible,
+	Warning: func(ctx context.Context, c *client.Client, _, answer proto.Message) string {
+		p := answer.(*pb.ProjectDescription)
+		return person.DisabledAmong(ctx, c.People, append([]string{p.Manager}, p.Deputies...)...)
+	},
+	Hint: cli.HintVisible,
 }}
 
 const roleHelp = `A project role is developer, netadmin or sysadmin.
