@@ -29,7 +29,7 @@ func Resources(r kv.Reader, format uint32, account string) (resources []string) 
 	}
 	for name := range strings.SplitSeq(list, ",") {
 		name = strings.TrimSpace(name)
-		if !strings.HasPrefix(name, "/") {
+		if name != "" && !strings.HasPrefix(name, "/") { // a stray comma must not stand for all of /resource
 			name = string(tree.Resources) + "/" + name
 		}
 		resources = append(resources, name)
