@@ -40,3 +40,6 @@ func maskPage(_ *command.Tx, p *personal.Person, pg *page) (keep bool) {
 	}
 	return true
 }
+
+// HasErasures reports whether anybody was erased from a state.
+func HasErasures(r kv.Reader) bool { return erasure.Any(r) }

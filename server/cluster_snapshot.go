@@ -40,7 +40,7 @@ func (s *clusterService) SaveSnapshot(_ *pb.SaveSnapshotRequest, stream grpc.Ser
 		return err
 	}
 	s.auditBackup(ctx)
-	state, _, err := s.node.store.OpenArchive()
+	state, _, err := s.node.store.OpenBackup(ctx)
 	if err != nil {
 		return err
 	}

@@ -79,6 +79,7 @@ var phrases = map[protoreflect.Name]string{
 	"ChangeMemberRequest":       "change the membership of {principal} in {project}",
 	"RevokeInvitationRequest":   "revoke the invitation of {address} to {project}",
 	"SetTermsRequest":           "change the terms of use",
+	"ErasePersonRequest":        "erase the user person-{id}",
 	"RemoveMemberRequest":       "remove {principal} from {project}",
 	"GiveRoleRequest":           "give role {role} in {project} to {principal}",
 	"TakeRoleRequest":           "take role {role} in {project} from {principal}",

@@ -62,6 +62,14 @@ var _ = facts.Ignore(facts.InLine, erasures, sweeps)
 // Personal keeps a sweep from erasing the names that it looks for.
 var Personal = &personal.Hook{Rules: []personal.TableRule{personal.Skip(sweeps)}}
 
+// Any reports whether anybody was erased.
+func Any(r kv.Reader) bool {
+	for range erasures.All(r) {
+		return true
+	}
+	return false
+}
+
 func needsAdmin[Req any](kv.Reader, Req) ([]command.Need, error) {
 	return []command.Need{{Operation: command.Admin, Path: path.Root}}, nil
 }

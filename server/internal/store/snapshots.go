@@ -203,6 +203,11 @@ func (s *Store) OpenArchive() (io.ReadCloser, int64, error) {
 	if err != nil {
 		return nil, 0, err
 	}
+	return streamArchive(manifest, dir)
+}
+
+// streamArchive removes dir when the stream ends.
+func streamArchive(manifest archive.Manifest, dir string) (io.ReadCloser, int64, error) {
 	size, err := archive.Size(manifest)
 	if err != nil {
 		return nil, 0, errors.Join(err, os.RemoveAll(dir))
