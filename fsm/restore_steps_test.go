@@ -21,6 +21,7 @@ import (
 	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/erasure"
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
 	"acquired/fsm/notify"
@@ -102,7 +103,7 @@ func (c *centre) steps() []func() {
 		c.addAccessKey, c.addSSHKey, c.addKeyPair, c.setPassword, c.addCertificate, c.removeOneSecret, c.removeOneSecret, c.removeOneSecret,
 		c.putClient, c.consent, c.putIssuer, c.putSource, c.linkAccount, c.putWebhook, c.putStore, c.removeService,
 		c.share, c.share, c.endShare, c.makeRequest, c.withdrawRequest, c.rotateKeys, c.removeMember, c.addRule,
-		c.inviteGuest, c.runJob, c.upload, c.grantAllocation, c.announcePrice,
+		c.eraseGuest, c.inviteGuest, c.runJob, c.upload, c.grantAllocation, c.announcePrice,
 	}
 }
 
@@ -546,4 +547,17 @@ func (c *centre) announcePrice() {
 	if res, ok := attempt(c, c.Operator, usage.PutPlan, &pb.PutPlanRequest{Plan: plan}); ok {
 		c.used("plan version", command.ID{Index: uint64(res.Version)})
 	}
+}
+
+// eraseGuest erases the guest, or creates one. Unlike a removed user, she must not even come back disabled.
+func (c *centre) eraseGuest() {
+	const at = "/user/guest"
+	created := c.change(create(at))
+	var guest tree.Ref
+	c.View(func(v *command.Reading) { guest = tree.RefTo(v, at) })
+	if created {
+		c.issued("", fmt.Sprint("guest ", guest.Born), func(v *command.Reading) bool { return guest.Find(v) != nil })
+		return
+	}
+	attempt(c, c.Operator, erasure.Erase, &pb.ErasePersonRequest{Id: guest.Born})
 }

@@ -320,6 +320,9 @@ func (c *centre) checkRecord(restored fsm.Restored, b *centreBackup, linesBefore
 			c.violated("the format went back to %d", format)
 		}
 		for line := range audit.Lines.Backward(v) {
+			if line.Command == "audit.erase" { // the restore has repeated an erasure
+				continue
+			}
 			if line.Principal != "/user/operator" || !strings.HasSuffix(line.What, fmt.Sprint("index ", b.index)) ||
 				!strings.Contains(line.Details, fmt.Sprintf("dropped %d of", dropped)) {
 				c.violated("the last audit line is %q (%s), want a restore that dropped %d lines", line.What, line.Details, dropped)

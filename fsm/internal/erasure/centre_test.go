@@ -73,7 +73,7 @@ func newCentre(t testing.TB) *centre {
 	for _, p := range []path.Path{"/project", "/resource", "/queue", "/drive"} {
 		c.Directory(p)
 	}
-	for _, p := range []path.Path{wiki, "/data/sky", "/role/staff"} {
+	for _, p := range []path.Path{wiki, "/data/sky"} {
 		c.Leaf(p)
 	}
 	c.manager = c.Principal("/user/pat")
@@ -99,6 +99,8 @@ func newCentre(t testing.TB) *centre {
 	fsmtest.Must(op, identity.PutClient, &pb.PutClientRequest{Client: &pb.ClientSettings{Id: wiki, Redirects: []string{"https://wiki.example.org/"}}})
 	directory := &pb.SourceConfig{Name: "uni", Kind: source.LDAP, Base: "dc=org", Into: "/user/uni"}
 	c.sourceVersion = fsmtest.Must(op, source.Record, &statev1.RecordSourceRequest{Source: directory}).Index
+	c.Leaf("/role/cloudadmin")
+	c.Annotate("/user", fsmtest.AppliedRole("/role/cloudadmin"))
 	return c
 }
 

@@ -67,8 +67,7 @@ func (c *centre) export(id uint64) (lines []string) {
 	return lines
 }
 
-// rowsWith returns the rows of all tables and indexes whose raw key or value has a text, in any letter
-// case. A backup consists of the same rows.
+// rowsWith returns the rows of all tables and indexes whose raw key or value has a text, in any letter case.
 func (c *centre) rowsWith(text string) (rows []string) {
 	c.View(func(v *command.Reading) {
 		for key, value := range v.Dump() {

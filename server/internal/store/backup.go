@@ -1,0 +1,57 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"acquired/fsm"
+	"acquired/fsm/command"
+	"acquired/server/archive"
+	"acquired/server/engine"
+)
+
+// OpenBackup is OpenArchive for a copy that leaves the cluster. Once somebody was erased, it writes the
+// state anew, because the engine's files keep overwritten records for an indefinite time.
+func (s *Store) OpenBackup(ctx context.Context) (io.ReadCloser, int64, error) {
+	if !s.hasErasures() {
+		return s.OpenArchive()
+	}
+	if !s.hasRoomForCopy() {
+		// A node whose disk is filling up needs a backup all the more.
+		s.log.LogAttrs(ctx, slog.LevelWarn, "no disk space to rewrite the backup, whose files may contain erased names",
+			slog.Uint64("state_bytes", s.stateBytes()))
+		return s.OpenArchive()
+	}
+	checkpoint := filepath.Join(s.data.in(temporary), "checkpoint-"+s.snapshots.newName(0))
+	defer os.RemoveAll(checkpoint)
+	manifest, err := s.checkpoint(checkpoint)
+	if err != nil {
+		return nil, 0, err
+	}
+	rewritten := checkpoint + "-rewritten"
+	err = engine.Rewrite(ctx, checkpoint, rewritten)
+	if err == nil {
+		manifest.Files, err = archive.Files(rewritten)
+	}
+	if err != nil {
+		return nil, 0, errors.Join(err, os.RemoveAll(rewritten))
+	}
+	return streamArchive(manifest, rewritten)
+}
+
+func (s *Store) hasErasures() bool {
+	view := s.machine.View(command.Caller{})
+	defer view.Close()
+	return fsm.HasErasures(view)
+}
+
+// hasRoomForCopy reports whether a second state would leave the free space that writes require.
+func (s *Store) hasRoomForCopy() bool {
+	room := s.diskRoom()
+	isUnknown := room == disk{}
+	return isUnknown || room.free > s.stateBytes()+room.minFree(s.config.Limits.MinFreeBytes)
+}
