@@ -20,6 +20,8 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
+	"acquired/fsm/system"
+	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -336,4 +338,39 @@ func TestALargeErasureTakesSteps(t *testing.T) {
 	c.wantErased(u.id)
 	c.Restore(halfway)
 	c.wantErased(u.id)
+}
+
+func TestThePreviewNamesWhatRemains(t *testing.T) {
+	c := newMachine(t)
+	for _, p := range []path.Path{"/user/ada", "/user/ada-lee", "/data/ada-thesis", "/data/canada"} {
+		c.Leaf(p)
+	}
+	counts := mustAsk(c, erasure.Preview, &pb.PreviewErasureRequest{User: "ada"}).Counts
+	got := counts[slices.IndexFunc(counts, func(count *pb.ErasureCount) bool { return count.Kind == "names in the access tree" })]
+	if got.Erased != 1 || got.Remaining != 1 || got.Example != "/data/ada-thesis" {
+		t.Errorf("got %v, want one name erased, and /data/ada-thesis remaining", got)
+	}
+}
+
+// TestAnUpgradedCluster erases a user who was removed at format 4, and restores a backup from before that.
+func TestAnUpgradedCluster(t *testing.T) {
+	c := &centre{Machine: fsmtest.New(t), t: t}
+	fsmtest.Must(c.Cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: 4})
+	c.Principal("/user/qzyxw", "/role/staff")
+	c.Annotate("/user/qzyxw", text("display-name", "Quilla Zyxworth"))
+	backup := c.Save()
+	c.Change(rename("/user/qzyxw", "mzyxw"))
+	c.Remove("/user/mzyxw")
+	_, err := fsmtest.Ask(c.Operator, erasure.Preview, &pb.PreviewErasureRequest{User: "qzyxw"})
+	wantFault(t, err, fault.Conflict, "cluster upgrade")
+
+	c.Upgrade()
+	c.erase(mustAsk(c, erasure.Preview, &pb.PreviewErasureRequest{User: "qzyxw"}).Subject.Id)
+	left := c.rowsWith(marker)
+	c.Restore(backup)
+	for _, row := range append(left, c.rowsWith(marker)...) {
+		if !strings.HasPrefix(row, "ledger/audit") { // older lines cannot be erased
+			t.Error(row)
+		}
+	}
 }

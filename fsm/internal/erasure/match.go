@@ -148,11 +148,26 @@ func (m *matcher) mention(row kv.Row) string {
 			continue
 		}
 		for _, word := range words {
-			if offsets := personal.FindWord(value.Text, word); len(offsets) > 0 {
-				endsToken := func(c rune) bool { return c <= ' ' || c == '"' }
-				start := strings.LastIndexFunc(value.Text[:offsets[0]], endsToken) + 1
-				return strings.ToValidUTF8(value.Text[start:offsets[0]+len(word)], "")
+			if found := findMention(value.Text, word); found != "" {
+				return found
 			}
+		}
+	}
+	return ""
+}
+
+var joinersAsSpaces = strings.NewReplacer("-", " ", "_", " ")
+
+// findMention also finds "ada" in /project/ada-thesis, but not in /user/ada-lee, who is somebody else.
+func findMention(text, word string) string {
+	endsToken := func(c rune) bool { return c <= ' ' || c == '"' }
+	for _, offset := range personal.FindWord(joinersAsSpaces.Replace(text), joinersAsSpaces.Replace(word)) {
+		start := strings.LastIndexFunc(text[:offset], endsToken) + 1
+		end := offset + len(word)
+		end += strings.IndexFunc(text[end:]+" ", endsToken)
+		token := text[start:end]
+		if !strings.HasPrefix(token, string(tree.Users)+"/") || len(personal.FindWord(token, word)) > 0 {
+			return strings.ToValidUTF8(token, "")
 		}
 	}
 	return ""

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/internal/history"
 	"acquired/fsm/internal/personal"
 	"acquired/fsm/kv"
+	"acquired/fsm/path"
 	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -193,6 +194,9 @@ func addCount(res *pb.PreviewErasureResponse, kind string, changed bool, remaini
 	}
 	if remaining != "" {
 		count.Remaining++
+	}
+	// Any other text around the name could be a part of a secret.
+	if _, err := path.Parse(remaining); err == nil {
 		count.Example = cmp.Or(count.Example, remaining)
 	}
 }
