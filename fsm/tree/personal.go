@@ -15,6 +15,7 @@ import (
 // Personal exports and erases what the tree has about a person.
 var Personal = &personal.Hook{Begin: reserveAlias, Rules: []personal.TableRule{
 	personal.Named("names in the access tree", nodes),
+	formerContactRule,
 	personal.Named("access rules", clauseTable),
 	personal.For(renames, personal.Rule[renamed]{Kind: "names in the access tree", Erase: eraseRenames}),
 	personal.For(texts, personal.Rule[hung]{Kind: "annotations", Erase: eraseAnnotations}),

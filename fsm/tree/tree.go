@@ -354,6 +354,7 @@ func Delete(tx *command.Tx, p path.Path) {
 	for _, before := range BeforeDelete {
 		before(tx, n)
 	}
+	keepContact(tx, n)
 	renames.Delete(tx.Tx, bornKey(n.Born))
 	nodeLimit.Release(tx, bornKey(n.Born))
 	note(tx, Event{What: Removed, Path: p})

@@ -14,7 +14,6 @@ import (
 	"acquired/fsm/internal/personal"
 	"acquired/fsm/internal/tenure"
 	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/proto/fault"
 )
@@ -47,7 +46,9 @@ func readCensus(tx *command.Tx) *census {
 		}
 	}
 	for period := range tenure.All(tx) { // these outlast the retention of the history
-		if ref := period.Holder; tree.Users.Covers(ref.Path) && period.Name == string(ref.Path) && !inHistory[ref] {
+		ref := period.Holder
+		isPath := period.Name == string(ref.Path) || period.Name == "" // an erasure leaves only the alias
+		if isPath && tree.Users.Covers(ref.Path) && !inHistory[ref] {
 			c.holders = append(c.holders, holder{Ref: ref, since: period.Since, until: period.Until, sinceIndex: period.SinceIndex, untilIndex: period.UntilIndex})
 		}
 	}
@@ -111,9 +112,9 @@ func (c *census) identify(id uint64) (*personal.Person, error) {
 	}
 	if n := nodeOf(c.tx, p); n != nil {
 		p.AddLogin(identity.UnixName(c.tx, n.Path))
-		for _, text := range tree.Texts(c.tx, n.Path) {
-			p.AddAnnotation(text.Tag, text.Text)
-		}
+	}
+	for _, text := range tree.ContactTexts(c.tx, tree.Ref{Path: p.Path(), Born: id}) {
+		p.AddAnnotation(text.Tag, text.Text)
 	}
 	for _, hook := range hooks() {
 		if hook.Identify != nil {
@@ -124,7 +125,7 @@ func (c *census) identify(id uint64) (*personal.Person, error) {
 	words := p.Words()
 	for _, h := range c.holders {
 		if h.Born != id {
-			noteShared(c.tx, p, words, h)
+			noteShared(c.tx, p, words, h.Ref)
 		}
 	}
 	for _, login := range p.Logins {
@@ -191,17 +192,13 @@ func (c *census) tenureOf(h holder) personal.Tenure {
 }
 
 // noteShared records which of the person's paths and words could also mean another user.
-func noteShared(r kv.Reader, p *personal.Person, words []string, other holder) {
+func noteShared(r kv.Reader, p *personal.Person, words []string, other tree.Ref) {
 	if p.Held(other.Path) {
 		share(p, string(other.Path))
 	}
 	names := other.Path.Base()
-	if other.isPresent {
-		for _, text := range tree.Texts(r, other.Path) {
-			if text.Tag == personal.TagName || text.Tag == personal.TagAddress {
-				names += "\n" + text.Text
-			}
-		}
+	for _, text := range tree.ContactTexts(r, other) {
+		names += "\n" + text.Text
 	}
 	kv.MeterOf(r).Charge(len(words))
 	for _, word := range words {
@@ -219,15 +216,15 @@ func share(p *personal.Person, name string) {
 
 // noteSuccessors protects whatever has taken one of the person's paths, even since the erasure began.
 func noteSuccessors(tx *command.Tx, p *personal.Person) {
-	note := func(at path.Path, n *tree.Node, isPresent bool) {
+	note := func(n *tree.Node) {
 		if n != nil && n.Born != p.ID {
-			noteShared(tx, p, p.Words(), holder{Ref: tree.Ref{Path: at, Born: n.Born}, isPresent: isPresent})
+			noteShared(tx, p, p.Words(), tree.Ref{Path: n.Path, Born: n.Born})
 		}
 	}
 	for _, at := range p.Paths() {
-		note(at, tree.Find(tx, at), true)
+		note(tree.Find(tx, at))
 		for n := range tree.FormerNodes(tx.Tx, string(keyOf(at))) {
-			note(at, n, false)
+			note(n)
 		}
 	}
 }

@@ -298,7 +298,7 @@ func (c *centre) pay(u *user) {
 
 func (c *centre) placeClaim(u *user) {
 	fsmtest.Must(c.Operator, claim.SetLimit, &pb.SetLimitRequest{Project: physics, Resource: cluster, Principal: u.path(), Total: "10"})
-	fsmtest.Must(c.as(u), claim.Place, &pb.PlaceClaimsRequest{Project: physics, Ids: []string{c.newID()}, Items: []*pb.ClaimItem{{Resource: cluster, Amount: 1}}})
+	fsmtest.Must(c.as(u), claim.Place, &pb.PlaceClaimsRequest{Project: physics, Principal: u.path(), Ids: []string{c.newID()}, Items: []*pb.ClaimItem{{Resource: cluster, Amount: 1}}})
 }
 
 func (c *centre) compute(u *user) {

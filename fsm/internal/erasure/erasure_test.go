@@ -184,7 +184,7 @@ func TestOthersAreNotTouched(t *testing.T) {
 					first, second = other, u
 				}
 				c.useEverything(first)
-				if first.login == second.login {
+				if first.login == second.login || first == other {
 					c.Remove(path.Path(first.path()))
 				}
 				c.Wait(2 * hour)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"acquired/fsm/command"
 	"acquired/fsm/internal/personal"
@@ -144,7 +145,7 @@ func replace(tx *command.Tx, row, result kv.Row, rule *personal.TableRule) (stor
 func (m *matcher) mention(row kv.Row) string {
 	words := slices.DeleteFunc(m.Words(), m.Shares)
 	for _, value := range row.Values() {
-		if value.Kind != kv.TextValue && value.Kind != kv.PathValue {
+		if value.Text == "" || value.Kind == kv.BytesValue && !utf8.ValidString(value.Text) { // such as a hash
 			continue
 		}
 		for _, word := range words {

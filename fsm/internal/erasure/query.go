@@ -149,6 +149,7 @@ func preview(v *command.Reading, req *pb.PreviewErasureRequest) (*pb.PreviewEras
 	if err := removeIfAllowed(trial, s.Person); err != nil {
 		return nil, err
 	}
+	endStep(trial, s.Person)
 	res := &pb.PreviewErasureResponse{Subject: s.subject()}
 	for row, rule := range s.rows(v, s.from) {
 		if s.isPageFull() {

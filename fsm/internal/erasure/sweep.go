@@ -99,12 +99,16 @@ func (s *step) run() {
 		next = s.sweepHistory(next)
 	}
 	for _, t := range s.targets {
-		for _, hook := range hooks() {
-			if hook.EndStep != nil {
-				hook.EndStep(s.tx, &t.person)
-			}
-		}
+		endStep(s.tx, &t.person)
 		s.saveProgress(t, next)
+	}
+}
+
+func endStep(tx *command.Tx, p *personal.Person) {
+	for _, hook := range hooks() {
+		if hook.EndStep != nil {
+			hook.EndStep(tx, p)
+		}
 	}
 }
 
