@@ -59,8 +59,12 @@ func New(consoleURL func() string, server *rpc.Server, keyring *secrets.Keyring)
 
 // requireOperator refuses other callers before anything is validated, sealed or sent for them.
 func (a *api) requireOperator(ctx context.Context) error {
-	_, err := rpc.Read(ctx, a.server, notify.Destinations, &pb.DestinationsRequest{})
-	return err
+	// Any read checks that the caller's credential is still valid.
+	if _, err := rpc.Read(ctx, a.server, notify.Centre, &pb.CentreRequest{}); err != nil {
+		return err
+	}
+	caller := call.Of(ctx).Caller
+	return notify.CheckOperator(&caller)
 }
 
 // PutMailServer validates the settings and seals the password.
