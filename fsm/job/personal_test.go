@@ -14,6 +14,7 @@ import (
 func TestErasureKeepsTheCostOfJobsInEveryState(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t)
+	c.fund(physics, "100.00")
 	submit := func(array string) string {
 		s := spec(short, func(s *pb.JobSpec) { s.Name = fmt.Sprint("paul", c.Position().Index) })
 		s.Command, s.Array = []string{"ls", "/home/paul"}, array

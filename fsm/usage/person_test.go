@@ -57,6 +57,19 @@ func TestNewcomerGetsNoJobsOfFormat4(t *testing.T) {
 	}
 }
 
+func TestHistoryKnowsWhoHadAPathAtFormat4(t *testing.T) {
+	t.Parallel()
+	e := withSlurm(estateAt(t, 4))
+	e.join(physics, "/user/bo", "/user/cy")
+	e.connect(e.runNow(1, "/user/bo", 1))
+	e.rename("/user/bo", "left")
+	e.rename("/user/cy", "bo")
+	e.connect(e.runNow(2, "/user/bo", 2))
+	e.Upgrade()
+	e.wait(1)
+	wantText(t, "the shares", e.sharesOfMarch(), "/user/bo 2.00\n/user/left 1.00\n")
+}
+
 func TestRestoreGivesNobodyTheJobsOfALaterHolder(t *testing.T) {
 	t.Parallel()
 	e := withSlurm(newEstate(t))

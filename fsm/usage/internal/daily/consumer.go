@@ -2,6 +2,7 @@ package daily
 
 import (
 	"acquired/fsm/command"
+	"acquired/fsm/internal/tenure"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
@@ -21,12 +22,14 @@ type label struct {
 	key bill.ConsumerID
 	bill.HeldName
 	id command.ID
-	// oldIndex is the lowest oldIndexOf among the records without a person, or 0.
-	oldIndex uint64
+	// old covers the records without a person.
+	old oldUsage
+	// hasPerson says that some record has one. With old usage too, a series may mix two people.
+	hasPerson bool
 }
 
 func (l *label) fields(f kv.Fields) kv.Fields {
-	return l.id.Fields(f.Array(l.key[:]).Text(&l.Name)).Int(&l.Since).Uint(&l.oldIndex)
+	return l.id.Fields(f.Array(l.key[:]).Text(&l.Name)).Int(&l.Since).Uint(&l.old.index).Int(&l.old.first, &l.old.last).Bool(&l.hasPerson)
 }
 
 var (
@@ -89,11 +92,16 @@ func (w *Writer) storeConsumer(tx *command.Tx, s *bill.Series, r *bill.Record) C
 		l = labels.Ref(tx, key)
 	}
 	if l == nil {
-		l = &label{key: key, HeldName: s.HeldName(), id: r.Key.ID}
+		l = &label{key: key, HeldName: s.HeldName(), id: r.Key.ID, hasPerson: r.Person != 0}
+		l.store(tx)
+	}
+	if r.Person != 0 && !l.hasPerson {
+		l = new(*l)
+		l.hasPerson = true
 		l.store(tx)
 	}
 	if r.Person == 0 && r.Key.ID.Index < tx.Index { // the backfill adds it
-		l = l.withOldIndex(tx, oldIndexOf(tx, s, r))
+		l = l.withOld(tx, oldUsageOf(tx, s, r))
 	}
 	if w.labels != nil {
 		w.labels[key] = l
@@ -101,13 +109,21 @@ func (w *Writer) storeConsumer(tx *command.Tx, s *bill.Series, r *bill.Record) C
 	return l.consumerOf(r)
 }
 
-func (l *label) withOldIndex(tx *command.Tx, index uint64) *label {
-	if index == 0 || l.oldIndex != 0 && l.oldIndex <= index {
+func (l *label) withOld(tx *command.Tx, more oldUsage) *label {
+	if more.index == 0 {
 		return l
 	}
+	if !tenure.IsPath(l.Name) { // the history has no logins, so their times need not be written
+		more.first, more.last = 0, 0
+	}
 	changed := *l
-	changed.oldIndex = index
-	changed.store(tx)
+	changed.old = more
+	if l.old.index != 0 {
+		changed.old = oldUsage{min(l.old.index, more.index), min(l.old.first, more.first), max(l.old.last, more.last)}
+	}
+	if changed.old != l.old {
+		changed.store(tx)
+	}
 	return &changed
 }
 

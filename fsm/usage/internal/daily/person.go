@@ -5,6 +5,7 @@ import (
 	"acquired/fsm/internal/past"
 	"acquired/fsm/internal/tenure"
 	"acquired/fsm/kv"
+	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
@@ -20,13 +21,17 @@ func (n *Names) WhoseRow(c Consumer) past.Reported {
 	if c.Person != 0 {
 		return past.Reported{Name: l.Name, At: l.Since, Person: n.Person(c.Person)}
 	}
-	return holderAsOf(n.r, l.HeldName, l.oldIndex)
+	return holderAsOf(n.r, l.HeldName, l.old)
 }
 
 // WhoseSeries returns the consumer of a series.
 func WhoseSeries(r kv.Reader, s *bill.Series) past.Reported {
 	l, _ := labels.Get(r, s.ConsumerID())
-	return holderAsOf(r, s.HeldName(), l.oldIndex)
+	reported := holderAsOf(r, s.HeldName(), l.old)
+	if l.hasPerson && l.old.index != 0 {
+		reported.Person = tree.Ref{}
+	}
+	return reported
 }
 
 // WhoseRecord returns the consumer of a counted or voided record.
@@ -34,39 +39,61 @@ func WhoseRecord(r kv.Reader, s *bill.Series, record *bill.Record) past.Reported
 	if record.Person != 0 {
 		return past.Reported{Name: s.Consumer, At: s.Since, Person: Person(r, record.Person)}
 	}
-	return holderAsOf(r, s.HeldName(), oldIndexOf(r, s, record))
+	return holderAsOf(r, s.HeldName(), oldUsageOf(r, s, record))
 }
 
 // MayBelongTo reports whether a record without a person may be that of a user who has its login today.
 func MayBelongTo(r kv.Reader, s *bill.Series, record *bill.Record, born uint64) bool {
 	period := tenure.At(r, s.Consumer, s.Since)
-	return period.IsPresent() && existedAt(born, oldIndexOf(r, s, record))
+	return period.IsPresent() && oldUsageOf(r, s, record).mayBeOf(born)
 }
 
-// oldIndexOf returns the log index at which a record was charged before Format, or 0.
-func oldIndexOf(r kv.Reader, s *bill.Series, record *bill.Record) uint64 {
+// oldUsage describes records that were charged before Format. Its zero value is none.
+type oldUsage struct {
+	// index is the lowest log index at which one was counted, and first and last are log times.
+	index       uint64
+	first, last int64
+}
+
+func oldUsageOf(r kv.Reader, s *bill.Series, record *bill.Record) oldUsage {
 	b := backfills.Ref(r, theBackfill)
 	switch {
 	case plan.IsUncharged(s.Plan):
 	case b == nil || b.isOld(record.Key.ID):
-		return record.Key.ID.Index
+		return oldUsage{record.Key.ID.Index, record.Counted, record.Counted}
 	case record.Slurm.Moved: // it has a new id
 		l, _ := labels.Get(r, s.ConsumerID())
-		return l.oldIndex
+		return l.old
 	}
-	return 0
+	return oldUsage{}
 }
 
-func existedAt(born, oldIndex uint64) bool {
-	return oldIndex == 0 || tree.IndexOfBirth(born) <= oldIndex
+func (old oldUsage) mayBeOf(born uint64) bool {
+	return old.index == 0 || tree.IndexOfBirth(born) <= old.index
 }
 
-func holderAsOf(r kv.Reader, name bill.HeldName, oldIndex uint64) past.Reported {
-	reported := past.Reported{Name: name.Name, At: name.Since}
-	if holder := past.Holder(r, name.Name, name.Since); existedAt(holder.Born, oldIndex) {
-		reported.Person = holder
+// holderInHistory returns who had a path during all of the usage, or a zero Ref. Only queries can read the history.
+func (old oldUsage) holderInHistory(r kv.Reader, p path.Path) tree.Ref {
+	v, isQuery := r.(*command.Reading)
+	if !isQuery {
+		return tree.Ref{}
 	}
-	return reported
+	holder := past.At(v, p, old.first)
+	if holder != past.At(v, p, old.last) {
+		return tree.Ref{}
+	}
+	return holder
+}
+
+func holderAsOf(r kv.Reader, name bill.HeldName, old oldUsage) past.Reported {
+	holder := past.Holder(r, name.Name, name.Since)
+	if old.index != 0 && tenure.IsPath(name.Name) {
+		holder = old.holderInHistory(r, path.Path(name.Name))
+	}
+	if !old.mayBeOf(holder.Born) {
+		holder = tree.Ref{}
+	}
+	return past.Reported{Name: name.Name, At: name.Since, Person: holder}
 }
 
 // LabelOf returns the label that the rows of a series have.

@@ -52,7 +52,7 @@ func ownsRow(r kv.Reader, p *personal.Person, row *Row) bool {
 		return row.Key.Person == p.ID
 	}
 	l, _ := labelsByID.Get(r, row.Key.Label)
-	return past.MayName(p, l.Name) && holderAsOf(r, l.HeldName, l.oldIndex).Person.Born == p.ID
+	return past.MayName(p, l.Name) && holderAsOf(r, l.HeldName, l.old).Person.Born == p.ID
 }
 
 func exportRow(r kv.Reader, _ *personal.Person, row *Row, out *personal.Record) {
