@@ -58,8 +58,10 @@ func TestAnErasedPersonIsOnNoPageAndInNoBackup(t *testing.T) {
 func actAsQuilla(t *testing.T, cluster *servertest.Cluster) {
 	const quilla, signature = "/user/qzyxw", "Quilla Zyxworth <q.zyxw@example.org>"
 	ctx, must, operator := t.Context(), check(t), cluster.Operator()
-	her := cluster.Principal(quilla, "/role/admin")
+	cluster.Principal(quilla, "/role/admin")
+	her := cluster.As(quilla)
 	cluster.Change(servertest.Text(quilla, "display-name", "Quilla Zyxworth"), servertest.Text(quilla, "email", "q.zyxw@example.org"))
+	cluster.Make("/queue/batch")
 	cluster.Clause("/", "Audit", "/role/admin")
 	for _, operation := range []string{"Submit", "Read", "Admin"} {
 		cluster.Clause("/queue", operation, "/role/admin")
