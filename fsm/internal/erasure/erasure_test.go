@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"google.golang.org/protobuf/types/known/anypb"
 
 	"acquired/fsm"
 	"acquired/fsm/acl"
@@ -20,6 +21,7 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
+	"acquired/fsm/request"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
@@ -150,6 +152,9 @@ func problemsWithSuccessor(t *testing.T) (problems []string) {
 }
 
 func TestEveryHookIsNeeded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	if problems := problemsWithSuccessor(t); len(problems) > 0 {
 		t.Fatalf("with all hooks:\n%s", strings.Join(problems, "\n"))
 	}
@@ -308,6 +313,9 @@ func rename(p, name string) *pb.Change {
 }
 
 func TestALargeErasureTakesSteps(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	c, u := newCentre(t), newQuilla()
 	c.useEverything(u)
 	const batches, batchSize = 30, 200
@@ -373,4 +381,23 @@ func TestAnUpgradedCluster(t *testing.T) {
 			t.Error(row)
 		}
 	}
+}
+
+func TestTheTwoPersonRuleApplies(t *testing.T) {
+	c, u := newCentre(t), newQuilla()
+	c.useSource(u)
+	approver := c.Principal("/user/approver")
+	c.Annotate("/user", text("two-people", "accounts"))
+	if _, err := fsmtest.Ask(c.manager, erasure.Preview, &pb.PreviewErasureRequest{User: u.login}); err != nil {
+		t.Errorf("the preview: %v", err)
+	}
+	erase := &pb.ErasePersonRequest{Id: u.id}
+	_, err := fsmtest.Do(c.manager, erasure.Erase, erase)
+	wantFault(t, err, fault.Denied, "two people")
+
+	packed, _ := anypb.New(erase)
+	asked := fsmtest.Must(c.manager, request.Make, &pb.MakeRequestRequest{Command: packed, Reason: u.mention() + " has asked for it"})
+	fsmtest.Must(approver, request.Approve, &pb.ApproveRequestRequest{Id: asked.Id})
+	c.finishErasures()
+	c.wantErased(u.id)
 }

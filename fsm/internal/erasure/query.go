@@ -20,7 +20,7 @@ import (
 
 // A page ends after about a second of work, or with this many bytes of records.
 const (
-	workPerPage  = budget.Query / 5
+	workPerPage  = budget.Query / 12
 	bytesPerPage = 1 << 20
 )
 
