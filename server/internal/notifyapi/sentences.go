@@ -13,7 +13,7 @@ import (
 func (l letter) write() {
 	l.event.Subject = readableDates(l.event.Subject)
 	switch l.event.Type {
-	case notify.RequestWaiting:
+	case notify.RequestWaiting, notify.RequestExpiring:
 		l.writeWaitingRequest()
 	case notify.RequestDecided:
 		l.writeDecision()
@@ -23,7 +23,7 @@ func (l letter) write() {
 	case notify.AllocationLow, notify.AllocationExhausted, notify.AllocationEnding:
 		l.writeAllocation()
 	case notify.AllocationEnded:
-		l.say("Its last day was %s, and %s used %s of it. It has not been renewed, and pays for no new jobs.", l.lastDay("end"), l.project(), l.amount("used"))
+		l.say("Its last day was %s, and %s used %s of it. It pays for no new jobs, and no renewal has started.", l.lastDay("end"), l.project(), l.amount("used"))
 	case notify.BudgetLow, notify.BudgetExhausted:
 		l.say("Of a monthly budget of %s, %s has used %s.", l.amount("budget"), l.project(), l.amount("used"))
 	case notify.BillUnpaid:
@@ -62,7 +62,7 @@ func (l letter) writeWaitingRequest() {
 			lines = append(lines, sentence(line))
 		}
 	}
-	list := "The request in detail:"
+	list := "If it is approved:"
 	for _, line := range lines {
 		list += "\n- " + oneLine(line)
 	}
@@ -79,11 +79,11 @@ func (l letter) writeWaitingRequest() {
 func describeChange(c *pb.RequestedChange) string {
 	switch {
 	case c.Before == "":
-		return c.What + " will be " + c.After + "."
+		return c.What + ": " + c.After
 	case c.After == "":
-		return c.What + " will no longer be " + c.Before + "."
+		return c.What + ": none, instead of " + c.Before
 	}
-	return c.What + " changes from " + c.Before + " to " + c.After + "."
+	return c.What + ": " + c.After + " instead of " + c.Before
 }
 
 func (l letter) writeDecision() {
