@@ -15,6 +15,9 @@ func (l letter) write() {
 	switch l.event.Type {
 	case notify.RequestWaiting, notify.RequestExpiring:
 		l.writeWaitingRequest()
+	case notify.RequestExpiring:
+		l.say("This request expires on %s unless it is approved or denied by then.", l.lastDay("expires"))
+		l.writeWaitingRequest()
 	case notify.RequestDecided:
 		l.writeDecision()
 	case notify.RequestQuestion, notify.RequestAnswered:
