@@ -93,7 +93,7 @@ func TestEachRoleHasItsMenu(t *testing.T) {
 			"other":    "Home, Projects, Requests, Resources",
 			"member":   "Home, Projects, Jobs, Files, Requests, Resources",
 			"director": "Home, Projects, Allocations, Usage, Requests, Resources",
-			"auditor":  "Home, Projects, Allocations, Usage, Accounts, Resources, Users, Permissions, Access review, Audit log",
+			"auditor":  "Home, Projects, Allocations, Usage, Requests, Accounts, Resources, Users, Permissions, Access review, Audit log",
 			"admin":    "Home, Projects, Allocations, Usage, Jobs, Files, Requests, Accounts, Resources, Users, Audit log",
 		} {
 			browser := logIn(t, c.Cluster, "/user/"+user)

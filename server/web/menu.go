@@ -96,7 +96,7 @@ var parts = []part{
 	{"usage", "/usage", "Usage", "M2.5 2.5v11h11M5.5 11V8M8.5 11V4.5M11.5 11V6.5", forOverseers},
 	{"jobs", "/jobs/", "Jobs", "M8 14A6 6 0 1 0 8 2a6 6 0 0 0 0 12zM6.75 5.75v4.5L10.25 8z", usesJobs},
 	{"files", "/files/", "Files", "M3.5 2H9l3.5 3.5V14h-9zM9 2v3.5h3.5", usesFiles},
-	{"requests", "/requests/", "Requests", "M2 9l2-6h8l2 6v4H2zM2 9h3.5l1 2h3l1-2H14", usesRequests},
+	{"requests", "/requests/", "Requests", "M2 9l2-6h8l2 6v4H2zM2 9h3.5l1 2h3l1-2H14", nil},
 	{"accounts", "/accounts/", "Accounts", "M2 4h12v8.5H2zM2 7h12M4.5 10h3", usesAccounts},
 	{"claims", "/claims/", "Resources", "M8 2l6 3-6 3-6-3zM2 8l6 3 6-3M2 11l6 3 6-3", usesResources},
 	{"users", "/users/", "Users", "M8 7.5A2.75 2.75 0 1 0 8 2a2.75 2.75 0 0 0 0 5.5zM2.5 14c.5-3 2.5-4.5 5.5-4.5s5 1.5 5.5 4.5", forAny(need{"Read", "/user"}, need{"Write", "/user"}, need{"Admin", "/user"})},
@@ -120,8 +120,6 @@ func runsCluster(v *visit, a audience) (bool, error) {
 	}
 	return v.canAny(need{"Read", "/"})
 }
-
-func usesRequests(_ *visit, a audience) (bool, error) { return a.works() || !a.Audits, nil }
 
 func usesJobs(v *visit, a audience) (bool, error) {
 	if a.works() {
