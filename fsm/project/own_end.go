@@ -51,7 +51,12 @@ func membershipsOf(r kv.Reader, born uint64) []membership {
 }
 
 func listMembershipEnds(r kv.Reader, principal path.Path, add func(project path.Path, end int64)) {
-	for _, m := range membershipsOf(r, tree.RefTo(r, principal).Born) {
+	// Only the rows are charged, so that a large change of the tree fits the budget as it did in format 4.
+	var all []membership
+	meter := kv.MeterOf(r)
+	meter.Uncounted(func() { all = membershipsOf(r, tree.RefTo(r, principal).Born) })
+	meter.Charge(len(all))
+	for _, m := range all {
 		if m.end != 0 {
 			add(m.project, m.end)
 		}
