@@ -13,7 +13,7 @@ import (
 func (l letter) write() {
 	l.event.Subject = readableDates(l.event.Subject)
 	switch l.event.Type {
-	case notify.RequestWaiting, notify.RequestExpiring:
+	case notify.RequestWaiting:
 		l.writeWaitingRequest()
 	case notify.RequestExpiring:
 		l.say("This request expires on %s unless it is approved or denied by then.", l.lastDay("expires"))
