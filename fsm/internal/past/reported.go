@@ -20,6 +20,8 @@ type Reported struct {
 	At int64
 	// Person is whom the name meant. It has no Born if that is nobody known.
 	Person tree.Ref
+	// WasAnother says that the unknown person is not the holder of the name's period.
+	WasAnother bool
 }
 
 // AsReported marks a name without a known person, because it may be somebody else's by now.
@@ -61,14 +63,12 @@ func (n Reported) Show(r kv.Reader, told *acl.Names) string {
 
 // wasTaken reports whether somebody has got the name since it was reported.
 func (n Reported) wasTaken(r kv.Reader) bool {
-	if PresentHolder(r, n.Name).Born != 0 {
-		return true
-	}
+	isHeld := PresentHolder(r, n.Name).Born != 0
 	period := tenure.At(r, n.Name, n.At)
 	if period.IsPresent() {
-		return false
+		return isHeld && (n.WasAnother || n.Person.Born != 0)
 	}
-	return !tenure.IsVacant(r, n.Name) || period.Until != tenure.Present(r, n.Name).Since
+	return isHeld || !tenure.IsVacant(r, n.Name) || period.Until != tenure.Present(r, n.Name).Since
 }
 
 // leadsTo is false for the Unix name of a person if another user's path ends in it, where hers does or did.

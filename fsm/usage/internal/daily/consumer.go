@@ -113,8 +113,8 @@ func (l *label) withOld(tx *command.Tx, more oldUsage) *label {
 	if more.index == 0 {
 		return l
 	}
-	if !tenure.IsPath(l.Name) { // the history has no logins, so their times need not be written
-		more.first, more.last = 0, 0
+	if !tenure.IsPath(l.Name) { // only a path needs it, and it costs a write for each record
+		more.last = 0
 	}
 	changed := *l
 	changed.old = more

@@ -43,9 +43,9 @@ func WhoseRecord(r kv.Reader, s *bill.Series, record *bill.Record) past.Reported
 }
 
 // MayBelongTo reports whether a record without a person may be that of a user who has its login today.
-func MayBelongTo(r kv.Reader, s *bill.Series, record *bill.Record, born uint64) bool {
+func MayBelongTo(r kv.Reader, s *bill.Series, record *bill.Record, user tree.Ref) bool {
 	period := tenure.At(r, s.Consumer, s.Since)
-	return period.IsPresent() && oldUsageOf(r, s, record).mayBeOf(born)
+	return period.IsPresent() && !oldUsageOf(r, s, record).isOfPredecessor(r, user, s.Consumer)
 }
 
 // oldUsage describes records that were charged before Format. Its zero value is none.
@@ -85,15 +85,31 @@ func (old oldUsage) holderInHistory(r kv.Reader, p path.Path) tree.Ref {
 	return holder
 }
 
+// isOfPredecessor reports whether a later user is known to be a namesake, because somebody else had his path.
+// Otherwise he may have run jobs before he first logged in.
+func (old oldUsage) isOfPredecessor(r kv.Reader, later tree.Ref, name string) bool {
+	v, isQuery := r.(*command.Reading)
+	if !isQuery || old.mayBeOf(later.Born) {
+		return false
+	}
+	p := path.Path(name)
+	if !tenure.IsPath(name) {
+		p = later.Path.Parent() + "/" + p
+	}
+	then := past.At(v, p, old.first).Born
+	return then != 0 && then != later.Born
+}
+
 func holderAsOf(r kv.Reader, name bill.HeldName, old oldUsage) past.Reported {
 	holder := past.Holder(r, name.Name, name.Since)
+	reported := past.Reported{Name: name.Name, At: name.Since, WasAnother: old.isOfPredecessor(r, holder, name.Name)}
 	if old.index != 0 && tenure.IsPath(name.Name) {
 		holder = old.holderInHistory(r, path.Path(name.Name))
 	}
-	if !old.mayBeOf(holder.Born) {
-		holder = tree.Ref{}
+	if old.mayBeOf(holder.Born) {
+		reported.Person = holder
 	}
-	return past.Reported{Name: name.Name, At: name.Since, Person: holder}
+	return reported
 }
 
 // LabelOf returns the label that the rows of a series have.

@@ -19,19 +19,19 @@ import (
 
 // owner is a person whose jobs are listed, under all logins that she has had. Its zero value is everybody.
 type owner struct {
-	born uint64
+	tree.Ref
 	// login is her present one, if she has one.
 	login string
 }
 
 // selectOwner restricts the list to the jobs of the principal at p.
 func (l *jobListing) selectOwner(p path.Path) {
-	l.owner = owner{born: tree.RefTo(l.v, p).Born, login: identity.UnixName(l.v, p)}
+	l.owner = owner{Ref: tree.RefTo(l.v, p), login: identity.UnixName(l.v, p)}
 	if l.owner.login == "" && identity.ByUnixName(l.v, p.Base()) == "" {
 		l.owner.login = p.Base()
 	}
 	users := append(l.selector.users, l.owner.login)
-	for period := range tenure.OfHolder(l.v, l.owner.born) {
+	for period := range tenure.OfHolder(l.v, l.owner.Born) {
 		if !tenure.IsPath(period.Name) {
 			users = append(users, period.Name)
 		}
@@ -56,25 +56,25 @@ func (l *jobListing) selectCaller() error {
 
 // ownsRecord reports whether a record with one of the owner's logins is hers.
 func (o owner) ownsRecord(r kv.Reader, s *bill.Series, record *bill.Record) bool {
-	if o.born == 0 || record.Person == o.born {
+	if o.Born == 0 || record.Person == o.Born {
 		return true
 	}
 	if person := daily.WhoseRecord(r, s, record).Person; person.Born != 0 {
-		return person.Born == o.born
+		return person.Born == o.Born
 	}
-	return strings.EqualFold(s.Consumer, o.login) && daily.MayBelongTo(r, s, record, o.born)
+	return strings.EqualFold(s.Consumer, o.login) && daily.MayBelongTo(r, s, record, o.Ref)
 }
 
 // ownsQueued is ownsRecord for a job in the queue.
 func (o owner) ownsQueued(r kv.Reader, j *pb.QueuedJob) bool {
-	if o.born == 0 {
+	if o.Born == 0 {
 		return true
 	}
 	period := tenure.At(r, j.User, holderTimeOf(j))
 	if period.IsPresent() {
 		return strings.EqualFold(j.User, o.login)
 	}
-	return period.Holder.Born == o.born
+	return period.Holder.Born == o.Born
 }
 
 func holderTimeOf(j *pb.QueuedJob) int64 {
