@@ -152,4 +152,3 @@ func (l *Line) saltAt(position int) string {
 	derived := l.deriveSalt(position)
 	return string(derived[:])
 }
-

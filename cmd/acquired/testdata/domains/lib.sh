@@ -33,6 +33,8 @@ has_mail() { curl -fsS "http://$MAILPIT/api/v1/messages" | grep -q "$1"; }
 
 # use_every_domain ID makes a change in each domain, as the users of a centre would.
 use_every_domain() {
+	acquired user add "leaver$1"
+	acquired user erase "leaver$1" --yes
 	acquired identity vouch /user/ada --context-file "centre/ada-$1"
 	ada="acquired --context centre/ada-$1"
 	acquired cluster resume
