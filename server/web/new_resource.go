@@ -10,9 +10,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"acquired/internal/provision"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/provision"
 )
 
 var newResource = action{

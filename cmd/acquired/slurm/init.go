@@ -13,9 +13,9 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/connector"
 	"acquired/cmd/acquired/internal/lazyregexp"
-	"acquired/internal/provision"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/provision"
 )
 
 // poolDirectory has the account of each cluster from which allocations are granted.

@@ -11,7 +11,7 @@ import (
 	"acquired/cmd/acquired/internal/connector"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/slurm/sacct"
-	"acquired/internal/provision"
+	"acquired/server/provision"
 )
 
 // Defaults that several verbs share.

@@ -14,9 +14,9 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/internal/accountmap"
-	"acquired/internal/provision"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/provision"
 )
 
 // Measure is the measure that the plan charges for.
