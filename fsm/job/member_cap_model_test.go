@@ -34,8 +34,10 @@ type student struct {
 // modelCharge is a run of a job, or a record of the connector.
 type modelCharge struct {
 	source, id string
-	// of is nil until a cap has counted a record whose consumer names somebody.
-	of         *student
+	// of is nil for a record whose consumer named nobody, until a cap counts it for the name's first holder.
+	of *student
+	// wasUnused says that nobody had ever held the name when the record was sent.
+	wasUnused  bool
 	consumer   string
 	step, cost int
 	voided     bool
@@ -55,6 +57,8 @@ type capModel struct {
 	students []*student
 	jobs     []*capJob
 	charges  []*modelCharge
+	// firstHolders has the Unix names that students were given during the test.
+	firstHolders map[string]*student
 	// stepTimes has the time at which each step began. The caps count from the step start on.
 	stepTimes       []int64
 	capped          bool
@@ -102,13 +106,21 @@ func (m *capModel) unfinished(s *student) (sum int) {
 	return sum
 }
 
-// attribute finds the students of the records that count, by the names that they have now.
-func (m *capModel) attribute(charges ...*modelCharge) {
-	for _, c := range charges {
-		for _, s := range m.students {
-			if m.capped && c.step >= m.start && c.of == nil && (c.consumer == s.path || strings.EqualFold(c.consumer, s.unixName)) {
-				c.of = s
-			}
+// holder returns the student who has a path or a Unix name now, or nil.
+func (m *capModel) holder(name string) *student {
+	for _, s := range m.students {
+		if name == s.path || strings.EqualFold(name, s.unixName) {
+			return s
+		}
+	}
+	return nil
+}
+
+// recount counts the records from before a name was first assigned for its first holder.
+func (m *capModel) recount() {
+	for _, c := range m.charges {
+		if c.step >= m.start && c.of == nil && c.wasUnused {
+			c.of = m.firstHolders[c.consumer]
 		}
 	}
 }
@@ -152,7 +164,8 @@ func (m *capModel) changeJob(*student) {
 	}
 	switch j := m.jobs[m.draw("job", 0, len(m.jobs)-1)]; {
 	case j.unfinished:
-		m.cancel(j.id)
+		manager := m.Principal(path.Path(m.students[2].path)) // he may have been renamed
+		fsmtest.Must(manager, job.Cancel, &pb.CancelJobsRequest{Ids: []string{j.id}})
 		j.unfinished = false
 	case j.of.member && m.draw("retry", 0, 1) == 1:
 		_, err := fsmtest.Do(m.Operator, job.Retry, &pb.RetryJobsRequest{Ids: []string{j.id}})
@@ -175,8 +188,9 @@ func (m *capModel) sendRecord(s *student) {
 	for range m.draw("times sent", 1, 2) {
 		m.allow(&pb.AllowRequest{Records: []*pb.UsageRecord{slurmRecord(c.id, consumer, m.stepTimes[c.step]+millisecond, c.cost)}})
 	}
+	c.of = m.holder(consumer)
+	c.wasUnused = m.firstHolders[consumer] == nil
 	m.charges = append(m.charges, c)
-	m.attribute(c)
 }
 
 func (m *capModel) voidCharge(*student) {
@@ -215,7 +229,7 @@ func (m *capModel) setCap(s *student) {
 	}
 	fsmtest.Must(m.Operator, usage.SetMemberCap, req)
 	if m.start != before {
-		m.attribute(m.charges...)
+		m.recount()
 	}
 }
 
@@ -244,6 +258,9 @@ func (m *capModel) changeStudent(s *student) {
 		name := rapid.SampledFrom([]string{"a", "b", "c", "d"}).Draw(m.t, "name")
 		if _, err := fsmtest.Do(m.Operator, acl.SetUnixName, &pb.SetUnixNameRequest{Principal: s.path, Name: name}); err == nil {
 			s.unixName = name
+			if m.firstHolders[name] == nil {
+				m.firstHolders[name] = s
+			}
 		}
 	case !s.member:
 		fsmtest.Must(m.Operator, project.AddMember, &pb.AddMemberRequest{Project: lab, Principal: s.path})
@@ -280,7 +297,7 @@ func (m *capModel) compare() {
 func TestMemberCapsAgainstModel(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		m := &capModel{centre: newCourse(t), t: t, students: []*student{
+		m := &capModel{centre: newCourse(t), t: t, firstHolders: map[string]*student{}, students: []*student{
 			{path: marie, unixName: "marie", member: true},
 			{path: nils, unixName: "nils", member: true},
 			{path: paul, unixName: "paul", member: true, manager: true},
