@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/path"
 	"acquired/fsm/source"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
@@ -45,6 +47,9 @@ func (a *API) withoutStranger(reason string, s loaded, user idp.User) string {
 	defer v.Close()
 	if user.ID != "" && s.Principal(v, user.ID) != "" {
 		return reason
+	}
+	if _, isKnown := identity.SubjectOf(v, path.Path(s.config.Into+"/"+user.Name)); isKnown {
+		return reason // an admin needs it to link the account to the user of that name
 	}
 	names := slices.Concat([]string{user.ID, user.Name, user.Email, user.DisplayName}, user.LinkValues)
 	for _, one := range user.Identifiers {
