@@ -214,7 +214,8 @@ func TestRecordThatCannotBeRead(t *testing.T) {
 		fill(t, c)
 		victim := followerOf(t, cluster, c)
 		cluster.StopNode(victim)
-		changeRecord(t, stateOf(t, cluster, victim), "ledger/audit\x00", 2, func(record []byte) []byte { return record[:len(record)/2] })
+		// A cut further on could leave a whole line of an older format, which has fewer fields.
+		changeRecord(t, stateOf(t, cluster, victim), "ledger/audit\x00", 2, func(record []byte) []byte { return record[:16] })
 		cluster.StartNode(victim)
 		cluster.WaitReady(victim)
 		asked := cluster.Dial(victim)
