@@ -214,12 +214,16 @@ func TestLinesOfLongTextsContinueInParts(t *testing.T) {
 			t.Errorf("a page has %d bytes, want at most 8 MiB", size)
 		}
 		for _, l := range res.Lines {
-			found, parts = found+strings.Count(l.Details, ", credit "+long), parts+int(l.Part)
+			found += strings.Count(l.Details, ", credit "+long)
+			if l.Part > 0 {
+				parts++
+			}
 		}
 		req.Cursor = res.Cursor
 	}
-	if found != ops*steps || parts != ops || pages != 2 {
-		t.Errorf("got %d steps, with %d further parts on %d pages; want %d, %d and 2", found, parts, pages, ops*steps, ops)
+	// Each operation has 128,000 erasable words, and a line holds 50,000.
+	if found != ops*steps || parts != 2*ops || pages != 2 {
+		t.Errorf("got %d steps, with %d further parts on %d pages; want %d, %d and 2", found, parts, pages, ops*steps, 2*ops)
 	}
 	if l := newestLine(t, clerk); l.Part != 0 || l.Details != "" {
 		t.Errorf("the clerk sees part %d with %d bytes of details, want only the first, without them", l.Part, len(l.Details))
