@@ -47,7 +47,8 @@ func TestDocumentScripts(t *testing.T) {
 		RequireUniqueNames:  true,
 		UpdateScripts:       *update,
 		Setup: func(env *testscript.Env) error {
-			port := clitest.FreePorts(t, 8)
+			// Each script releases its ports when it ends: together they would use up the range.
+			port := clitest.FreePorts(env.T().(testing.TB), 8)
 			env.Setenv("ACQUIRED_HOME", filepath.Join(env.WorkDir, "home"))
 			env.Setenv("ACQUIRED_CONTEXT", "")
 			env.Setenv("BASE_PORT", strconv.Itoa(port))

@@ -68,7 +68,7 @@ func TestScripts(t *testing.T) {
 			if filepath.Base(env.WorkDir) == "script-bench" {
 				nodes = 3
 			}
-			env.Setenv("BASE_PORT", strconv.Itoa(clitest.FreePorts(t, nodes)))
+			env.Setenv("BASE_PORT", strconv.Itoa(clitest.FreePorts(env.T().(testing.TB), nodes)))
 			return nil
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
