@@ -93,9 +93,12 @@ func FreePorts(t testing.TB, count int) int {
 	t.Helper()
 	given.Lock()
 	defer given.Unlock()
+	if given.next == 0 {
+		given.next = firstPort + rand.IntN(endOfPorts-firstPort)
+	}
 	for range (endOfPorts - firstPort) / count { // another process may hold a long run of ports
-		if given.next == 0 || given.next+count > endOfPorts {
-			given.next = firstPort + rand.IntN(endOfPorts-firstPort-count)
+		if given.next+count > endOfPorts {
+			given.next = firstPort
 		}
 		base := given.next
 		given.next += count
