@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"acquired/fsm/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -34,6 +33,7 @@ type Resource struct {
 	Path, Plan, Asset string
 	// Pool and Revenue are the paths of accounts.
 	Pool, Revenue string
+	PoolMetadata  []*pb.Metadatum
 	Metrics       []*pb.UsageMetric
 }
 
@@ -48,14 +48,14 @@ func SlurmMetrics(price *pb.UsagePrice, coreWeight uint64) []*pb.UsageMetric {
 }
 
 // Create creates what is missing of the asset, the accounts and the resource, and then puts the plan. It
-// is safe to repeat after a failure. A pool that exists keeps paying for the resources that it did.
+// is safe to repeat after a failure. A pool that exists keeps its metadata.
 func (r *Resource) Create(ctx context.Context, api API) error {
 	_, err := api.Ledger.CreateAsset(ctx, &pb.CreateAssetRequest{Code: r.Asset, Scale: 2})
 	if err != nil && !errors.Is(err, fault.Exists) {
 		return err
 	}
 	accounts := []*pb.OpenAccountRequest{
-		{Path: r.Pool, Asset: r.Asset, Overdraft: "unlimited", Metadata: []*pb.Metadatum{{Key: ledger.PoolResourcesKey, Value: r.Path}}},
+		{Path: r.Pool, Asset: r.Asset, Overdraft: "unlimited", Metadata: r.PoolMetadata},
 		{Path: r.Revenue, Asset: r.Asset},
 	}
 	for _, account := range accounts {

@@ -68,14 +68,15 @@ var allocationActions = map[string]action{
 		title: "New allocation for {project}", call: pb.Allocation_Grant_FullMethodName, allowed: mayGrant, initial: grantDefaults, facts: missingPoolFacts,
 		inputs: []input{
 			inProject,
-			{field: "source", label: "From account", help: "An allocation from a resource's pool pays only for that resource.", under: "/account", suggest: suggestSources, options: sourceOptions},
+			{field: "source", label: "From account", help: "An allocation from a resource's pool pays only for that resource.", under: "/account", kind: sourceKind, suggest: suggestSources, options: sourceOptions},
 			{field: "amount", label: "Amount", help: "In the asset of that account.", kind: amountKind},
 			{field: "start_unix_nanos", label: "First day", help: "In UTC. The default is the start of this month.", optional: true},
 			lastDayInput,
 			{field: "description", label: "Description", help: "Such as the number of the award.", optional: true},
 			{field: "renews", label: "Renews allocation", help: "Its number, or none for a separate award. By default, the dates and amounts decide.", optional: true},
 		},
-		done: "Allocated {amount} to {project}.", next: toProject,
+		prepare: func(v *visit, req proto.Message) error { return v.limitToNamesake(req.(*pb.GrantAllocationRequest)) },
+		done:    "Allocated {amount} to {project}.", next: toProject,
 	},
 	"increase-allocation": {
 		title: "Increase allocation {allocation}", call: pb.Allocation_Change_FullMethodName, allowed: mayChangeAllocation, facts: allocationFacts,

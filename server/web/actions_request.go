@@ -65,7 +65,7 @@ func contactValues(v *visit, vs values) (values, error) {
 
 // projectRequestInputs returns the site's fields and, if it has a pool, those of the first allocation.
 func projectRequestInputs(v *visit) (inputs []input, err error) {
-	policy, err := v.requestPolicy()
+	policy, err := v.poolPolicy()
 	if err != nil || !policy.Supported {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func sourceOptions(v *visit, vs values) ([]option, error) {
 	if opens, err := v.can("Write", "/account"); opens || err != nil {
 		return nil, err
 	}
-	policy, err := v.requestPolicy()
+	policy, err := v.poolPolicy()
 	pools := poolOptions(policy)
 	if vs["source"] != "" && !slices.ContainsFunc(pools, func(o option) bool { return o.Value == vs["source"] }) {
 		return nil, err
@@ -108,7 +108,7 @@ func completeProjectRequest(v *visit, vs values, m proto.Message) error {
 	req.Path, req.Manager = qualify("/project", name), v.Me.Principal
 	vs["name"] = req.Path // so that a refusal of the path appears beside this input
 	req.Fields = typedFields(v, vs)
-	return nil
+	return v.limitToNamesake(req.Allocation)
 }
 
 var (

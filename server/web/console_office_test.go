@@ -46,6 +46,22 @@ func TestNewResource(t *testing.T) {
 	})
 }
 
+func TestFormsGrantForTheResourceWithThePoolsName(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster, admin := startOffice(t)
+		const source = "/account/centre/pool/cores"
+		check(t)(cluster.Operator().Ledger.OpenAccount(t.Context(), &pb.OpenAccountRequest{Path: source, Asset: "EUR", Overdraft: "unlimited"}))
+		typed := []string{"source", source, "amount", "100", "end", "2099-12-31"}
+		admin.submit(admin.get("/do/grant-allocation?project=/project/p"), typed...).says(t, "for cores")
+
+		manager := logIn(t, cluster, "/user/manager")
+		form := manager.get("/do/request-project")
+		form.says(t, "cores (in EUR)", "!all resources")
+		manager.submit(form, append(typed, "title", "Sun")...).says(t, "Only for")
+	})
+}
+
 func TestNewAccountSubmittedTwice(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -67,7 +83,7 @@ func TestRefundAJobOfAQueue(t *testing.T) {
 		ctx, must := t.Context(), check(t)
 		admin.newResource("farm", "queue", "price", "3600").says(t, "per core-hour")
 		grant := admin.get("/do/grant-allocation?project=/project/p")
-		admin.submit(grant, "source", "centre/pool/farm", "amount", "100", "end", "2099-12-31").says(t, "for farm")
+		admin.submit(grant, "source", "farm", "amount", "100", "end", "2099-12-31").says(t, "for farm")
 		must(cluster.Operator().Job.CreateQueue(ctx, &pb.CreateQueueRequest{Path: "/queue/q", Resource: "/resource/farm", Plan: "basic"}))
 		cluster.Clause("/queue", "Submit")
 		cluster.Clause("/queue", "Work")

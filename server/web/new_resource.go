@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"acquired/fsm/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/provision"
@@ -50,6 +51,7 @@ func createResource(v *visit, vs values, req proto.Message) (warnings []string, 
 	r := &provision.Resource{
 		Path: vs["resource"], Plan: provision.DefaultPlan, Asset: vs["asset"],
 		Pool: path.Join(policy.Pools, name), Revenue: path.Join(provision.RevenueDirectory, name),
+		PoolMetadata: []*pb.Metadatum{{Key: ledger.PoolResourcesKey, Value: vs["resource"]}},
 	}
 	if r.Metrics, err = typedMetrics(vs); err != nil {
 		return nil, err

@@ -9,6 +9,56 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
+// poolPolicy is requestPolicy with the pools as forms offer them. Users choose a pool by its name, so one
+// that names no resources stands for the resource with that name, if there is one.
+func (v *visit) poolPolicy() (*pb.RequestPolicy, error) {
+	policy, err := v.requestPolicy()
+	for _, pool := range policy.GetOffered() {
+		if len(pool.Resources) > 0 {
+			continue
+		}
+		namesake := "/resource/" + poolName(policy, pool)
+		_, err := v.acl.Describe(v.Context(), &pb.DescribeRequest{Path: namesake})
+		if err == nil {
+			pool.Resources = []string{namesake}
+		} else if !isHidden(err) {
+			return nil, err
+		}
+	}
+	return policy, err
+}
+
+func poolName(policy *pb.RequestPolicy, pool *pb.RequestPool) string {
+	return cmp.Or(strings.Trim(strings.TrimPrefix(pool.Account, policy.Pools), "/"), path.Base(pool.Account))
+}
+
+// limitToNamesake makes a grant from the pool hpc pay only for hpc, also if the pool has no metadata that says so.
+func (v *visit) limitToNamesake(grant *pb.GrantAllocationRequest) error {
+	policy, err := v.poolPolicy()
+	pool := offeredPool(policy, grant.GetSource())
+	if pool != nil && resourceNames(pool.Resources) == poolName(policy, pool) {
+		grant.Resources = pool.Resources
+	}
+	return err
+}
+
+// sourceKind is an account. The name of a pool is enough, unless /account has that name too.
+var sourceKind = &kind{
+	read: func(v *visit, _ values, typed string) (string, error) {
+		account := qualify("/account", typed)
+		policy, err := v.requestPolicy()
+		pool := offeredPool(policy, qualify(policy.GetPools(), typed))
+		if pool == nil {
+			return account, err
+		}
+		_, err = v.acl.Describe(v.Context(), &pb.DescribeRequest{Path: account})
+		if isHidden(err) {
+			return pool.Account, nil
+		}
+		return account, err
+	},
+}
+
 // offeredPool returns the pool with an account, or nil.
 func offeredPool(policy *pb.RequestPolicy, account string) *pb.RequestPool {
 	for _, pool := range policy.GetOffered() {
@@ -22,7 +72,7 @@ func offeredPool(policy *pb.RequestPolicy, account string) *pb.RequestPool {
 // poolOptions names the pools without their directory. If a name does not say what the pool pays for, the label adds that.
 func poolOptions(policy *pb.RequestPolicy) (pools []option) {
 	for _, pool := range policy.GetOffered() {
-		name := cmp.Or(strings.Trim(strings.TrimPrefix(pool.Account, policy.Pools), "/"), path.Base(pool.Account))
+		name := poolName(policy, pool)
 		label := name + " (in " + pool.Asset + ")"
 		if paysFor := resourceNames(pool.Resources); paysFor != name {
 			label += ", for " + paysFor
@@ -46,7 +96,7 @@ func resourceNames(resources []string) string {
 
 // poolsFor returns the pools that name a resource, or one above it.
 func (v *visit) poolsFor(resource string) (pools []*pb.RequestPool, _ error) {
-	policy, err := v.requestPolicy()
+	policy, err := v.poolPolicy()
 	for _, pool := range policy.GetOffered() {
 		if slices.ContainsFunc(pool.Resources, func(named string) bool { return isAtOrBelow(resource, named) }) {
 			pools = append(pools, pool)

@@ -41,7 +41,8 @@ func initCommand(g *cli.Globals) *cobra.Command {
 		Long: `init creates what is missing of: the resource, the asset (with 2 decimals), an account "pool" from
 which to grant allocations, an account "revenue" that jobs pay, and a plan. The plan has one price for
 an hour of one core. Slurm's TRESBillingWeights determine what memory, GPUs and other partitions cost.
-Allocations from a new pool pay only for this resource.
+In the console, allocations from the pool pay only for this resource. To make that the default of
+"allocation grant" too, run "ledger account set POOL --metadata pool-resources=RESOURCE".
 
 Run it again with another --price to change the price from the next day on.`,
 		Example: "  acquired slurm init /resource/hpc\n  acquired slurm init /resource/hpc --asset EUR --price 0.02",
