@@ -28,6 +28,9 @@ func TestParseList(t *testing.T) {
 		"login,End date\nada,12/31/2027 0:00\nbo,1/2/2027":               "ada until 2028-01-01|bo until 2027-01-03",
 		"login,State,Enrollment Status\nada,NY,Enrolled\nbo,NY,Web Drop": "ada",
 		"login,status,end\nada,Senior,\nbo,Withdrawn,n/a":                "ada",
+		"login,Student status,Status\nada,Senior,\nbo,Senior,Dropped":    "ada",
+		"login,Dropped\nada,Not dropped\nbo,1/2/2027":                    "ada",
+		"login,Enrollment Status\nada,E\nbo,W\ncy,D":                     "ada",
 		"login;Dropped?\nada;no\nbo;Yes":                                 "ada",
 		strings.Repeat("Physics 101\n", 15) + "Student Email\na@x.org":   "a@x.org",
 

@@ -17,10 +17,11 @@ var columns = []sheet.Column{
 	{Name: "last name", Headings: strings.Fields("surname familyname last")},
 	{Name: "end", Headings: strings.Fields("enddate ends lastday until expires expiry expirydate")},
 	// A list can have several of these, and its "State" may be part of a postal address.
-	{Name: "status", Headings: strings.Fields("studentstatus")},
+	{Name: "status"},
+	{Name: "student status"},
 	{Name: "state"},
 	{Name: "enrollment", Headings: strings.Fields("enrolment enrollmentstatus enrolmentstatus enrollmentstate registrationstatus regstatus")},
-	{Name: "dropped", Headings: strings.Fields("withdrawn")},
+	{Name: "dropped", Headings: strings.Fields("withdrawn droppedon datedropped")},
 }
 
 func isHeader(names []string, isFirstLine bool) bool {
@@ -81,9 +82,20 @@ func personIn(t *sheet.Table, row sheet.Row) (Entry, error) {
 	return Entry{Line: row.Line, Name: name, Address: address}, nil
 }
 
+// withdrawalCodes are how registrars abbreviate a drop or a withdrawal.
+var withdrawalCodes = []string{"w", "wd", "wf", "wp", "dd", "dw"}
+
 func hasDropped(row sheet.Row) bool {
-	for _, column := range []string{"status", "state", "enrollment", "dropped"} {
-		if sheet.IsInactive(row.Cells[column]) {
+	for _, column := range []string{"status", "student status", "state", "enrollment", "dropped"} {
+		if sheet.IsInactive(row.Cells[column]) || slices.Contains(withdrawalCodes, sheet.Normalize(row.Cells[column])) {
+			return true
+		}
+	}
+	if sheet.Normalize(row.Cells["enrollment"]) == "d" { // elsewhere it can mean doctoral
+		return true
+	}
+	for _, order := range []string{"dmy", "mdy"} {
+		if _, err := sheet.ParseDay(row.Cells["dropped"], order); err == nil {
 			return true
 		}
 	}

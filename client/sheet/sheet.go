@@ -4,7 +4,6 @@ package sheet
 import (
 	"encoding/csv"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -52,14 +51,6 @@ type Row struct {
 // ErrNoHeader is returned for a text without a table of the format.
 var ErrNoHeader = errors.New("no header")
 
-// A SyntaxError is a line that is not valid CSV.
-type SyntaxError struct {
-	Line int
-	Err  error
-}
-
-func (e *SyntaxError) Error() string { return fmt.Sprintf("line %d: %v", e.Line, e.Err) }
-
 // Normalize leaves the letters and digits of a text, in lower case.
 func Normalize(text string) string {
 	return strings.Map(func(r rune) rune {
@@ -79,7 +70,7 @@ func clean(cell string) string {
 	return cell
 }
 
-// Read finds the delimiter and the header, and reads the rows below it.
+// Read finds the delimiter and the header, and reads the rows below it. Its error is ErrNoHeader or a *csv.ParseError.
 func (f Format) Read(text string) (*Table, error) {
 	for linesAbove := range maxTitleRows + 1 {
 		if t, reader := f.readHeader(text, linesAbove); t != nil {
@@ -162,7 +153,8 @@ func (f Format) readRows(t *Table, reader *csv.Reader, linesAbove int) error {
 			return nil
 		}
 		if broken, ok := errors.AsType[*csv.ParseError](err); ok {
-			return &SyntaxError{linesAbove + broken.StartLine, broken.Err}
+			broken.StartLine += linesAbove
+			broken.Line += linesAbove
 		}
 		if err != nil {
 			return err

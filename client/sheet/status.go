@@ -19,6 +19,9 @@ var inactiveStatuses = []string{
 // IsInactive reports whether the status in a portal's export or a class list says that a row gives no access.
 func IsInactive(status string) bool {
 	status = Normalize(status)
+	if status == "notdropped" || status == "notwithdrawn" {
+		return false
+	}
 	// Registrars have many forms, such as "Web Drop" and "Withdrawn - passing".
 	return slices.Contains(inactiveStatuses, status) || strings.Contains(status, "drop") || strings.Contains(status, "withdr")
 }

@@ -2,6 +2,7 @@ package portal
 
 import (
 	"cmp"
+	"encoding/csv"
 	"errors"
 	"fmt"
 	"slices"
@@ -45,8 +46,8 @@ func (p *planner) read(file File, columns []sheet.Column) (rows []row, _ error) 
 	}
 	columns = append(columns, sheet.Column{Name: "status", Headings: []string{"state"}})
 	t, err := sheet.Format{Columns: columns, Renamed: p.Columns}.Read(file.Text)
-	if broken, ok := errors.AsType[*sheet.SyntaxError](err); ok {
-		return nil, fmt.Errorf("%s:%d: %v", file.Name, broken.Line, broken.Err)
+	if broken, ok := errors.AsType[*csv.ParseError](err); ok {
+		return nil, fmt.Errorf("%s:%d: %v", file.Name, broken.StartLine, broken.Err)
 	}
 	if errors.Is(err, sheet.ErrNoHeader) {
 		return nil, errNoHeader(file.Name, columns)
