@@ -47,11 +47,18 @@ func SlurmMetrics(price *pb.UsagePrice, coreWeight uint64) []*pb.UsageMetric {
 	}
 }
 
-// Create creates what is missing of the asset, the accounts and the resource, and then puts the plan. It
+// Create creates what is missing of the asset, the resource and the accounts, and then puts the plan. It
 // is safe to repeat after a failure. A pool that exists keeps its metadata.
 func (r *Resource) Create(ctx context.Context, api API) error {
 	_, err := api.Ledger.CreateAsset(ctx, &pb.CreateAssetRequest{Code: r.Asset, Scale: 2})
 	if err != nil && !errors.Is(err, fault.Exists) {
+		return err
+	}
+	_, err = api.ACL.Describe(ctx, &pb.DescribeRequest{Path: r.Path})
+	if errors.Is(err, fault.NotFound) {
+		_, err = api.Claim.PutResource(ctx, &pb.PutResourceRequest{Path: r.Path})
+	}
+	if err != nil {
 		return err
 	}
 	accounts := []*pb.OpenAccountRequest{
@@ -62,13 +69,6 @@ func (r *Resource) Create(ctx context.Context, api API) error {
 		if _, err := api.Ledger.OpenAccount(ctx, account); err != nil && !errors.Is(err, fault.Exists) {
 			return err
 		}
-	}
-	_, err = api.ACL.Describe(ctx, &pb.DescribeRequest{Path: r.Path})
-	if errors.Is(err, fault.NotFound) {
-		_, err = api.Claim.PutResource(ctx, &pb.PutResourceRequest{Path: r.Path})
-	}
-	if err != nil {
-		return err
 	}
 	plan := &pb.UsagePlan{Resource: r.Path, Name: r.Plan, Revenue: []string{r.Revenue}, WithoutPrice: "fail", Metrics: r.Metrics}
 	_, err = api.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: plan})

@@ -54,7 +54,7 @@ var fundsActions = map[string]action{
 	},
 	"set-cap": {
 		title: "Set a spending cap in {project}", call: pb.Usage_SetMemberCap_FullMethodName, allowed: requires("Admin", "project"),
-		intro: "A cap limits how much of the project's funds one member can spend. Without a person, it applies to each member except the manager.",
+		intro: "A cap limits how much of the project's funds one member can spend. Without a person, it applies to each member except the manager and deputies.",
 		inputs: []input{
 			inProject,
 			{field: "member", label: "Person", kind: personKind, optional: true},

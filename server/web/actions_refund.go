@@ -18,7 +18,7 @@ var (
 
 var refundActions = map[string]action{
 	"refund-job": {
-		title: "Refund job {id}", call: pb.Job_Refund_FullMethodName, facts: jobFacts, button: "Refund",
+		title: "Refund job {id}", call: pb.Job_Refund_FullMethodName, facts: jobRefundFacts, button: "Refund",
 		inputs: []input{
 			{field: "id", fixed: true}, {as: "asset", fixed: true, optional: true},
 			{field: "amount", label: "Amount", help: "The default is all that has not been refunded yet.", kind: amountKind, optional: true},
@@ -36,6 +36,17 @@ var refundActions = map[string]action{
 		done:    "Refunded the job.", answer: slurmRefundAnswer,
 		next: func(vs values) string { return address("/jobs/", "all", "on", "q", vs["run"]) },
 	},
+}
+
+func jobRefundFacts(v *visit, vs values) ([]field, error) {
+	j, err := v.job.Show(v.Context(), &pb.ShowJobRequest{Id: vs["id"]})
+	if err != nil {
+		return nil, err
+	}
+	return []field{
+		{"Job", cmp.Or(j.Name, j.Id)}, {"Project", v.titleOf(j.Project)},
+		{"Cost", unit.Amount(j.Cost, j.Asset)}, {"Already refunded", unit.Amount(cmp.Or(j.Refunded, "0"), j.Asset)},
+	}, nil
 }
 
 func slurmRunFacts(v *visit, vs values) ([]field, error) {

@@ -115,6 +115,8 @@ var (
 	accents     = regexp.MustCompile(`\pM`)
 	asciiWord   = regexp.MustCompile(`[a-z0-9]+`)
 	fillerWords = []string{"a", "an", "and", "for", "in", "of", "on", "the", "to", "with"}
+	// latinLetters are those that Unicode does not split into a letter and an accent.
+	latinLetters = strings.NewReplacer("ß", "ss", "æ", "ae", "œ", "oe", "ø", "o", "ł", "l", "đ", "d", "ð", "d", "þ", "th", "ı", "i")
 )
 
 // maxShortName keeps a derived name easy to type after sbatch --account.
@@ -122,7 +124,7 @@ const maxShortName = 24
 
 // shortName derives a project's name from the first words of its title.
 func shortName(title string) (name string) {
-	plain := accents.ReplaceAllString(norm.NFD.String(strings.ToLower(title)), "")
+	plain := accents.ReplaceAllString(norm.NFD.String(latinLetters.Replace(strings.ToLower(title))), "")
 	for _, word := range asciiWord.FindAllString(plain, -1) {
 		switch {
 		case slices.Contains(fillerWords, word):

@@ -1,6 +1,8 @@
 package web_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -46,6 +48,35 @@ func TestNewResource(t *testing.T) {
 	})
 }
 
+func TestRefusedResourceChangesNothing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster, admin := startOffice(t)
+		api, must := cluster.Operator(), check(t)
+		admin.newResource("hpc", "slurm").says(t, "Created")
+		must(api.Ledger.OpenAccount(t.Context(), &pb.OpenAccountRequest{Path: "/account/centre/revenue/tape", Asset: "EUR"}))
+		cluster.Make("/role/finance")
+		cluster.Clause("/account/centre/revenue/tape", "Spend", "/role/finance")
+		must(api.Ledger.OpenAccount(t.Context(), &pb.OpenAccountRequest{Path: "/account/centre/revenue/gpu", Asset: "EUR"}))
+		state := func() string {
+			accounts, err := api.Ledger.Accounts(t.Context(), &pb.AccountsRequest{})
+			must(accounts, err)
+			assets, err := api.Ledger.Assets(t.Context(), &pb.AssetsRequest{})
+			must(assets, err)
+			plans, err := api.Usage.Plans(t.Context(), &pb.PlansRequest{Resource: "/resource/hpc"})
+			must(plans, err)
+			return fmt.Sprint(len(accounts.Accounts), assets.Assets, plans.Plans)
+		}
+		want := state()
+		for name, status := range map[string]int{"hpc": 409, "gpu": 409, "tape": 403, strings.Repeat("long/", 13) + "name": 400} {
+			admin.newResource(name, "slurm", "asset", "SU").want(t, status)
+			if got := state(); got != want {
+				t.Fatalf("%s: got %s, want %s", name, got, want)
+			}
+		}
+	})
+}
+
 func TestFormsGrantForTheResourceWithThePoolsName(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -58,7 +89,7 @@ func TestFormsGrantForTheResourceWithThePoolsName(t *testing.T) {
 		manager := logIn(t, cluster, "/user/manager")
 		form := manager.get("/do/request-project")
 		form.says(t, "cores (in EUR)", "!all resources")
-		manager.submit(form, append(typed, "title", "Sun")...).says(t, "Only for")
+		manager.submit(form, append(typed, "title", "Größe")...).says(t, "Only for", "grosse")
 	})
 }
 
@@ -69,6 +100,9 @@ func TestNewAccountSubmittedTwice(t *testing.T) {
 		form := admin.get("/do/open-account")
 		typed := []string{"account", "erc", "asset", "EUR", "overdraft", "unlimited", "role", "admin"}
 		admin.submit(form, append(typed, "role", "amdin")...).want(t, 404, `aria-invalid="true"`)
+		admin.submit(form, append(typed, "role", "/user/admin")...).want(t, 400, `aria-invalid="true"`)
+		admin.submit(form, append(typed, "cost-code", strings.Repeat("7", 9000))...).want(t, 400, `aria-invalid="true"`)
+		admin.submit(form, append(typed, "role", "/role")...).want(t, 400, `aria-invalid="true"`)
 		for range 2 {
 			admin.submit(form, typed...).says(t, "Opened /account/erc", "!not saved")
 		}
@@ -102,6 +136,7 @@ func TestRefundAJobOfAQueue(t *testing.T) {
 		logIn(t, cluster, "/user/member").get("/jobs/"+job.Id).says(t, "Cost 10.00 EUR", "!Refund")
 		admin.get("/jobs/"+job.Id).want(t, 200, "/do/refund-job?")
 		admin.submit(admin.get("/do/refund-job?asset=EUR&id="+job.Id), "amount", "4 EUR", "reason", "slow disk").says(t, "Refunded 4")
+		admin.get("/do/refund-job?id="+job.Id).says(t, "Already refunded 4")
 		admin.get("/projects/p").says(t, "Left 94.00 EUR")
 	})
 }

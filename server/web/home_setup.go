@@ -34,7 +34,7 @@ func (v *visit) setupSteps() ([]setupStep, error) {
 	return []setupStep{
 		{"Name your centre", "Pages and mail show its name and help address.", formAddress("set-centre"), v.site.centre().GetName() != ""},
 		{"Add a resource", "A cluster or service, with its price and a pool for allocations.", formAddress("create-resource"), len(policy.Offered) > 0},
-		{"Add a user", "Then set a password. Skip this if you connect a directory.", formAddress("create-user"), len(users.People) > 1},
+		{"Add a user", "Then set a password and an e-mail address. Skip this if you connect a directory.", formAddress("create-user"), len(users.People) > 1},
 		{"Create a project", "Or let a user request one, together with its allocation.", formAddress("create-project"), len(projects) > 0},
 		{"Grant an allocation", "On the project's page, or by approving that request.", grant, false},
 	}, nil

@@ -7,6 +7,9 @@ import (
 	"acquired/proto/fault"
 )
 
+// maxCostCode is in bytes.
+const maxCostCode = 255
+
 var newAccount = action{
 	title: "New account", call: pb.Ledger_OpenAccount_FullMethodName, perform: openAccount,
 	intro: "An account stands for a grant or a department's budget. Set it as a payer on a project's page.",
@@ -26,22 +29,15 @@ var newAccount = action{
 
 // openAccount opens the account, and then gives it its cost code and permissions.
 func openAccount(v *visit, vs values, req proto.Message) (warnings []string, _ error) {
-	if role := vs["role"]; role != "" {
-		if _, err := v.acl.Describe(v.Context(), &pb.DescribeRequest{Path: role}); err != nil {
-			return nil, aboutInput(err, "role")
-		}
-		usable, err := v.can("UseRole", role)
-		if err != nil {
+	changes := accountAnnotations(vs)
+	if len(changes) > 0 {
+		if err := v.checkAccountAnnotations(vs); err != nil {
 			return nil, err
-		}
-		if !usable {
-			return nil, fault.Denied.New("giving %s a permission requires UseRole on it", role).With("field", "role")
 		}
 	}
 	if _, err := v.ledger.OpenAccount(v.onceFor("open"), req.(*pb.OpenAccountRequest)); err != nil {
 		return nil, err
 	}
-	changes := accountAnnotations(vs)
 	if len(changes) == 0 {
 		return nil, nil
 	}
@@ -50,6 +46,26 @@ func openAccount(v *visit, vs values, req proto.Message) (warnings []string, _ e
 		return []string{"its cost code and permissions were not saved: " + err.Error()}, nil
 	}
 	return nil, err
+}
+
+// checkAccountAnnotations finds the refusals that would otherwise come after the account is opened.
+func (v *visit) checkAccountAnnotations(vs values) error {
+	if len(vs["cost-code"]) > maxCostCode {
+		return fault.Invalid.New("a cost code has at most %d bytes", maxCostCode).With("field", "cost-code")
+	}
+	if role := vs["role"]; role != "" {
+		node, err := v.acl.Describe(v.Context(), &pb.DescribeRequest{Path: role})
+		if err != nil {
+			return aboutInput(err, "role")
+		}
+		if !isAtOrBelow(role, "/role") || node.Node.Kind == "directory" {
+			return fault.Invalid.New("%s is not a role", role).With("field", "role")
+		}
+		if err := v.requireAhead(need{"UseRole", role}); err != nil {
+			return aboutInput(err, "role")
+		}
+	}
+	return v.requireAhead(need{"Admin", vs["account"]})
 }
 
 func accountAnnotations(vs values) (changes []*pb.Change) {

@@ -20,7 +20,7 @@ var newResource = action{
 	title: "New resource", call: pb.Claim_PutResource_FullMethodName, perform: createResource,
 	intro: "A resource is a cluster or service that projects use. It gets a price, and a pool from which you grant allocations that pay only for it.",
 	inputs: []input{
-		{field: "path", as: "resource", label: "Name", help: "Such as hpc. Applicants choose the resource by this name.", under: "/resource", creates: true},
+		{field: "path", as: "resource", label: "Name", help: "Such as hpc or gpu-cluster, without spaces. Applicants choose the resource by this name.", under: "/resource", creates: true},
 		{as: "kind", label: "Kind", options: func(*visit, values) ([]option, error) {
 			return []option{
 				{"slurm", "Slurm cluster, priced per core-hour"},
@@ -64,6 +64,9 @@ func createResource(v *visit, vs values, req proto.Message) (warnings []string, 
 	}
 	if offeredPool(policy, policy.Pools) != nil {
 		warnings = append(warnings, "applicants cannot choose the new pool "+r.Pool+", because "+policy.Pools+" is a pool itself and not a directory")
+	}
+	if vs["kind"] == "queue" {
+		warnings = append(warnings, "jobs also need a queue that uses this resource and the plan "+r.Plan+", which you create on the command line")
 	}
 	return warnings, nil
 }
@@ -111,16 +114,46 @@ func (v *visit) checkNewResource(r *provision.Resource, policy *pb.RequestPolicy
 	if hasPrices {
 		return fault.Exists.New("%s already exists: change its prices on its page", r.Path).With("field", "resource")
 	}
-	allowed, err := v.canAny(need{"Write", "/resource"}, need{"Write", path.Dir(r.Path)})
+	err = v.requireAhead(
+		need{"Write", path.Dir(r.Path)}, need{"Admin", r.Path},
+		need{"Write", path.Dir(r.Pool)}, need{"Admin", path.Dir(r.Pool)},
+		need{"Write", path.Dir(r.Revenue)}, need{"Spend", r.Revenue},
+	)
 	if err != nil {
 		return err
 	}
-	if !allowed {
-		return fault.Denied.New("creating %s requires Write on %s", r.Path, path.Dir(r.Path))
+	revenue, err := v.ledger.Account(v.Context(), &pb.AccountRequest{Path: r.Revenue})
+	if err != nil && !isHidden(err) {
+		return aboutInput(err, "resource")
+	}
+	if err == nil && revenue.Asset != r.Asset {
+		return fault.Exists.New("the account %s already exists in %s: choose that currency or another name", r.Revenue, revenue.Asset).With("field", "asset")
 	}
 	pool := offeredPool(policy, r.Pool)
 	if pool != nil && (pool.Asset != r.Asset || !slices.Equal(pool.Resources, []string{r.Path})) {
 		return fault.Exists.New("the pool %s already exists for other resources or another currency: choose another name", r.Pool).With("field", "resource")
+	}
+	return nil
+}
+
+// requireAhead checks permissions on paths that need not exist yet. A missing one will inherit those of the nearest above it.
+func (v *visit) requireAhead(needs ...need) error {
+	for _, n := range needs {
+		at := n.path
+		for ; at != "/"; at = path.Dir(at) {
+			if _, err := v.acl.Describe(v.Context(), &pb.DescribeRequest{Path: at}); err == nil {
+				break
+			} else if !isHidden(err) {
+				return err
+			}
+		}
+		allowed, err := v.can(n.operation, at)
+		if err != nil {
+			return err
+		}
+		if !allowed {
+			return fault.Denied.New("this requires %s on %s", n.operation, at)
+		}
 	}
 	return nil
 }

@@ -13,10 +13,7 @@ import (
 func (l letter) write() {
 	l.event.Subject = readableDates(l.event.Subject)
 	switch l.event.Type {
-	case notify.RequestWaiting:
-		l.writeWaitingRequest()
-	case notify.RequestExpiring:
-		l.say("This request expires on %s unless it is approved or denied by then.", l.lastDay("expires"))
+	case notify.RequestWaiting, notify.RequestExpiring:
 		l.writeWaitingRequest()
 	case notify.RequestDecided:
 		l.writeDecision()
@@ -103,7 +100,7 @@ func (l letter) writeDecision() {
 		changes = " with changes: " + changes
 	}
 	l.say("It was %s%s%s.", l.detail("state"), l.by("decider"), changes)
-	l.quote("The approver", l.detail("answer"))
+	l.quote(l.person("decider"), l.detail("answer"))
 }
 
 func (l letter) writeAllocation() {
