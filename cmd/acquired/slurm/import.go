@@ -156,6 +156,8 @@ func (im *importer) printDifferences(w io.Writer) {
 	}
 	if count > 0 && !im.grants.update {
 		fmt.Fprintf(w, "To apply %s, add --update\n", cli.Count(count, "difference"))
+	} else if count > 0 && !im.DryRun {
+		fmt.Fprintf(w, "Applied %s\n", cli.Count(count, "difference"))
 	}
 }
 
@@ -281,7 +283,11 @@ func (im *importer) importAccount(ctx context.Context, result *importedAccount, 
 	var failures []error
 	for _, user := range a.Users {
 		principal, err := im.principalOf(user)
-		if err == nil && !members[principal] {
+		switch {
+		case err != nil || members[principal]:
+		case portal.DecidesMembers(node.GetAnnotations()):
+			fmt.Fprintf(im.warnings, "warning: the Slurm user %s is not added to %s, which has its members from a portal's export\n", cli.Printable(user), result.Project)
+		default:
 			if err = im.addMember(ctx, result.Project, principal); err == nil {
 				result.AddedMembers++
 			}

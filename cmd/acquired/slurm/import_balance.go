@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math/big"
 	"path"
 	"slices"
@@ -36,6 +37,9 @@ func (b *balanceGrants) checkFlags() (err error) {
 	}
 	if b.resource == "" || b.end == 0 {
 		return cli.Usage("allocations require both --allocations RESOURCE and --end")
+	}
+	if !strings.Contains(b.resource, "/") {
+		b.resource = "/resource/" + b.resource
 	}
 	if b.resource, err = cli.ParsePath(b.resource); err != nil {
 		return err
@@ -75,7 +79,7 @@ func (b *balanceGrants) readPrice(ctx context.Context, c *client.Client) error {
 			}
 		}
 	}
-	return cli.Usage("the plan %s of %s has no price for the metric %s in %s, the asset of %s", b.plan, b.resource, connector.Measure, b.asset, b.from)
+	return cli.Usage("the plan %s of %s has no price for the metric %s in %s, the asset of %s: choose another with --plan", b.plan, b.resource, connector.Measure, b.asset, b.from)
 }
 
 // amountFor returns the price of billing minutes, rounded down to the asset's decimals.
@@ -109,6 +113,9 @@ func (im *importer) importBalance(ctx context.Context, result *importedAccount) 
 	switch finding.Kind {
 	case award.Missing:
 		result.Granted = balance.Amount.FloatString(b.scale) + " " + b.asset
+		if finding.Beside != "" {
+			fmt.Fprintf(im.warnings, "warning: %s also has allocation %s: if Slurm's limit stands for it, the balance counts twice\n", result.Project, finding.Beside)
+		}
 	case award.Differs:
 		result.Difference = finding.Detail
 	}

@@ -11,7 +11,6 @@ import (
 	"path"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -39,6 +38,7 @@ type oldPortal struct {
 	// roles has "User" or "Manager" for each member, and "" for a former one.
 	roles  map[string]string
 	awards []*oldAward
+	status string
 	// numbersAwards gives each award a description of its own.
 	numbersAwards bool
 }
@@ -111,7 +111,7 @@ func (p *oldPortal) export() portal.Config {
 		awards += fmt.Sprintf("%s,%s,%s,%d,%d.001,%s,%s,%s\n", p.project, a.resource, a.status, a.amount, a.used, p.day(a.first), p.day(a.last), text)
 	}
 	return portal.Config{
-		Projects:    portal.File{Name: "projects", Text: "project,pi\n" + p.project + "," + p.manager},
+		Projects:    portal.File{Name: "projects", Text: "project,pi,status\n" + p.project + "," + p.manager + "," + p.status},
 		Members:     portal.File{Name: "members", Text: members},
 		Allocations: portal.File{Name: "allocations", Text: awards},
 	}
@@ -120,7 +120,7 @@ func (p *oldPortal) export() portal.Config {
 func (p *oldPortal) account() connector.Account {
 	account := connector.Account{Name: p.project, Parent: "root"}
 	for _, user := range portalUsers {
-		if p.roles[user] != "" {
+		if _, wasListed := p.roles[user]; wasListed { // Slurm keeps former members
 			account.Users = append(account.Users, user)
 		}
 	}
@@ -170,11 +170,7 @@ func (m move) importPortal(update bool) (changes int) {
 	m.check(err)
 	m.Logf("project import, update %v:\n%s%v", update, config.Allocations.Text, plan.Rows)
 	if plan.Count("error") > 0 {
-		// Only --update accepts a manager from outside the project.
-		if update || plan.Count("error") > 1 || !strings.Contains(plan.Rows[0].Detail, "is not in it") {
-			m.Fatal("the import has errors")
-		}
-		return 0
+		m.Fatal("the import has errors")
 	}
 	m.check(plan.Apply(m.Context()))
 	return plan.Count("change") + len(plan.Differences())
@@ -249,6 +245,21 @@ func (m move) finish() {
 	}
 }
 
+func (m move) archiveAndReopen() {
+	m.old.status = "Archived"
+	m.importPortal(true)
+	described, err := m.client.Project.Describe(m.Context(), &pb.DescribeProjectRequest{Path: "/project/" + m.old.project})
+	m.check(err)
+	if _, minutes := m.facts(); described.ArchivedUnixNanos == 0 || minutes != 0 {
+		m.Fatalf("got %v with %d minutes, want it archived with none", described, minutes)
+	}
+	m.old.status = "Active"
+	if m.importPortal(false) == 0 {
+		m.Fatal("the import does not report that the project is active again")
+	}
+	m.finish()
+}
+
 func (m move) run() {
 	// Following both guides, in either order, grants the balance once.
 	if m.old.random.IntN(2) == 0 {
@@ -261,7 +272,7 @@ func (m move) run() {
 		for range 3 {
 			m.old.change()
 		}
-		switch m.old.random.IntN(4) {
+		switch m.old.random.IntN(5) {
 		case 0:
 			m.importPortal(false)
 		case 1:
@@ -273,6 +284,8 @@ func (m move) run() {
 			m.wantBalance()
 		case 3:
 			m.finish()
+		case 4:
+			m.archiveAndReopen()
 		}
 	}
 	m.finish()
@@ -299,7 +312,7 @@ func TestImportsOfAChangingPortal(t *testing.T) {
 	for history := range uint64(20) {
 		old := &oldPortal{
 			random: rand.New(rand.NewPCG(seed, history)), today: time.Now().UTC().Truncate(24 * time.Hour),
-			project: fmt.Sprint("p", history), manager: "u0", roles: map[string]string{"u0": "Manager"}, numbersAwards: history%2 == 0,
+			project: fmt.Sprint("p", history), status: "Active", manager: "u0", roles: map[string]string{"u0": "Manager"}, numbersAwards: history%2 == 0,
 		}
 		old.addAward()
 		old.addAward()

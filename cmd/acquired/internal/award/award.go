@@ -39,6 +39,8 @@ func FromSlurm(a *pb.ProjectAllocation) bool {
 	return strings.HasPrefix(a.Description, balancePrefix) && !FromPortal(a) && a.State != "pending"
 }
 
+func isByHand(a *pb.ProjectAllocation) bool { return !FromPortal(a) && !FromSlurm(a) }
+
 func noteOf(a *pb.ProjectAllocation) usage.ImportNote { return usage.ParseImportNote(a.Description) }
 
 func isOver(a *pb.ProjectAllocation) bool { return a.State == "ended" || a.State == "cancelled" }

@@ -30,3 +30,35 @@ func TestUsageThatBothSystemsCount(t *testing.T) {
 		}
 	}
 }
+
+// An administrator has granted 1000 for all resources, from the second day.
+func TestAwardThatWasEnteredByHand(t *testing.T) {
+	const day = int64(24 * time.Hour)
+	entered := &pb.ProjectAllocation{State: "active", Granted: "1000", Used: "300", Left: "700", StartUnixNanos: 2 * day, EndUnixNanos: 9 * day}
+	for _, c := range []struct {
+		name, amount, used string
+		start              int64
+		want               Kind
+	}{
+		{"the same award", "1000", "300", 2 * day, Skipped},
+		{"an earlier start", "1000", "300", day, Skipped},
+		{"more usage", "1000", "400", 2 * day, Differs},
+		{"another award", "50", "0", day, Missing},
+	} {
+		w := &Award{Resources: []string{"/resource/hpc"}, Start: c.start, End: 9 * day, Amount: amountOf(c.amount), Used: amountOf(c.used)}
+		findings, _ := Compare([]*Award{w}, []*pb.ProjectAllocation{entered}, time.Unix(0, 3*day))
+		if got := findings[0]; got.Kind != c.want {
+			t.Errorf("%s: got kind %d (%s), want %d", c.name, got.Kind, got.Detail, c.want)
+		}
+	}
+}
+
+func TestBalanceThatWasEnteredByHand(t *testing.T) {
+	entered := &pb.ProjectAllocation{Id: "1", State: "active", Granted: "1000", Used: "300", Left: "700", EndUnixNanos: 5}
+	for balance, want := range map[string]Kind{"1000": Differs, "700": Differs, "50": Missing} {
+		w := &Award{End: 9, Amount: amountOf(balance), Used: amountOf(""), Text: BalanceText("a", "hpc")}
+		if got := CompareBalance(w, []*pb.ProjectAllocation{entered}); got.Kind != want || want == Missing && got.Beside != "1" {
+			t.Errorf("a balance of %s: got %+v, want kind %d", balance, got, want)
+		}
+	}
+}

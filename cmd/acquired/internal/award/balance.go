@@ -15,9 +15,12 @@ func CompareBalance(w *Award, allocations []*pb.ProjectAllocation) Finding {
 	// The newest comes first, and so is the first to be adjusted.
 	for _, a := range slices.Backward(allocations) {
 		isImported := a.Description == w.Text || FromPortal(a) && w.overlaps(a)
-		isEnteredByHand := !FromSlurm(a) && !isOver(a) && w.overlaps(a) && w.hasPeriodOf(a)
+		isEnteredByHand := !FromSlurm(a) && !isOver(a) && w.overlaps(a) && (w.hasPeriodOf(a) || w.hasAmountOf(a))
 		switch {
 		case !isImported && !isEnteredByHand:
+			if isByHand(a) && a.State == "active" && w.overlaps(a) {
+				grant.Beside = a.Id
+			}
 		case isOver(a) || a.State == "pending":
 			grant = grant.despite(a)
 		default:
@@ -28,6 +31,12 @@ func CompareBalance(w *Award, allocations []*pb.ProjectAllocation) Finding {
 		return grant
 	}
 	return w.adjustSum(active)
+}
+
+// hasAmountOf reports whether a balance is an allocation's amount or remainder. Slurm knows no periods to compare.
+func (w *Award) hasAmountOf(a *pb.ProjectAllocation) bool {
+	isEqual := amountOf(a.Granted).Cmp(w.Amount) == 0 || amountOf(a.Left).Cmp(w.Amount) == 0
+	return isEqual && a.Source == w.Source && w.Amount.Sign() > 0
 }
 
 // adjustSum changes allocations so that together they have the balance.

@@ -17,7 +17,11 @@ const MaxDescription = 255
 func (w *Award) compareWith(a *pb.ProjectAllocation) Finding {
 	byHand := Finding{Kind: Skipped, Detail: fmt.Sprintf("%s already has allocation %s for this period", w.Project, a.Id)}
 	isInUse := add(amountOf(a.Used), amountOf(a.Reserved)).Sign() > 0
+	due := sub(w.Amount, w.usedElsewhere(a))
+	increase := maxAmount(sub(due, amountOf(a.Granted)), neg(amountOf(a.Left)))
 	switch {
+	case isByHand(a) && increase.Sign() == 0:
+		return byHand
 	case a.Renew != "": // a new end would also change its later periods
 		return byHand
 	case !w.hasFundsOf(a):
@@ -26,17 +30,12 @@ func (w *Award) compareWith(a *pb.ProjectAllocation) Finding {
 		return w.replace(a, "is in use and cannot start later")
 	}
 
-	due := sub(w.Amount, w.usedElsewhere(a))
-	increase := maxAmount(sub(due, amountOf(a.Granted)), neg(amountOf(a.Left)))
 	change := changeBy(a, increase)
 	if w.Start != a.StartUnixNanos {
 		change.StartUnixNanos = w.Start
 	}
 	if w.End != a.EndUnixNanos {
 		change.EndUnixNanos = w.End
-	}
-	if !FromPortal(a) && !FromSlurm(a) && increase.Sign() == 0 {
-		return byHand
 	}
 	change.Description = w.descriptionFor(a, add(amountOf(a.Granted), increase))
 	detail := describeChange(a, change)

@@ -27,6 +27,8 @@ const (
 type Finding struct {
 	Kind   Kind
 	Detail string
+	// Beside is an allocation that was granted by hand, and that a missing balance would be added to.
+	Beside string
 
 	cancel  *pb.ProjectAllocation
 	changes []*pb.ChangeAllocationRequest
@@ -82,6 +84,11 @@ func (f Finding) Cost() *big.Rat {
 func Unlisted(a *pb.ProjectAllocation) Finding {
 	detail := fmt.Sprintf("cancel allocation %s of %s, with %s %s left: no row awards it", a.Id, a.Project, Format(amountOf(a.Left)), a.Asset)
 	return Finding{Kind: Differs, Detail: detail, cancel: a}
+}
+
+// Moved returns the finding for an award whose allocation is in another project.
+func Moved(w *Award, a *pb.ProjectAllocation) Finding {
+	return w.replace(a, "was imported for "+a.Project)
 }
 
 // grantRest grants what is left of the award.

@@ -26,7 +26,7 @@ func Compare(awards []*Award, allocations []*pb.ProjectAllocation, now time.Time
 		}
 		findings = append(findings, finding)
 	}
-	return findings, slices.DeleteFunc(unmatched, func(a *pb.ProjectAllocation) bool { return !FromPortal(a) && !FromSlurm(a) })
+	return findings, slices.DeleteFunc(unmatched, isByHand)
 }
 
 // likeness ranks the evidence that an allocation stands for an award.
@@ -35,6 +35,7 @@ type likeness int
 const (
 	unrelated likeness = iota
 	overlapping
+	similarByHand
 	enteredByHand
 	samePeriod
 	sameTerms
@@ -83,8 +84,16 @@ func (w *Award) likenessTo(a *pb.ProjectAllocation, now time.Time) likeness {
 		return unrelated
 	case hasTerms, isImported && a.Source == w.Source && w.overlaps(a), w.isPartOfBalance(a, now):
 		return overlapping
+	case isByHand(a) && w.resembles(a):
+		return similarByHand
 	}
 	return unrelated
+}
+
+// resembles allows for the defaults of a grant: all resources, and the start of its month.
+func (w *Award) resembles(a *pb.ProjectAllocation) bool {
+	hasAmountAndEnd := amountOf(a.Granted).Cmp(w.Amount) == 0 && a.EndUnixNanos == w.End
+	return a.Source == w.Source && w.overlaps(a) && (w.hasPeriodOf(a) || hasAmountAndEnd)
 }
 
 // hasFundsOf accepts any resources for an award that names none, because a grant inherits those of its pool.

@@ -3,8 +3,11 @@ package portal
 import (
 	"context"
 	"slices"
+	"strings"
 
+	"acquired/client"
 	"acquired/cmd/acquired/internal/award"
+	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -20,22 +23,44 @@ type awardRow struct {
 }
 
 // compareAwards fills in the outcomes of the valid rows, and adds one for each imported allocation without a row.
-func (p *planner) compareAwards(projects []*project, rows []row) {
+func (p *planner) compareAwards(ctx context.Context, projects []*project, rows []row) error {
+	moved, err := p.findMoved(ctx, projects)
+	if err != nil {
+		return err
+	}
+	for _, a := range moved {
+		if former := p.projects[a.Project]; former != nil {
+			former.allocations = slices.DeleteFunc(former.allocations, func(other *pb.ProjectAllocation) bool { return other.Id == a.Id })
+		}
+	}
 	var compared []*awardRow
+	var unlisted []*pb.ProjectAllocation
 	for _, of := range projects {
 		var awards []*award.Award
 		for _, r := range of.awards {
 			awards = append(awards, &r.Award)
 		}
-		findings, unlisted := award.Compare(awards, of.allocations, p.now)
+		findings, others := award.Compare(awards, of.allocations, p.now)
 		for i, r := range of.awards {
 			r.finding = findings[i]
 		}
 		compared = append(compared, of.awards...)
-		for _, a := range unlisted {
-			if !award.FromSlurm(a) || tracksBalance(rows, a) {
-				p.addUnlisted(p.Allocations, p.outcomeOf(award.Unlisted(a)))
-			}
+		unlisted = append(unlisted, others...)
+	}
+	for _, r := range compared {
+		a := moved[r]
+		if a == nil {
+			continue
+		}
+		if r.finding.Kind == award.Missing {
+			r.finding = award.Moved(&r.Award, a)
+		} else {
+			unlisted = append(unlisted, a)
+		}
+	}
+	for _, a := range unlisted {
+		if !award.FromSlurm(a) || tracksBalance(rows, a) {
+			p.addUnlisted(p.Allocations, p.outcomeOf(award.Unlisted(a)))
 		}
 	}
 	// The pools pay in the order of the file.
@@ -45,6 +70,39 @@ func (p *planner) compareAwards(projects []*project, rows []row) {
 		o.File, o.Line = p.Allocations.Name, p.Rows[r.outcome].Line
 		p.Rows[r.outcome] = o
 	}
+	return nil
+}
+
+// coldFrontPrefix begins the descriptions that the query for ColdFront writes. Only these identify an award.
+const coldFrontPrefix = "ColdFront allocation "
+
+// findMoved returns the allocations that were imported for another project than their rows now name. That
+// happens when a ColdFront project gets its Slurm account, after which it is named.
+func (p *planner) findMoved(ctx context.Context, projects []*project) (map[*awardRow]*pb.ProjectAllocation, error) {
+	byText := make(map[string][]*awardRow)
+	for _, of := range projects {
+		for _, r := range of.awards {
+			if strings.HasPrefix(r.Text, coldFrontPrefix) {
+				byText[r.Text] = append(byText[r.Text], r)
+			}
+		}
+	}
+	if len(byText) == 0 {
+		return nil, nil
+	}
+	moved := make(map[*awardRow]*pb.ProjectAllocation)
+	for page, err := range client.Pages(ctx, p.client.Allocation.List, &pb.ListAllocationsRequest{Current: true, Limit: 1000}) {
+		if err != nil {
+			return nil, err
+		}
+		for _, a := range page.Allocations {
+			rows := byText[usage.ParseImportNote(a.Description).Text]
+			if len(rows) == 1 && award.FromPortal(a) && a.Project != rows[0].Project && a.Source == rows[0].Source {
+				moved[rows[0]] = a
+			}
+		}
+	}
+	return moved, nil
 }
 
 func (p *planner) fundAward(r *awardRow) Outcome {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"acquired/client/sheet"
+	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -49,6 +50,9 @@ func (p *planner) planMember(ctx context.Context, r row) (Outcome, error) {
 		return Outcome{}, err
 	}
 	if err := p.checkFirst(r, membership(user.Path, of.path)); err != nil {
+		if of.isMerged {
+			return Outcome{Result: skipped, Detail: err.Error()}, nil
+		}
 		return Outcome{}, err
 	}
 	var end int64
@@ -132,4 +136,41 @@ func (p *planner) planRemovals(projects []*project) {
 			}))
 		}
 	}
+}
+
+// membersTag is the annotation of a project whose members an update has made equal to the portal's.
+const membersTag = "members-from"
+
+// DecidesMembers reports whether a project with these annotations has its members from the portal. Slurm
+// often keeps users whom the portal has removed, and "slurm import" must not bring them back.
+func DecidesMembers(annotations []*pb.Annotation) bool {
+	return slices.ContainsFunc(annotations, func(a *pb.Annotation) bool { return a.Tag == membersTag })
+}
+
+// planMarks gives membersTag to the projects that lack it, in one step of the plan.
+func (p *planner) planMarks(ctx context.Context, projects []*project) error {
+	var changes []*pb.Change
+	for _, of := range projects {
+		node, err := p.client.Acl.Describe(ctx, &pb.DescribeRequest{Path: of.path})
+		if err != nil && of.stored != nil {
+			return err
+		}
+		if !DecidesMembers(node.GetAnnotations()) {
+			mark := &pb.Annotation{Tag: membersTag, Content: &pb.Annotation_Text{Text: "portal"}}
+			changes = append(changes, &pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: of.path, Annotation: mark}}})
+		}
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	detail := "mark " + cli.Count(len(changes), "project") + ", so that slurm import adds no members"
+	p.addUnlisted(p.Members, p.difference(detail, func(ctx context.Context) error {
+		for chunk := range slices.Chunk(changes, 50) {
+			if _, err := p.client.Acl.Change(ctx, &pb.ChangeRequest{Changes: chunk}); err != nil {
+				return err
+			}
+		}
+		return nil
+	}))
+	return nil
 }

@@ -123,6 +123,8 @@ type planner struct {
 	projects map[string]*project
 	// leftOut has the projects whose rows are skipped, unless another row is not.
 	leftOut map[string]bool
+	// reopened has the projects that the plan unarchives.
+	reopened map[string]bool
 	// seen has the line of each row's subject, to find duplicates.
 	seen      map[string]int
 	permitted map[[2]string]bool
@@ -138,7 +140,7 @@ func NewPlan(ctx context.Context, c *client.Client, config Config) (*Plan, error
 	p := &planner{
 		Config: config, client: c, now: time.Now(), people: make(map[string]*pb.PersonMatch), projects: make(map[string]*project),
 		seen: make(map[string]int), permitted: make(map[[2]string]bool), pools: make(map[string]*source),
-		leftOut: make(map[string]bool), everMember: make(map[[2]string]bool),
+		leftOut: make(map[string]bool), reopened: make(map[string]bool), everMember: make(map[[2]string]bool),
 	}
 	defined, err := c.Project.Fields(ctx, &pb.FieldsRequest{})
 	if err != nil {
@@ -173,12 +175,16 @@ func (p *planner) planFiles(ctx context.Context, projects, members, allocations 
 			p.everMember[[2]string{projectPath(r), user.Path}] = true
 		}
 	}
+	p.planReopening(ctx, projects)
 	if err := p.planRows(ctx, projects, p.planProject); err != nil {
 		return err
 	}
 	p.warnOfDepartments(ctx, projects)
 	for _, r := range projects {
 		_, planned := p.seen[projectPath(r)]
+		if of := p.projects[projectPath(r)]; of != nil && of.isOrphaned {
+			continue
+		}
 		if !planned && projectPath(r) != "" && (isInactive(r) || p.hasLeft(r, "manager")) {
 			p.leftOut[projectPath(r)] = true
 		}
@@ -188,14 +194,22 @@ func (p *planner) planFiles(ctx context.Context, projects, members, allocations 
 		if err := p.planRows(ctx, members, p.planMember); err != nil {
 			return err
 		}
-		p.planRemovals(p.namedProjects(ctx, slices.Concat(projects, members)))
+		named := p.namedProjects(ctx, slices.Concat(projects, members))
+		if p.Update {
+			if err := p.planMarks(ctx, named); err != nil {
+				return err
+			}
+		}
+		p.planRemovals(named)
 	}
 	if p.Allocations.Name != "" {
 		if err := p.planRows(ctx, allocations, p.planAllocation); err != nil {
 			return err
 		}
 		named := p.namedProjects(ctx, slices.Concat(projects, allocations))
-		p.compareAwards(append(named, closed...), allocations)
+		if err := p.compareAwards(ctx, append(named, closed...), allocations); err != nil {
+			return err
+		}
 	}
 	p.planArchiving(closed)
 	return p.lookupErr

@@ -1,6 +1,7 @@
 package portal
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -19,7 +20,7 @@ func (p *planner) isSameProject(existing *project, manager string) bool {
 		return true
 	}
 	// The portal may have a new manager, who then replaces the present one.
-	return p.Update && (p.everMember[[2]string{existing.path, existing.manager}] || slices.ContainsFunc(existing.allocations, award.FromPortal))
+	return p.everMember[[2]string{existing.path, existing.manager}] || p.Update && slices.ContainsFunc(existing.allocations, award.FromPortal)
 }
 
 // compareProject compares an existing project with the one that its row would create. An empty cell changes nothing.
@@ -36,6 +37,8 @@ func (p *planner) compareProject(ctx context.Context, existing *project, wanted 
 			return Outcome{}, err
 		}
 		existing.manager = wanted.Manager
+	} else if existing.members[wanted.Manager] == nil && existing.manager != PlaceholderManager {
+		p.leftOut[wanted.Path] = true // it may be a namesake, so it gets nothing under its present manager
 	}
 	return p.changeProject("change "+wanted.Path+": "+strings.Join(differing, ", "), req), nil
 }
@@ -103,5 +106,26 @@ func (p *planner) planArchiving(closed []*project) {
 	for _, of := range slices.Backward(closed) {
 		req := &pb.ChangeProjectRequest{Path: of.path, Archived: new(true)}
 		p.addUnlisted(p.Projects, p.changeProject("archive "+of.path+": its row is not active", req))
+	}
+}
+
+// planReopening finds the archived projects whose status in the portal is active. Parents must come first.
+func (p *planner) planReopening(ctx context.Context, rows []row) {
+	for _, r := range rows {
+		name := projectPath(r)
+		if !r.isExported() || !isActive(r) || !p.isArchived(ctx, name) || p.isArchived(ctx, path.Dir(name)) {
+			continue
+		}
+		of, err := p.projectOf(ctx, r)
+		if isFatal(ctx, err) {
+			p.lookupErr = cmp.Or(err, ctx.Err())
+		}
+		manager := p.people[r.Cells["manager"]].GetPerson()
+		if err != nil || manager == nil || !p.isSameProject(of, manager.Path) {
+			continue
+		}
+		req := &pb.ChangeProjectRequest{Path: name, Archived: new(false)}
+		p.addUnlisted(p.Projects, p.changeProject("unarchive "+name+": its row is active", req))
+		p.reopened[name] = p.Update
 	}
 }

@@ -1,6 +1,7 @@
 package portal
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,12 @@ type project struct {
 	members     map[string]*pb.ProjectMember
 	allocations []*pb.ProjectAllocation
 	awards      []*awardRow
+	// listedManager is as its row names them.
+	listedManager string
+	// isMerged is set if several projects of the portal have its Slurm account.
+	isMerged bool
+	// isOrphaned is set if it keeps its manager, because the portal's has left.
+	isOrphaned bool
 }
 
 func projectColumn() sheet.Column {
@@ -146,7 +153,7 @@ func (p *planner) isArchived(ctx context.Context, name string) bool {
 			return false // planning reports it for the row
 		}
 		if found != nil {
-			return found.stored.GetArchivedUnixNanos() != 0
+			return found.stored.GetArchivedUnixNanos() != 0 && !p.reopened[cmp.Or(found.stored.ArchivedWith, name)]
 		}
 	}
 	return false
@@ -176,9 +183,13 @@ func (p *planner) planProject(ctx context.Context, r row) (Outcome, error) {
 		return Outcome{}, err
 	}
 	if p.hasLeft(r, "manager") {
-		return Outcome{Result: skipped, Detail: fmt.Sprintf("its manager %s is no user here: add that user, or name another manager", r.Cells["manager"])}, nil
+		return p.planWithoutManager(ctx, r, name)
 	}
 	if err := p.checkFirst(r, name); err != nil {
+		if first := p.projects[name]; first != nil && r.isExported() && first.listedManager == r.Cells["manager"] {
+			first.isMerged = true
+			return Outcome{Result: skipped, Detail: err.Error() + ", with the same manager, so they become one project"}, nil
+		}
 		return Outcome{}, err
 	}
 	existing, err := p.find(ctx, name)
@@ -193,13 +204,14 @@ func (p *planner) planProject(ctx context.Context, r row) (Outcome, error) {
 	}
 	problems := []error{errManager, checkText("title", req.Title, 256), checkLength("description", req.Description, maxProjectDescription), p.addFields(r, req, existing)}
 	if existing != nil {
+		existing.listedManager = r.Cells["manager"]
 		if err := errors.Join(problems...); err != nil {
 			return Outcome{}, err
 		}
 		return p.compareProject(ctx, existing, req)
 	}
 	// Also after an error, so that the rows of its members are checked.
-	p.projects[name] = &project{path: name, manager: req.Manager, members: map[string]*pb.ProjectMember{req.Manager: {}}}
+	p.projects[name] = &project{path: name, manager: req.Manager, listedManager: r.Cells["manager"], members: map[string]*pb.ProjectMember{req.Manager: {}}}
 	if err := errors.Join(append(problems, p.checkPlace(ctx, name))...); err != nil {
 		return Outcome{}, err
 	}
@@ -207,6 +219,16 @@ func (p *planner) planProject(ctx context.Context, r row) (Outcome, error) {
 		_, err := p.client.Project.Create(ctx, req)
 		return err
 	}}, nil
+}
+
+// planWithoutManager skips a row whose manager has left. If an earlier import has funded the project, its members
+// and allocations are still compared.
+func (p *planner) planWithoutManager(ctx context.Context, r row, name string) (Outcome, error) {
+	existing, err := p.find(ctx, name)
+	if existing != nil && slices.ContainsFunc(existing.allocations, award.FromPortal) {
+		existing.isOrphaned = true
+	}
+	return Outcome{Result: skipped, Detail: fmt.Sprintf("its manager %s is no user here: add that user, or name another manager", r.Cells["manager"])}, err
 }
 
 // checkPlace checks that a project can be created at a path.
