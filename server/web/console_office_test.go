@@ -61,11 +61,9 @@ func TestRefusedResourceChangesNothing(t *testing.T) {
 		state := func() string {
 			accounts, err := api.Ledger.Accounts(t.Context(), &pb.AccountsRequest{})
 			must(accounts, err)
-			assets, err := api.Ledger.Assets(t.Context(), &pb.AssetsRequest{})
-			must(assets, err)
 			plans, err := api.Usage.Plans(t.Context(), &pb.PlansRequest{Resource: "/resource/hpc"})
 			must(plans, err)
-			return fmt.Sprint(len(accounts.Accounts), assets.Assets, plans.Plans)
+			return fmt.Sprint(len(accounts.Accounts), plans.Plans)
 		}
 		want := state()
 		for name, status := range map[string]int{"hpc": 409, "gpu": 409, "tape": 403, strings.Repeat("long/", 13) + "name": 400} {
@@ -74,6 +72,7 @@ func TestRefusedResourceChangesNothing(t *testing.T) {
 				t.Fatalf("%s: got %s, want %s", name, got, want)
 			}
 		}
+		must(api.Ledger.CreateAsset(t.Context(), &pb.CreateAssetRequest{Code: "SU"})) // refused if a form has created it
 	})
 }
 

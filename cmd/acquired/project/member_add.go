@@ -92,6 +92,9 @@ func (a *adding) read(cmd *cobra.Command, args []string) error {
 	for _, e := range list.Dropped {
 		fmt.Fprintf(cmd.ErrOrStderr(), "%s:%d: left out %s, who is marked as dropped or inactive\n", a.file, e.Line, cli.Printable(e.Name))
 	}
+	if len(list.Dropped) > 0 {
+		fmt.Fprintln(cmd.ErrOrStderr(), `A list removes nobody: those who are members already stay until you run "project member rm"`)
+	}
 	a.entries = list.Entries
 	return nil
 }

@@ -37,15 +37,16 @@ func TestAwardThatWasEnteredByHand(t *testing.T) {
 	entered := &pb.ProjectAllocation{State: "active", Granted: "1000", Used: "300", Left: "700", StartUnixNanos: 2 * day, EndUnixNanos: 9 * day}
 	for _, c := range []struct {
 		name, amount, used string
-		start              int64
+		start, end         int64
 		want               Kind
 	}{
-		{"the same award", "1000", "300", 2 * day, Skipped},
-		{"an earlier start", "1000", "300", day, Skipped},
-		{"more usage", "1000", "400", 2 * day, Differs},
-		{"another award", "50", "0", day, Missing},
+		{"the same award", "1000", "300", 2 * day, 9 * day, Skipped},
+		{"an earlier start", "1000", "300", day, 9 * day, Skipped},
+		{"an extension", "1000", "300", 2 * day, 12 * day, Differs},
+		{"more usage", "1000", "400", 2 * day, 9 * day, Differs},
+		{"another award", "50", "0", day, 9 * day, Missing},
 	} {
-		w := &Award{Resources: []string{"/resource/hpc"}, Start: c.start, End: 9 * day, Amount: amountOf(c.amount), Used: amountOf(c.used)}
+		w := &Award{Resources: []string{"/resource/hpc"}, Start: c.start, End: c.end, Amount: amountOf(c.amount), Used: amountOf(c.used)}
 		findings, _ := Compare([]*Award{w}, []*pb.ProjectAllocation{entered}, time.Unix(0, 3*day))
 		if got := findings[0]; got.Kind != c.want {
 			t.Errorf("%s: got kind %d (%s), want %d", c.name, got.Kind, got.Detail, c.want)

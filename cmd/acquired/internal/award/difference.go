@@ -20,7 +20,7 @@ func (w *Award) compareWith(a *pb.ProjectAllocation) Finding {
 	due := sub(w.Amount, w.usedElsewhere(a))
 	increase := maxAmount(sub(due, amountOf(a.Granted)), neg(amountOf(a.Left)))
 	switch {
-	case isByHand(a) && increase.Sign() == 0:
+	case isByHand(a) && increase.Sign() == 0 && a.EndUnixNanos == w.End:
 		return byHand
 	case a.Renew != "": // a new end would also change its later periods
 		return byHand

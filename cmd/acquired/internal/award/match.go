@@ -90,10 +90,11 @@ func (w *Award) likenessTo(a *pb.ProjectAllocation, now time.Time) likeness {
 	return unrelated
 }
 
-// resembles allows for the defaults of a grant: all resources, and the start of its month.
+// resembles allows for an extension, and for the defaults of a grant: all resources, and the start of its month.
 func (w *Award) resembles(a *pb.ProjectAllocation) bool {
-	hasAmountAndEnd := amountOf(a.Granted).Cmp(w.Amount) == 0 && a.EndUnixNanos == w.End
-	return a.Source == w.Source && w.overlaps(a) && (w.hasPeriodOf(a) || hasAmountAndEnd)
+	hasAmount := amountOf(a.Granted).Cmp(w.Amount) == 0
+	sharesDate := a.StartUnixNanos == w.Start || a.EndUnixNanos == w.End
+	return a.Source == w.Source && w.overlaps(a) && (w.hasPeriodOf(a) || hasAmount && sharesDate)
 }
 
 // hasFundsOf accepts any resources for an award that names none, because a grant inherits those of its pool.
