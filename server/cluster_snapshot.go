@@ -40,7 +40,9 @@ func (s *clusterService) SaveSnapshot(_ *pb.SaveSnapshotRequest, stream grpc.Ser
 		return err
 	}
 	s.auditBackup(ctx)
-	state, _, err := s.node.store.OpenBackup(ctx)
+	// cluster backup gives up on a node that sends nothing.
+	keepAlive := func() error { return stream.Send(&pb.SnapshotChunk{}) }
+	state, _, err := s.node.store.OpenBackup(ctx, keepAlive)
 	if err != nil {
 		return err
 	}

@@ -13,8 +13,8 @@ import (
 
 // Rewrite copies the keys and values of a checkpoint into the new folder to. The checkpoint's own files
 // also hold what was overwritten or deleted, until a compaction happens to reach it. The copy does not.
-// After an error, the caller removes both folders.
-func Rewrite(ctx context.Context, from, to string) (err error) {
+// It calls proceed between two tables. After an error, the caller removes both folders.
+func Rewrite(ctx context.Context, from, to string, proceed func() error) (err error) {
 	reading := copyOptions()
 	reading.ReadOnly = true
 	source, err := pebble.Open(from, reading)
@@ -44,6 +44,12 @@ func Rewrite(ctx context.Context, from, to string) (err error) {
 		}
 		if err := target.Ingest(ctx, []string{table}); err != nil {
 			return describe("write copy", err)
+		}
+		if !pairs.Valid() {
+			break
+		}
+		if err := proceed(); err != nil {
+			return err
 		}
 	}
 	return ctx.Err()

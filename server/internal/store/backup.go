@@ -10,17 +10,19 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/command"
+	"acquired/proto/fault"
 	"acquired/server/archive"
 	"acquired/server/engine"
 )
 
 // OpenBackup is OpenArchive for a copy that leaves the cluster. Once somebody was erased, it writes the
-// state anew, because the engine's files keep overwritten records for an indefinite time.
-func (s *Store) OpenBackup(ctx context.Context) (io.ReadCloser, int64, error) {
+// state anew, because the engine's files keep overwritten records for an indefinite time. That can take
+// many minutes, during which it keeps calling keepAlive.
+func (s *Store) OpenBackup(ctx context.Context, keepAlive func() error) (io.ReadCloser, int64, error) {
 	if !s.hasErasures() {
 		return s.OpenArchive()
 	}
-	if !s.hasRoomForCopy() {
+	if !s.hasRoomFor(s.stateBytes()) {
 		// A node whose disk is filling up needs a backup all the more.
 		s.log.LogAttrs(ctx, slog.LevelWarn, "no disk space to rewrite the backup, whose files may contain erased names",
 			slog.Uint64("state_bytes", s.stateBytes()))
@@ -33,7 +35,12 @@ func (s *Store) OpenBackup(ctx context.Context) (io.ReadCloser, int64, error) {
 		return nil, 0, err
 	}
 	rewritten := checkpoint + "-rewritten"
-	err = engine.Rewrite(ctx, checkpoint, rewritten)
+	err = engine.Rewrite(ctx, checkpoint, rewritten, func() error {
+		if !s.hasRoomFor(0) { // another backup may be running
+			return fault.Exhausted.New("%s ran low on disk space while it wrote the backup", s.config.Node)
+		}
+		return keepAlive()
+	})
 	if err == nil {
 		manifest.Files, err = archive.Files(rewritten)
 	}
@@ -49,9 +56,9 @@ func (s *Store) hasErasures() bool {
 	return fsm.HasErasures(view)
 }
 
-// hasRoomForCopy reports whether a second state would leave the free space that writes require.
-func (s *Store) hasRoomForCopy() bool {
+// hasRoomFor reports whether that many more bytes would leave the free space that writes require.
+func (s *Store) hasRoomFor(bytes uint64) bool {
 	room := s.diskRoom()
 	isUnknown := room == disk{}
-	return isUnknown || room.free > s.stateBytes()+room.minFree(s.config.Limits.MinFreeBytes)
+	return isUnknown || room.free > bytes+room.minFree(s.config.Limits.MinFreeBytes)
 }
