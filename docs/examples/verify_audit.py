@@ -32,6 +32,11 @@ def require(condition: bool, problem: str) -> None:
         raise ValueError(problem)
 
 
+def unique_fields(pairs: list[tuple[str, Any]]) -> Json:
+    require(len(dict(pairs)) == len(pairs), "a field is repeated")
+    return dict(pairs)
+
+
 def sha256(data: bytes) -> bytes:
     return hashlib.sha256(data).digest()
 
@@ -182,6 +187,7 @@ def check_derived_fields(line: Json) -> None:
         accounts = [path for path, _ in itertools.groupby(change["path"] for change in changes)]
     require(line["accounts"] == accounts, "the accounts were changed")
     require(line["cursor"] == f"{line['index']}.{line['counter']}", "the cursor was changed")
+    require(not any(key.endswith("_now") for key in line), "a present name was added")
 
 
 def check_line(line: Json, erased: Erased) -> None:
@@ -197,13 +203,16 @@ def main() -> None:
     erased: Erased = set()
     recorded: Erased = set()
     for text in fileinput.input(encoding="utf-8"):
-        line = json.loads(text)
+        line = json.loads(text, object_pairs_hook=unique_fields)
         check_line(line, erased)
         if line["hash"] in numbers:
             continue
         previous = line["proof"]["previous"]
         if line["command"] == "cluster.restore" and "part" not in line and previous in numbers:
             print(f"A restore at {line['time']} went back from line {numbers[head]} to line {numbers[previous]}")
+            stated = re.match(r"dropped \d+ of (\d+)", line["proof"]["details"])
+            if stated and int(stated[1]) > numbers[head]:
+                print(f"Warning: the copy lacks lines {numbers[head] + 1} to {stated[1]} before that restore")
             head = previous
         number = numbers[head] + 1
         require(previous == head and line.get("number", number) == number, "lines are missing or reordered")
@@ -221,5 +230,5 @@ def main() -> None:
 if __name__ == "__main__":
     try:
         main()
-    except (ValueError, LookupError) as error:
+    except (ValueError, LookupError, OSError) as error:
         sys.exit(f"{fileinput.filename()}:{fileinput.filelineno()}: {error}")

@@ -73,3 +73,16 @@ func TestFollowerNamesArchivedLines(t *testing.T) {
 		t.Errorf("the balance in a copy of the rest: got %s, want 12.50", got)
 	}
 }
+
+func TestFollowerNamesLinesThatARestoreDropped(t *testing.T) {
+	t.Parallel()
+	c, logs := newCentre(t), newCollector(t)
+	backup := c.Save()
+	must(0, logs.catchUp(c))
+	had := len(logs.lines())
+	c.pay(c.Operator, 1, "")
+	c.pay(c.Operator, 1, "")
+	c.Restore(backup)
+	must(0, logs.catchUp(c))
+	wantText(t, &logs.warnings, fmt.Sprintf("your copy lacks lines %d to %d", had+1, had+2))
+}

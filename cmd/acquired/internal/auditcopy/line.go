@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -29,6 +31,17 @@ const restoreCommand = "cluster.restore"
 
 // isRestore reports whether a line may continue from an earlier line than the last.
 func isRestore(l *pb.AuditLine) bool { return l.Command == restoreCommand && l.Part == 0 }
+
+// missedBefore returns how many lines a restore has dropped beyond the last that a copy has. After a
+// rebuild, the details start differently, and nobody knows.
+func missedBefore(restore *pb.AuditProof, last uint64) uint64 {
+	var dropped, total uint64
+	_, err := fmt.Sscanf(restore.Details, "dropped %d of %d audit lines", &dropped, &total)
+	if err != nil || last == 0 || total <= last {
+		return 0
+	}
+	return total - last
+}
 
 // appendLine appends a line as JSON. The proof may be nil.
 func appendLine(b []byte, l *pb.AuditLine, proof *pb.AuditProof) ([]byte, error) {
@@ -59,7 +72,10 @@ func jsonFields(m proto.Message) ([]byte, error) {
 func parseLine(text []byte) (*line, error) {
 	l := &line{AuditLine: new(pb.AuditLine)}
 	if err := json.Unmarshal(text, l); err != nil {
-		return nil, fmt.Errorf("not a line of audit -f: %w", err)
+		return nil, fmt.Errorf("not a line of audit -f (delete it if a crash has cut it off): %w", err)
+	}
+	if err := checkKeys(json.NewDecoder(bytes.NewReader(text))); err != nil {
+		return nil, err
 	}
 	if l.Proof == nil {
 		return nil, errors.New("the line has no proof: collect the log as an auditor, without --path or --principal")
@@ -69,4 +85,32 @@ func parseLine(text []byte) (*line, error) {
 	}
 	l.UnixNanos = l.Time.UnixNano()
 	return l, nil
+}
+
+// checkKeys refuses a value in which an object has a key twice. Unmarshal takes the last in any letter
+// case, so other programs would show a value that was not verified.
+func checkKeys(d *json.Decoder) error {
+	start, err := d.Token()
+	if _, isNested := start.(json.Delim); !isNested {
+		return err
+	}
+	var keys []string
+	for d.More() {
+		if start == json.Delim('{') {
+			token, err := d.Token()
+			if err != nil {
+				return err
+			}
+			key := token.(string)
+			if slices.ContainsFunc(keys, func(other string) bool { return strings.EqualFold(key, other) }) {
+				return fmt.Errorf("the line has the field %q twice", key)
+			}
+			keys = append(keys, key)
+		}
+		if err := checkKeys(d); err != nil {
+			return err
+		}
+	}
+	_, err = d.Token()
+	return err
 }

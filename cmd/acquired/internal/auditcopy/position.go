@@ -46,12 +46,17 @@ func (at position) after(page *pb.AuditResponse) (next position, warnings []stri
 		if at.Hash != "" && !follows && !isRestore(l) && !followsArchive {
 			return at, nil, fmt.Errorf("%w: line %d does not follow your line %d, which has the hash %s", errRewritten, l.Number, at.Number, at.Hash)
 		}
+		lastMissed := at.Number
+		if followsArchive && at.Number > 0 && l.Number > 0 {
+			lastMissed = l.Number - 1
+		}
 		if isRestore(l) {
 			warnings = append(warnings, fmt.Sprintf("the log went back: a backup was restored at %s (%s)",
 				cli.FormatNanos(l.UnixNanos), cli.OneLine(page.Chain.Proofs[i].Details)))
+			lastMissed = max(lastMissed, at.Number+missedBefore(page.Chain.Proofs[i], at.Number))
 		}
-		if at.Number > 0 && l.Number > at.Number+1 {
-			warnings = append(warnings, fmt.Sprintf("your copy lacks lines %d to %d", at.Number+1, l.Number-1))
+		if lastMissed > at.Number {
+			warnings = append(warnings, fmt.Sprintf("your copy lacks lines %d to %d", at.Number+1, lastMissed))
 		}
 		at.Number, at.Hash = l.Number, l.Hash
 	}

@@ -26,6 +26,8 @@ type Restore struct {
 	// Dropped counts the lines that the copy had beyond the backup. Details is what the cluster says.
 	Dropped uint64 `json:"dropped"`
 	Details string `json:"details"`
+	// Missing counts the lines that the restore dropped and the copy lacks.
+	Missing uint64 `json:"missing"`
 }
 
 // Erasure sums up consecutive steps that erased one person.
@@ -50,6 +52,9 @@ func (r Report) Table(w io.Writer) {
 	for _, restore := range r.Restores {
 		fmt.Fprintf(w, "Line %d: %s restored a backup at %s, which undid %s of this copy (%s)\n",
 			restore.Line, cli.Printable(restore.Principal), restore.Time, cli.Count(restore.Dropped, "line"), cli.Printable(restore.Details))
+		if restore.Missing > 0 {
+			fmt.Fprintf(w, "Warning: the copy lacks %s before that restore, which nobody collected or somebody deleted\n", cli.Count(restore.Missing, "line"))
+		}
 	}
 	for _, erasure := range r.Erasures {
 		fmt.Fprintf(w, "Line %d: person %d was erased at %s (%s)\n", erasure.Line, erasure.Person, erasure.Time, cli.Count(erasure.Values, "value"))

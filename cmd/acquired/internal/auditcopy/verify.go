@@ -20,6 +20,8 @@ type verifier struct {
 	// until that line is reached.
 	backups  map[string]books
 	erasures audit.ErasureCheck
+	// erasing is the person of the last erasure since the last restore.
+	erasing uint64
 }
 
 // Verify checks the files of a copy, which must start with the line of a number.
@@ -118,8 +120,9 @@ func (v *verifier) goBack(l *line) error {
 	v.Head = previous
 	v.Restores = append(v.Restores, Restore{
 		Line: v.LastLine + 1, Time: cli.FormatNanos(l.UnixNanos), Principal: l.Principal,
-		Dropped: before - min(before, v.LastLine), Details: l.Proof.Details,
+		Dropped: before - min(before, v.LastLine), Missing: missedBefore(l.Proof, before), Details: l.Proof.Details,
 	})
+	v.erasing = 0
 	return nil
 }
 
@@ -128,7 +131,8 @@ func (v *verifier) reportErasure(l *line) {
 	if step == nil {
 		return
 	}
-	if len(v.Erasures) == 0 || v.Erasures[len(v.Erasures)-1].Person != step.PersonId {
+	if v.erasing != step.PersonId {
+		v.erasing = step.PersonId
 		v.Erasures = append(v.Erasures, Erasure{Line: v.LastLine, Time: cli.FormatNanos(l.UnixNanos), Person: step.PersonId})
 	}
 	for _, from := range step.From {

@@ -87,6 +87,9 @@ func forgeries(lines []string) map[string][]string {
 		"a cut before the erasure": lines[:indexOf(lines, `"erasure"`)],
 		"reordered lines":          swapped,
 		"an older line":            replace("/user/ines", "/user/omar", -1),
+		"a repeated field":         replace(`"principal":`, `"principal":"/user/omar","principal":`, 1),
+		"a field in another case":  replace(`"principal":`, `"principal":"/user/omar","Principal":`, 1),
+		"a present name":           replace(`"principal":`, `"principal_now":"/user/omar","principal":`, 1),
 		"a role":                   replace("/role/cohort", "/role/member", -1),
 		"only the shown details":   replace("prize", "bribe", 1),
 		"only a listed transfer":   replace("t9: debit /account/a", "t9: debit /account/c", 1),
@@ -100,6 +103,11 @@ func forgeries(lines []string) map[string][]string {
 			blank(&l.Proof.Entries[0].Salt, &l.Proof.Entries[0].Description, pseudonym)
 		}),
 	}
+}
+
+func withoutUndone(lines []string) []string {
+	at := indexOf(lines, "undone")
+	return slices.Delete(slices.Clone(lines), at, at+1)
 }
 
 func TestVerify(t *testing.T) {
@@ -116,6 +124,10 @@ func TestVerify(t *testing.T) {
 	}
 	if len(report.Restores) != 1 || report.Restores[0].Dropped != 1 || len(report.Erasures) != 1 {
 		t.Errorf("got %+v, want an erasure, and a restore that dropped one line", report)
+	}
+	shortened := must(Verify([]string{writeCopy(t, withoutUndone(lines))}, 1))
+	if report.Restores[0].Missing != 0 || shortened.Restores[0].Missing != 1 {
+		t.Errorf("got %+v, and %+v without the undone line; want it reported as missing", report.Restores, shortened.Restores)
 	}
 	for name, forged := range forgeries(lines) {
 		_, err := Verify([]string{writeCopy(t, forged)}, 1)
@@ -151,6 +163,9 @@ func TestThePythonVerifierAgrees(t *testing.T) {
 		if err != nil || !strings.Contains(out, want) {
 			t.Fatalf("got %v and %q, want %q in it", err, out, want)
 		}
+	}
+	if out, err := verify(withoutUndone(lines)); err != nil || !strings.Contains(out, "the copy lacks") {
+		t.Errorf("without the undone line: got %v and %q, want a warning", err, out)
 	}
 	for name, forged := range forgeries(lines) {
 		if out, err := verify(forged); err == nil || strings.Contains(out, "Traceback") {
