@@ -40,6 +40,7 @@ func TestCallsReachDefinitions(t *testing.T) {
 	calls[drive.RecordRead.Name] = api.Call{Alone: true}          // so does a download
 	calls[identity.RecordRenewal.Name] = api.Call{Alone: true}    // and RenewCertificate
 	calls["history.record_read"] = api.Call{Alone: true}          // and each question about the past
+	calls["people.record_export"] = api.Call{Alone: true}         // and each export of a person
 	view := fsm.New(kv.NewMemory()).View(command.Caller{})
 	defer view.Close()
 	for _, domain := range fsm.Domains {

@@ -83,7 +83,11 @@ func TestLoginWithOpenSSH(t *testing.T) {
 	if _, err := exec.LookPath("ssh"); err != nil {
 		t.Skip("the OpenSSH client is not installed")
 	}
-	cluster := servertest.Start(t, servertest.Options{Nodes: 1, Configure: withSSH})
+	var logs hostileLogs
+	cluster := servertest.Start(t, servertest.Options{Nodes: 1, Configure: func(c *server.Config) {
+		withSSH(c)
+		logs.configure(c)
+	}})
 	node, folder := cluster.Node("node1"), t.TempDir()
 	mine, stranger := filepath.Join(folder, "mine"), filepath.Join(folder, "stranger")
 	cluster.Principal("/user/alice")
@@ -105,6 +109,7 @@ func TestLoginWithOpenSSH(t *testing.T) {
 		{"an unknown principal", "/user/nobody", mine},
 		{"no principal", "/role/x", mine},
 		{"no path", "root", mine},
+		{"a password as the name", "correct-horse", mine},
 	} {
 		stdout, stderr, err := runSSH(t, node, test.principal, test.identity)
 		stderr = strings.ReplaceAll(stderr, test.principal, "NAME")
@@ -116,6 +121,14 @@ func TestLoginWithOpenSSH(t *testing.T) {
 		}
 		if stderr != refused {
 			t.Errorf("%s: ssh says %q, for others %q", test.name, stderr, refused)
+		}
+	}
+	cluster.StopNode("node1") // which waits for the connections' log lines
+	logs.mu.Lock()
+	defer logs.mu.Unlock()
+	for text, want := range map[string]bool{"ssh login refused": true, "/user/alice": true, "/user/nobody": false, "correct-horse": false} {
+		if got := strings.Contains(logs.text.String(), text); got != want {
+			t.Errorf("the log has %q: got %t, want %t", text, got, want)
 		}
 	}
 }

@@ -67,9 +67,24 @@ func addFormerNames(r kv.Reader, p *personal.Person) {
 				for i := range l.Changes {
 					addNamesOf(&l.Changes[i], p)
 				}
+				addInvitedAddress(&l, p)
 				if read++; read == maxIdentifyingLines {
 					break
 				}
+			}
+		}
+	}
+}
+
+// addInvitedAddress adds the address of an invitation that the person accepted.
+func addInvitedAddress(l *Line, p *personal.Person) {
+	if l.Command != "project.record_acceptance" || l.Born != p.ID {
+		return
+	}
+	for _, c := range l.Changes {
+		for _, field := range c.Fields {
+			if c.Kind == "invitation" && field.Name == "address" {
+				p.AddAddress(field.Before)
 			}
 		}
 	}

@@ -19,6 +19,8 @@ type wordFinder struct {
 	line   *Line
 	// isOwn is set if the line is by or about the person. A bare login then means the person too.
 	isOwn bool
+	// outdated are former paths that still mean the person in the line's changes.
+	outdated []path.Path
 }
 
 func newWordFinder(r kv.Reader, p *personal.Person, l *Line) *wordFinder {
@@ -26,7 +28,24 @@ func newWordFinder(r kv.Reader, p *personal.Person, l *Line) *wordFinder {
 	for _, text := range []string{l.What, l.Details, l.Message} {
 		isOwn = isOwn || p.Scrub(text, l.Time) != text
 	}
-	return &wordFinder{r, p, l, isOwn}
+	return &wordFinder{r, p, l, isOwn, outdatedPaths(p, l)}
+}
+
+// outdatedPaths returns the former paths of a person whom a line concerns, unless it concerns their new
+// holders too. A record such as a quota keeps the path with which it was written, and so does its removal.
+func outdatedPaths(p *personal.Person, l *Line) (paths []path.Path) {
+	if !l.isAbout(p) {
+		return nil
+	}
+	for _, t := range p.Tenures {
+		if t.UntilIndex < l.ID.Index {
+			paths = append(paths, t.Path)
+		}
+	}
+	for ref := range l.Concerns() {
+		paths = slices.DeleteFunc(paths, func(at path.Path) bool { return at == ref.Path && ref.Born != p.ID })
+	}
+	return paths
 }
 
 // marks has an element for each byte of a text.
@@ -55,7 +74,8 @@ func (f *wordFinder) find(at *string, owner uint64, change *Change) marks {
 		markIdentifiers(found, at, change)
 	}
 	for _, held := range p.Paths() {
-		if isOfPerson || p.HeldAtIndex(held, f.line.ID.Index) {
+		isOutdated := change != nil && slices.Contains(f.outdated, held)
+		if isOfPerson || isOutdated || p.HeldAtIndex(held, f.line.ID.Index) {
 			for _, start := range personal.FindWord(text, string(held)) {
 				markLastSegment(found, start, string(held))
 			}

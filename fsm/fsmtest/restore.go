@@ -3,6 +3,7 @@ package fsmtest
 import (
 	"acquired/fsm"
 	"acquired/fsm/command"
+	"acquired/fsm/kv"
 )
 
 // Backup is a saved state.
@@ -10,6 +11,13 @@ type Backup struct{ contents []pair }
 
 // Save returns a backup of the newest state.
 func (m *Machine) Save() Backup { return Backup{contents(m.engine)} }
+
+// CopyTo writes the saved state to an empty engine.
+func (b Backup) CopyTo(engine kv.Engine) {
+	for _, p := range b.contents {
+		engine.Commit([]kv.Write{{Key: p.key, Value: p.value}})
+	}
+}
 
 // Restore replaces the state with a backup, as the operator. The backup's seed can be decrypted.
 func (m *Machine) Restore(b Backup) fsm.Restored {

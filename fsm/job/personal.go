@@ -18,7 +18,7 @@ var Personal = &personal.Hook{Rules: []personal.TableRule{
 	personal.For(outputParts, personal.Rule[part]{Kind: "job output", Owns: ownsPart, Export: exportPart, Erase: erasePart}),
 	personal.For(workers, personal.Rule[worker]{Kind: "workers", Erase: eraseWorker}),
 	personal.Named("jobs", benches),
-	personal.Named("payments", tabs),
+	personal.For(tabs, personal.Rule[tab]{Kind: "payments", Export: exportTab}),
 	personal.Skip(places, dues, dependents, tabCosts),
 }}
 
@@ -114,6 +114,11 @@ func erasePart(tx *command.Tx, p *personal.Person, one *part) bool {
 		one.data = nil
 	}
 	return true
+}
+
+func exportTab(_ kv.Reader, _ *personal.Person, t *tab, out *personal.Record) {
+	out.Text("for", "jobs").Path("project", t.project).Path("account", t.payer)
+	out.Text("held", t.held.Format(t.scale)).Text("paid", t.paid.Format(t.scale)).Text("asset", t.asset)
 }
 
 func eraseWorker(_ *command.Tx, p *personal.Person, w *worker) bool {

@@ -92,3 +92,21 @@ func TestErasureOfManyJobsTakesSteps(t *testing.T) {
 	erasuretest.WantGone(t, e.Machine, "usage/", "marzipan")
 	e.verify()
 }
+
+func TestErasureKeepsTheCostOfSales(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, "0.01")
+	s.finish(s.reserve("finished", 500), 100)
+	open := s.reserve("open", 500)
+	id := erasuretest.IDOf(s.Machine, bo)
+	if got := strings.Count(erasuretest.Export(t, s.Machine, id), "purchases from services: id="); got != 2 {
+		t.Errorf("the export has %d purchases, want 2", got)
+	}
+
+	erasuretest.Start(s.Machine, id)
+	erasuretest.Finish(s.Machine)
+	s.finish(open, 200)
+	s.wantFunds("3.00", "0.00")
+	erasuretest.WantGone(t, s.Machine, "", bo)
+	s.verify()
+}

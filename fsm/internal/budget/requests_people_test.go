@@ -41,6 +41,7 @@ func peopleRequests(w *world) {
 	terms := fits(w, "the longest", operator, people.SetTerms, &pb.SetTermsRequest{Text: strings.Repeat("t", 64<<10)})
 	simple(w, member, people.AcceptTerms, &pb.AcceptTermsRequest{Version: terms.GetVersion()})
 
+	fits(w, "one of a class", administrator, erasure.RecordExport, &pb.ExportPersonRequest{User: "/user/class/s0"})
 	fits(w, "one of a class", administrator, erasure.Erase, &pb.ErasePersonRequest{Id: w.born("/user/class/s0")})
 	w.wait("a user is erased", 0)
 }

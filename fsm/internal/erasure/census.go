@@ -2,13 +2,10 @@ package erasure
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 
-	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/internal/personal"
@@ -61,40 +58,6 @@ func readCensus(tx *command.Tx) *census {
 }
 
 func plainAlias(id uint64) string { return personal.AliasPrefix + strconv.FormatUint(id, 10) }
-
-// maxCandidates is how many users the refusal of an ambiguous name lists.
-const maxCandidates = 20
-
-// find returns the id of the one user who has had a path or a login, or the id in an alias.
-func (c *census) find(name string) (id uint64, err error) {
-	if digits, ok := strings.CutPrefix(name, personal.AliasPrefix); ok {
-		if id, err := strconv.ParseUint(digits, 10, 64); err == nil {
-			return id, nil
-		}
-	}
-	var found []holder
-	for _, h := range slices.Backward(c.holders) {
-		isListed := func(other holder) bool { return other.Born == h.Born }
-		if (string(h.Path) == name || h.Path.Base() == name) && !slices.ContainsFunc(found, isListed) {
-			found = append(found, h)
-		}
-	}
-	switch len(found) {
-	case 0:
-		return 0, fault.NotFound.New("no present or former user has the path or login %s", fault.Quote(name))
-	case 1:
-		return found[0].Born, nil
-	}
-	var candidates []string
-	for _, h := range found[:min(len(found), maxCandidates)] {
-		when := "now"
-		if !h.isPresent {
-			when = "until " + calendar.Format(h.until)
-		}
-		candidates = append(candidates, fmt.Sprintf("%s (%s %s)", plainAlias(h.Born), h.Path, when))
-	}
-	return 0, fault.Conflict.New("%d users have had the name %s: name one of %s", len(found), name, strings.Join(candidates, ", "))
-}
 
 // identify collects the names of a present or former user.
 func (c *census) identify(id uint64) (*personal.Person, error) {

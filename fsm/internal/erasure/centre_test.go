@@ -94,7 +94,7 @@ func newCentre(t testing.TB) *centre {
 	fsmtest.Must(op, job.ChangeQueue, &pb.ChangeQueueRequest{Path: "/queue/batch", Resource: new(cluster), Plan: new("basic")})
 	fsmtest.Must(op, bucket.RecordStore, &statev1.RecordStoreRequest{Store: &pb.StoreSettings{Name: "local", Folder: true}})
 	fsmtest.Must(op, drive.Create, &pb.CreateDriveRequest{Path: files})
-	fsmtest.Must(op, bucket.RecordStore, &statev1.RecordStoreRequest{Store: &pb.StoreSettings{Name: "lab", Endpoint: "https://s3.example.org", AccessKeyId: "id"}})
+	fsmtest.Must(op, bucket.RecordStore, &statev1.RecordStoreRequest{Store: &pb.StoreSettings{Name: "lab", Endpoint: "https://localhost:1", AccessKeyId: "id"}})
 	fsmtest.Must(op, bucket.Place, &pb.PlaceDatasetRequest{Path: "/data/sky", Store: "lab", Bucket: "sky"})
 	fsmtest.Must(op, identity.PutClient, &pb.PutClientRequest{Client: &pb.ClientSettings{Id: wiki, Redirects: []string{"https://wiki.example.org/"}}})
 	directory := &pb.SourceConfig{Name: "uni", Kind: source.LDAP, Base: "dc=org", Into: "/user/uni"}
@@ -278,6 +278,12 @@ func (c *centre) invite(u *user) {
 	fsmtest.Must(c.manager, project.Create, &pb.CreateProjectRequest{Path: thesis, Manager: "/user/pat", Title: "Thesis of " + u.name, Description: "Ask " + u.mention()})
 	fsmtest.Must(c.manager, project.AddMembers, &pb.AddMembersRequest{Project: thesis, Members: []*pb.NewMember{{Address: u.address}}})
 	fsmtest.Must(c.as(u), project.AddMembers, &pb.AddMembersRequest{Project: thesis, Members: []*pb.NewMember{{Address: "guest@example.net"}}})
+
+	workshop, privateAddress := "/project/"+c.newID(), u.entry+"@home.example"
+	fsmtest.Must(c.manager, project.Create, &pb.CreateProjectRequest{Path: workshop, Manager: "/user/pat"})
+	fsmtest.Must(c.manager, project.AddMembers, &pb.AddMembersRequest{Project: workshop, Members: []*pb.NewMember{{Address: privateAddress}}})
+	invitation, _ := fsmtest.Ask(c.manager, project.OwnInvitation, &pb.InvitationLinkRequest{Project: workshop, Address: privateAddress})
+	fsmtest.Must(c.as(u), project.RecordAcceptance, &statev1.InvitationId{Id: invitation.Id})
 }
 
 func (c *centre) pay(u *user) {

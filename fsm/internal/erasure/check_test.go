@@ -84,9 +84,12 @@ func (c *centre) rowsWith(text string) (rows []string) {
 func (c *centre) traces(id uint64, text string) []string {
 	exported := slices.DeleteFunc(c.export(id), func(line string) bool { return !strings.Contains(strings.ToLower(line), text) })
 	return slices.DeleteFunc(append(c.rowsWith(text), exported...), func(line string) bool {
-		return strings.HasPrefix(line, "ledger/document ") || strings.HasPrefix(line, "ledger/cheque ") || strings.HasPrefix(line, "signed documents:")
+		table, _, _ := strings.Cut(line, " ")
+		return isSigned(table) || strings.HasPrefix(line, "signed documents:")
 	})
 }
+
+func isSigned(table string) bool { return table == "ledger/document" || table == "ledger/cheque" }
 
 // verify returns the findings of all verifiers. That of the ledger checks the audit log too.
 func (c *centre) verify() (findings []string) {

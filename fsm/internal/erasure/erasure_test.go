@@ -16,6 +16,7 @@ import (
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	"acquired/fsm/internal/erasure"
+	"acquired/fsm/internal/erasure/erasuretest"
 	"acquired/fsm/internal/personal"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
@@ -300,6 +301,13 @@ func TestErase(t *testing.T) {
 	_, err = fsmtest.Do(admin, erasure.Erase, &pb.ErasePersonRequest{Id: c.idAt("/role/admin")})
 	wantFault(t, err, fault.NotFound, "no present or former user")
 
+	for _, name := range []string{aliasOf(first), "nobody@example.org"} {
+		fsmtest.Must(admin, erasure.RecordExport, &pb.ExportPersonRequest{User: name})
+	}
+	if lines, unknown := c.rowsWith("export the data of "+aliasOf(first)), c.rowsWith("nobody@"); len(lines) != 1 || len(unknown) > 0 {
+		t.Errorf("the exports left %q and %q, want only one audit line", lines, unknown)
+	}
+
 	c.erase(first)
 	if again := fsmtest.Must(admin, erasure.Erase, &pb.ErasePersonRequest{Id: first}).Erasure; again.FinishedUnixNanos == 0 {
 		t.Errorf("erasing again returns %v, want the finished erasure", again)
@@ -325,6 +333,13 @@ func TestALargeErasureTakesSteps(t *testing.T) {
 			batch.Transfers = append(batch.Transfers, &pb.Transfer{Id: c.newID(), Debit: bank, Credit: revenue, Amount: "1", Description: u.mention()})
 		}
 		fsmtest.Must(c.Operator, ledger.Transfer, batch)
+	}
+	if first := mustAsk(c, erasure.Export, &pb.ExportPersonRequest{User: u.login}); first.Cursor == "" {
+		t.Error("the export has only one page")
+	}
+	exported := erasuretest.Export(t, c.Machine, u.id)
+	if got := strings.Count(exported, "journal entries: description="+u.mention()+"\n"); got != batches*batchSize {
+		t.Errorf("the export has %d of the transfers, want %d", got, batches*batchSize)
 	}
 	progress := fsmtest.Must(c.Operator, erasure.Erase, &pb.ErasePersonRequest{Id: u.id}).Erasure
 	var halfway fsmtest.Backup
@@ -399,5 +414,65 @@ func TestTheTwoPersonRuleApplies(t *testing.T) {
 	asked := fsmtest.Must(c.manager, request.Make, &pb.MakeRequestRequest{Command: packed, Reason: u.mention() + " has asked for it"})
 	fsmtest.Must(approver, request.Approve, &pb.ApproveRequestRequest{Id: asked.Id})
 	c.finishErasures()
+	c.wantErased(u.id)
+}
+
+func TestNamesakesAreFoundByTheirOtherNames(t *testing.T) {
+	c, former := newCentre(t), newQuilla()
+	c.useSource(former)
+	c.Remove(path.Path(former.path()))
+	present := &user{entry: "another-entry", login: former.login, unixName: "new", name: "New Comer", address: "new@example.org"}
+	c.useSource(present)
+	c.setUnixName(present)
+	for name, want := range map[string]*user{former.address: former, former.name: former, "New@example.org": present, "new": present} {
+		if got := mustAsk(c, erasure.Export, &pb.ExportPersonRequest{User: name}).Subject.Id; got != want.id {
+			t.Errorf("%s: got the id %d, want %d", name, got, want.id)
+		}
+	}
+	_, err := fsmtest.Ask(c.Operator, erasure.Preview, &pb.PreviewErasureRequest{User: "uni/qzyxw"})
+	wantFault(t, err, fault.Conflict, aliasOf(present.id)+` (/user/uni/qzyxw now, "New Comer")`)
+	_, err = fsmtest.Ask(c.Operator, erasure.Preview, &pb.PreviewErasureRequest{})
+	wantFault(t, err, fault.NotFound, "no present or former user")
+}
+
+// TestCommonWordsAsNames erases people whose names also mean other things.
+func TestCommonWordsAsNames(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
+	for _, u := range []*user{
+		{login: "usd", unixName: "bank", name: "open account"},
+		{login: "physics", unixName: "hpc", name: "10"},
+		{login: "user", unixName: "account", name: "/account/bank"},
+		{login: "person", unixName: "basic", name: "erased"},
+		{login: "hold", unixName: "id", name: "-"},
+	} {
+		t.Run(u.login, func(t *testing.T) {
+			c := newCentre(t)
+			u.entry, u.address = "entry-zyxw", "q.zyxw@example.org"
+			c.useEverything(u)
+			c.erase(u.id)
+			c.wantErased(u.id)
+		})
+	}
+}
+
+// TestAFormerLoginWithANewHolder: her records keep her old path, which their removal writes to the audit log.
+func TestAFormerLoginWithANewHolder(t *testing.T) {
+	c, u := newCentre(t), newQuilla()
+	u.login = "shared"
+	former := u.path()
+	for _, domain := range uses {
+		if domain.kind != "jobs" { // their later payment stays: see docs/manage/personal-data.md
+			domain.use(c, u)
+		}
+	}
+	c.marry(u)
+	c.Leaf(path.Path(former))
+	c.erase(u.id)
+	lines := slices.DeleteFunc(c.rowsWith(former), func(row string) bool { return !strings.HasPrefix(row, "ledger/audit ") })
+	if len(lines) != 1 {
+		t.Errorf("want only the new holder's creation, got:\n%s", strings.Join(lines, "\n"))
+	}
 	c.wantErased(u.id)
 }

@@ -104,7 +104,6 @@ func (s *search) describe(row kv.Row, rule *personal.TableRule) []personal.Recor
 	if audited := describeAsAudited(s.v, row); len(audited) > 0 {
 		return audited
 	}
-	out.Text("table", row.Table())
 	for _, value := range row.Values() {
 		if value.Kind == kv.PathValue {
 			out.Text("path", value.Text)

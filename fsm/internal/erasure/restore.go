@@ -28,6 +28,7 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 		if p := personToErase(r, users, e.id); p != nil {
 			p.Alias, e.finished = e.alias, 0
 			restart(tx, p)
+			r.Report.StillRevoked.Add(command.AccessKind{Name: "erased users"})
 		}
 		erasures.Put(tx.Tx, e)
 	}

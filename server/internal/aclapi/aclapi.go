@@ -21,9 +21,11 @@ type API struct {
 // New returns the service of the access tree.
 func New(server *rpc.Server) rpc.Service {
 	a := &API{server: server}
+	guards := a.historyGuards()
+	guards["people.export"] = a.recordExport
 	return rpc.Service{
 		Register:    func(to grpc.ServiceRegistrar) { pb.RegisterAclServer(to, a) },
-		Guards:      a.historyGuards(),
+		Guards:      guards,
 		InsideCalls: []string{pb.Acl_CheckStream_FullMethodName, pb.Acl_Watch_FullMethodName},
 	}
 }

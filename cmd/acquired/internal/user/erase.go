@@ -56,7 +56,7 @@ cannot be undone, not even by restoring a backup.
 
 func (o *eraseOptions) run(cmd *cobra.Command, c *client.Client, name string) (cli.Shape, error) {
 	ctx := cmd.Context()
-	preview, err := askAbout(ctx, c, name, previewAll)
+	preview, err := previewAll(ctx, c, name)
 	if err != nil {
 		return nil, err
 	}
@@ -139,6 +139,7 @@ func printPreview(w io.Writer, answer proto.Message) {
 	for _, count := range res.Counts {
 		cli.Row(w, count.Kind, cli.Number(count.Erased), cli.Number(count.Remaining), cli.OrDash(count.Example))
 	}
+	fmt.Fprintln(w, "\nAudit archives, earlier backups and other systems keep the names.")
 }
 
 // How often a running erasure is polled, and how often its progress is printed.

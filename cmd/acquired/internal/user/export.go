@@ -11,10 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
-	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 )
 
 const whoHelp = `USER may have been renamed or removed. If several users have had a login, the error lists their ids, and
@@ -29,27 +27,11 @@ func exportCommand(g *cli.Globals) *cobra.Command {
 		Args:    cli.Arguments(1, 1, "USER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				res, err := askAbout(ctx, c, args[0], exportAll)
+				res, err := exportAll(ctx, c, args[0])
 				return cli.Answer{Message: res.ProtoReflect(), Print: printExport}, err
 			})
 		},
 	}
-}
-
-// askAbout tries a name as a present or former login first, and then as an address or a full name.
-func askAbout[Res any](ctx context.Context, c *client.Client, name string, ask func(context.Context, *client.Client, string) (Res, error)) (Res, error) {
-	res, err := ask(ctx, c, name)
-	if fault.KindOf(err) != fault.NotFound {
-		return res, err
-	}
-	matches, findErr := cli.FindPeople(ctx, c, []string{name})
-	if findErr != nil || matches[0].Reason == "unknown" {
-		return res, err
-	}
-	if err := person.Refusal(matches[0]); err != nil {
-		return res, err
-	}
-	return ask(ctx, c, matches[0].Person.Path)
 }
 
 // byID names the same user on every page, even if the login changes hands meanwhile.
