@@ -476,3 +476,16 @@ func TestAFormerLoginWithANewHolder(t *testing.T) {
 	}
 	c.wantErased(u.id)
 }
+
+func TestAShortLoginIsNotFoundInHashes(t *testing.T) {
+	c := newMachine(t)
+	for i := range 50 {
+		c.Leaf(path.Path(fmt.Sprint("/data/", i)))
+	}
+	c.Leaf("/user/q")
+	for _, count := range mustAsk(c, erasure.Preview, &pb.PreviewErasureRequest{User: "q"}).Counts {
+		if count.Remaining > 0 {
+			t.Errorf("got %v, want nothing to remain", count)
+		}
+	}
+}

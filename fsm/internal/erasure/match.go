@@ -141,14 +141,21 @@ func replace(tx *command.Tx, row, result kv.Row, rule *personal.TableRule) (stor
 	return true
 }
 
+// maxChanceMatch is the length up to which names occur by chance in hashes and salts.
+const maxChanceMatch = 5
+
 // mention returns a name of the person that a record has, with the path or id that it is a part of, or "".
 func (m *matcher) mention(row kv.Row) string {
 	words := slices.DeleteFunc(m.Words(), m.Shares)
 	for _, value := range row.Values() {
-		if value.Text == "" || value.Kind == kv.BytesValue && !utf8.ValidString(value.Text) { // such as a hash
+		isBinary := !utf8.ValidString(value.Text)
+		if value.Text == "" || isBinary && value.Kind == kv.BytesValue {
 			continue
 		}
 		for _, word := range words {
+			if isBinary && len(word) <= maxChanceMatch {
+				continue
+			}
 			if found := findMention(value.Text, word); found != "" {
 				return found
 			}
