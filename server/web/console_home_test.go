@@ -195,6 +195,18 @@ func TestRenewedIsNotEnding(t *testing.T) {
 	})
 }
 
+func TestHomeSaysThatOnlyAPartEndsSoon(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := startMeteredCentre(t)
+		admin := logIn(t, c.Cluster, "/user/admin")
+		c.grant("/project/p", "3", -100, 5)
+		admin.get("/").says(t, "3 EUR left until")
+		c.grant("/project/p", "500", -60, 370)
+		admin.get("/").says(t, "503 EUR left, part of it only until")
+	})
+}
+
 func TestTheRenewButtonFollowsTheLink(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -19,6 +19,8 @@ type funding struct {
 	Percent                       int
 	// End is when the next of the allocations ends, and RunsOut when the project first lacks funds.
 	End, RunsOut int64
+	// EndsInParts reports that some of the allocations last beyond End.
+	EndsInParts bool
 	// Soon reports that one ends soon without a renewal, and Renewed that those that end soon have one.
 	Soon, Renewed bool
 	// Ended reports that all of them have ended.
@@ -99,6 +101,9 @@ func (f *funding) addDates(a *pb.ProjectAllocation, all []*pb.ProjectAllocation,
 	}
 	if f.Ended {
 		f.Ended, f.End = false, 0
+	}
+	if f.End != 0 && f.End != a.EndUnixNanos {
+		f.EndsInParts = true
 	}
 	f.End = earliest(f.End, a.EndUnixNanos)
 	if !isInForce(a) || f.Archived {
