@@ -108,15 +108,12 @@ type importReport struct {
 	Differences []portal.Outcome `json:"differences,omitempty"`
 }
 
-// Table shows only the errors, if there are any.
+// Table shows only errors and differences, if there are errors.
 func (r importReport) Table(w io.Writer) {
 	for _, o := range r.Rows {
 		if o.Result == "error" || r.Errors == 0 && o.Result != "unchanged" && !o.Differs() {
 			cli.Row(w, o.Place(), o.Result, o.Detail)
 		}
-	}
-	if r.Errors > 0 {
-		return
 	}
 	for _, o := range r.Differences {
 		cli.Row(w, o.Place(), "differs", o.Detail)
@@ -125,7 +122,9 @@ func (r importReport) Table(w io.Writer) {
 	if r.Applied {
 		done = "Made"
 	}
-	fmt.Fprintf(w, "%s %s; %s unchanged, %d skipped\n", done, cli.Count(r.Changes, "change"), cli.Count(r.Unchanged, "row"), r.Skipped)
+	if r.Errors == 0 {
+		fmt.Fprintf(w, "%s %s; %s unchanged, %d skipped\n", done, cli.Count(r.Changes, "change"), cli.Count(r.Unchanged, "row"), r.Skipped)
+	}
 	if len(r.Differences) > 0 {
 		fmt.Fprintf(w, "To apply %s, add --update\n", cli.Count(len(r.Differences), "difference"))
 	}

@@ -169,10 +169,16 @@ func (m move) importPortal(update bool) (changes int) {
 	plan, err := portal.NewPlan(m.Context(), m.client, config)
 	m.check(err)
 	m.Logf("project import, update %v:\n%s%v", update, config.Allocations.Text, plan.Rows)
-	if plan.Count("error") > 0 {
-		m.Fatal("the import has errors")
+	// An edited award is refused until --update, and listed as a difference.
+	for _, row := range plan.Rows {
+		isListed := slices.ContainsFunc(plan.Differences(), func(o portal.Outcome) bool { return o.Place() == row.Place() })
+		if row.Result == "error" && (update || !isListed) {
+			m.Fatalf("%s: %s", row.Place(), row.Detail)
+		}
 	}
-	m.check(plan.Apply(m.Context()))
+	if plan.Count("error") == 0 {
+		m.check(plan.Apply(m.Context()))
+	}
 	return plan.Count("change") + len(plan.Differences())
 }
 

@@ -29,6 +29,8 @@ type Finding struct {
 	Detail string
 	// Beside is an allocation that was granted by hand, and that a missing balance would be added to.
 	Beside string
+	// Edited is an allocation that was imported with other terms than the award has now.
+	Edited string
 
 	cancel  *pb.ProjectAllocation
 	changes []*pb.ChangeAllocationRequest

@@ -14,7 +14,11 @@ func Compare(awards []*Award, allocations []*pb.ProjectAllocation, now time.Time
 	matches, unmatched := match(awards, current, now)
 	for i, w := range awards {
 		if matches[i] != nil {
-			findings = append(findings, w.compareWith(matches[i]))
+			finding := w.compareWith(matches[i])
+			if w.wasEditedSince(matches[i]) {
+				finding.Edited = matches[i].Id
+			}
+			findings = append(findings, finding)
 			continue
 		}
 		finding := w.grantRest(w.Description())
@@ -27,6 +31,12 @@ func Compare(awards []*Award, allocations []*pb.ProjectAllocation, now time.Time
 		findings = append(findings, finding)
 	}
 	return findings, slices.DeleteFunc(unmatched, isByHand)
+}
+
+// wasEditedSince reports whether an award that has something left was imported with either other terms or other funds.
+func (w *Award) wasEditedSince(a *pb.ProjectAllocation) bool {
+	hasSameTerms := noteOf(a).Award == w.Terms()
+	return FromPortal(a) && w.left().Sign() > 0 && hasSameTerms != w.hasFundsOf(a)
 }
 
 // likeness ranks the evidence that an allocation stands for an award.

@@ -68,6 +68,11 @@ func (p *planner) compareAwards(ctx context.Context, projects []*project, rows [
 	for _, r := range compared {
 		o := p.fundAward(r)
 		o.File, o.Line = p.Allocations.Name, p.Rows[r.outcome].Line
+		if o.differs && r.finding.Edited != "" { // scripts rely on this refusal
+			p.unlisted = append(p.unlisted, o)
+			detail := "allocation " + r.finding.Edited + " was imported with another amount, period, pool or resource"
+			o = Outcome{File: o.File, Line: o.Line, Result: failed, Detail: detail}
+		}
 		p.Rows[r.outcome] = o
 	}
 	return nil

@@ -77,7 +77,7 @@ func (o Outcome) Place() string {
 type Plan struct {
 	Rows     []Outcome
 	Warnings []string
-	// unlisted are the unapplied differences that have no row.
+	// unlisted are the unapplied differences that have no row, or whose row is refused because of them.
 	unlisted []Outcome
 }
 
