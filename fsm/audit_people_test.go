@@ -54,24 +54,23 @@ func (c *auditedCentre) erase(t *testing.T, ids ...uint64) {
 	}
 }
 
-func TestAuditSearchGoesByPerson(t *testing.T) {
+func TestAuditSearchMarksEarlierHolders(t *testing.T) {
 	t.Parallel()
 	c := newAuditedCentre(t)
 	c.Clause("/account", command.Spend)
 	c.payWithText(c.rosa, "first", "")
-	beforeRemoval := c.Position().Time + 1
 	c.Remove("/user/rosa")
-	removedAt := c.Position().Index
 	c.payWithText(c.Principal("/user/rosa"), "second", "")
 
-	for until, want := range map[int64]string{0: "transfer second;", beforeRemoval: "transfer first;/user/rosa (removed)"} {
-		lines := auditOf(t, c.auditor, &pb.AuditRequest{Principal: "/user/rosa", UntilUnixNanos: until})
-		if len(lines) != 1 || lines[0].What+";"+lines[0].PrincipalNow != want || lines[0].Credential == "" {
-			t.Errorf("until %d: got %v, want only %q, with its credential", until, lines, want)
+	var got []string
+	for _, l := range auditOf(t, c.auditor, &pb.AuditRequest{Principal: "/user/rosa"}) {
+		got = append(got, l.What+";"+l.PrincipalNow)
+		if l.Credential == "" {
+			t.Errorf("the line %v names no credential", l)
 		}
 	}
-	if about := auditOf(t, c.auditor, &pb.AuditRequest{Account: "/user/rosa"}); len(about) == 0 || about[0].Index <= removedAt {
-		t.Errorf("the lines about the newcomer: got %v, want those after index %d", about, removedAt)
+	if want := []string{"transfer first;/user/rosa (removed)", "transfer second;"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

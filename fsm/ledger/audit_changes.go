@@ -5,7 +5,6 @@ import (
 
 	"acquired/fsm/audit"
 	"acquired/fsm/command"
-	"acquired/fsm/identity"
 	"acquired/fsm/internal/facts"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
@@ -90,7 +89,7 @@ func (s *auditSeen) seesChange(c *audit.Change, index uint64) bool {
 // isAsked reports whether a line that a search has found concerns the node that it asks about. Under a
 // former path of the node it also finds the lines of others that had this path.
 func (s *auditSeen) isAsked(l *audit.Line) bool {
-	if s.lastRenamed == 0 && (s.account == "" || !identity.IsPrincipalPath(s.account)) {
+	if !s.hasFormerPaths {
 		return true
 	}
 	for ref := range l.Concerns() {
@@ -107,8 +106,11 @@ func (s *auditSeen) changeIsAsked(c *audit.Change, l *audit.Line) bool {
 }
 
 func (s *auditSeen) refIsAsked(ref tree.Ref, l *audit.Line) bool {
-	if ref.Path == s.account || ref.Born != 0 {
-		return s.means(ref, l, s.node)
+	switch {
+	case ref.Path == s.account:
+		return true
+	case ref.Born != 0:
+		return ref.Born == s.node.Born
 	}
 	// Lines before format 4 have only paths.
 	existed := tree.IndexOfBirth(s.node.Born) <= l.ID.Index && l.ID.Index <= s.lastRenamed

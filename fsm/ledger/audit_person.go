@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/internal/past"
 	"acquired/fsm/internal/tenure"
@@ -14,37 +13,23 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// searchedNode is what a path in a search of the audit log means.
-type searchedNode struct {
-	tree.Ref
-	// excludesNamesakes is set if the lines of others who had the path are left out.
-	excludesNamesakes bool
-}
-
-// resolveSearched returns the node at a path. For a principal, that is its holder at the end of the search.
-func resolveSearched(v *command.Reading, p path.Path, until int64) searchedNode {
-	holder := tree.RefTo(v, p)
-	if p == "" || !identity.IsPrincipalPath(p) {
-		return searchedNode{Ref: holder}
+// searchedNode returns the node that a search follows through renames: the one at a path, or else the last
+// principal who had the path and was removed.
+func searchedNode(r kv.Reader, p path.Path) tree.Ref {
+	holder := tree.RefTo(r, p)
+	if holder.Born != 0 || p == "" || !identity.IsPrincipalPath(p) {
+		return holder
 	}
-	if holder.Born == 0 {
-		for period := range tenure.OfName(v, string(p)) {
-			if period.Holder.Born != 0 && period.Holder.Find(v) == nil {
-				holder.Born = period.Holder.Born
-			}
-		}
-		return searchedNode{Ref: holder}
-	}
-	if until != 0 && until <= v.Time {
-		if earlier := past.At(v, p, until-1); earlier.Born != 0 {
-			holder = earlier
+	for period := range tenure.OfName(r, string(p)) {
+		if period.Holder.Born != 0 && period.Holder.Find(r) == nil {
+			holder.Born = period.Holder.Born
 		}
 	}
-	return searchedNode{holder, true}
+	return holder
 }
 
-// paths returns every path that the node has had, also if it was removed.
-func (n searchedNode) paths(r kv.Reader) []path.Path {
+// allPathsOf returns every path that a node has had, also if it was removed.
+func allPathsOf(r kv.Reader, n tree.Ref) []path.Path {
 	paths := append(n.Paths(r), n.Path)
 	if n.Born != 0 {
 		for period := range tenure.OfHolder(r, n.Born) {
@@ -67,20 +52,6 @@ func (s *auditSeen) holderAt(ref tree.Ref, l *audit.Line) tree.Ref {
 	}
 	s.looks += looksOfHolder
 	return past.At(s.v, ref.Path, l.Time)
-}
-
-// means reports whether a reference of a line is to the node that is searched for.
-func (s *auditSeen) means(ref tree.Ref, l *audit.Line, node searchedNode) bool {
-	switch {
-	case ref.Born != 0 && ref.Born == node.Born:
-		return true
-	case ref.Path != node.Path:
-		return false
-	case !node.excludesNamesakes:
-		return true
-	}
-	holder := s.holderAt(ref, l)
-	return holder.Born == node.Born || holder.Born == 0
 }
 
 // addPresentNames says what has become of a line's principal and actors.

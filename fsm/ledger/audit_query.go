@@ -157,7 +157,7 @@ func listAudit(v *command.Reading, req *pb.AuditRequest) (*pb.AuditResponse, err
 
 func auditPage(v *command.Reading, req *pb.AuditRequest, position command.ID) *pb.AuditResponse {
 	limit, _ := command.Lines(req.Limit)
-	principal := resolveSearched(v, auditedPrincipal(req), req.UntilUnixNanos)
+	principal := searchedNode(v, auditedPrincipal(req))
 	res, shown := &pb.AuditResponse{}, auditSeenBy(v, req)
 	if req.WithChain {
 		res.Chain = &pb.AuditChain{Auditor: shown.auditor}

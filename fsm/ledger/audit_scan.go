@@ -15,11 +15,11 @@ type lineSource func(position command.ID) iter.Seq[audit.Line]
 
 // auditLines returns the lines beyond a position that the narrowest part of the request may be about:
 // its account, or else its principal, under any path that they have had. The caller checks the rest.
-func auditLines(r *command.Reading, req *pb.AuditRequest, position command.ID) iter.Seq[audit.Line] {
+func auditLines(r kv.Reader, req *pb.AuditRequest, position command.ID) iter.Seq[audit.Line] {
 	backward := req.NewestFirst
 	var sources []lineSource
 	addPathsOf := func(index *kv.Index[path.Path, audit.Line], at path.Path) {
-		for _, p := range resolveSearched(r, at, req.UntilUnixNanos).paths(r) {
+		for _, p := range allPathsOf(r, searchedNode(r, at)) {
 			sources = append(sources, func(position command.ID) iter.Seq[audit.Line] { return index.Scan(r, p, position, backward) })
 		}
 	}

@@ -39,8 +39,9 @@ type auditSeen struct {
 	// auditor says that the caller is shown everything.
 	auditor bool
 	// node is the one at account, and lastRenamed the index at which it got that path, or 0.
-	node        searchedNode
-	lastRenamed uint64
+	node           tree.Ref
+	lastRenamed    uint64
+	hasFormerPaths bool
 	// looks is how many lines, entries, accounts and changes were looked at.
 	looks int
 	// entries are consecutive ones before the line entriesBefore, newest first. A search that goes back
@@ -60,7 +61,8 @@ func auditSeenBy(v *command.Reading, req *pb.AuditRequest) *auditSeen {
 	}
 	if req.Account != "" {
 		s.account = auditedPath(req)
-		s.node = resolveSearched(v, s.account, req.UntilUnixNanos)
+		s.node = searchedNode(v, s.account)
+		s.hasFormerPaths = len(allPathsOf(v, s.node)) > 1
 		s.lastRenamed = s.node.LastRenamed(v)
 	}
 	return s
@@ -71,9 +73,10 @@ func (s *auditSeen) isOwn(l *audit.Line) bool {
 	return by(l) == s.self || l.Born != 0 && l.Born == s.self.born
 }
 
-// isBy reports whether a principal wrote the line, under any name, and whether the caller may be told so.
-func (s *auditSeen) isBy(l *audit.Line, principal searchedNode) bool {
-	if !s.means(tree.Ref{Path: l.Principal, Born: l.Born}, l, principal) {
+// isBy reports whether the line was written under the path of the principal, or by the principal
+// that has this path now, and whether the caller may be told so.
+func (s *auditSeen) isBy(l *audit.Line, principal tree.Ref) bool {
+	if l.Principal != principal.Path && (l.Born == 0 || l.Born != principal.Born) {
 		return false
 	}
 	return s.told.Known(principal.Path) && (s.told.Known(l.Principal) || s.isOwn(l))

@@ -1,7 +1,6 @@
 package ledger_test
 
 import (
-	"strings"
 	"testing"
 
 	"acquired/fsm/command"
@@ -103,7 +102,7 @@ func TestRenamedWriter(t *testing.T) {
 }
 
 // TestAuditOfAUsedName: who is given a name does not see what was done by who had it
-// before, and a search for the name finds one of them at a time.
+// before, and who may Read it all does.
 func TestAuditOfAUsedName(t *testing.T) {
 	t.Parallel()
 	for what, leave := range map[string]func(m *fsmtest.Machine){
@@ -117,30 +116,24 @@ func TestAuditOfAUsedName(t *testing.T) {
 				t.Fatal(err)
 			}
 			mustOpAs(first, transferring(of("secret1", "/account/a", "/account/b", "1")), transferring(of("secret2", "/account/a", "/account/b", "1")))
-			left := m.Position().Time + 1
 			leave(m)
 			second := m.Principal("/user/member", "/role/member")
 			if err := payAs(second, "own1", "/account/a", "/account/b", "1"); err != nil {
 				t.Fatal(err)
 			}
 			mustOpAs(second, transferring(of("own2", "/account/a", "/account/b", "1")), transferring(of("own3", "/account/a", "/account/b", "1")))
-			const own, earlier = "transfer own1; transfer own2, transfer own3", "transfer secret; transfer secret1, transfer secret2"
+			const own, all = "transfer own1; transfer own2, transfer own3", "transfer secret; transfer secret1, transfer secret2; "
 			for _, limit := range []uint32{0, 1, 2} {
 				if got := whatOf(auditInPages(t, second, &pb.AuditRequest{Principal: "/user/member", Limit: limit})); got != own {
 					t.Errorf("in pages of %d it sees %q, want %q", limit, got, own)
 				}
-				if got := whatOf(auditInPages(t, m.Operator, &pb.AuditRequest{Principal: "/user/member", Limit: limit})); got != own {
+				if got := whatOf(auditInPages(t, m.Operator, &pb.AuditRequest{Principal: "/user/member", Limit: limit})); got != all+own {
 					t.Errorf("in pages of %d an operator sees %q", limit, got)
-				}
-				for caller, want := range map[*fsmtest.Client]string{m.Operator: earlier, second: ""} {
-					if got := whatOf(auditInPages(t, caller, &pb.AuditRequest{Principal: "/user/member", UntilUnixNanos: left, Limit: limit})); got != want {
-						t.Errorf("in pages of %d, before the name was reused: got %q, want %q", limit, got, want)
-					}
 				}
 			}
 			// Of an account it sees all lines, and of another's that of one step.
-			got := whatOf(auditInPages(t, second, &pb.AuditRequest{Account: "/account/b"}))
-			if want := "transfer secret; ; " + own; !strings.HasSuffix(got, want) {
+			got := whatOf(auditInPages(t, second, &pb.AuditRequest{Principal: "/user/member", Account: "/account/b"}))
+			if want := "transfer secret; ; " + own; got != want {
 				t.Errorf("of the account it sees %q, want %q", got, want)
 			}
 		})

@@ -10,7 +10,9 @@ import (
 type auditPage struct {
 	Principal, Path, From, Until, Text string
 	OnlyRefused, OldestFirst           bool
-	Lines                              list[*pb.AuditLine]
+	// WithNamesakes keeps the lines of other people who had the principal's path.
+	WithNamesakes bool
+	Lines         list[*pb.AuditLine]
 	// Gaps has the times whose lines were archived, or dropped by a restore.
 	Gaps struct{ ArchivedUntil, DroppedFrom, DroppedUntil int64 }
 }
@@ -22,7 +24,7 @@ func audit(v *visit) (err error) {
 	query := v.URL.Query()
 	page := auditPage{
 		Path: query.Get("path"), From: query.Get("from"), Until: query.Get("until"),
-		Text: v.searched(), OnlyRefused: query.Has("refused"), OldestFirst: query.Has("oldest"),
+		Text: v.searched(), OnlyRefused: query.Has("refused"), OldestFirst: query.Has("oldest"), WithNamesakes: query.Has("namesakes"),
 	}
 	if page.Principal, err = v.findPerson(query.Get("principal")); err != nil {
 		return err
@@ -41,8 +43,13 @@ func audit(v *visit) (err error) {
 		page.Gaps.DroppedFrom, page.Gaps.DroppedUntil = res.GetDroppedFromUnixNanos(), res.GetDroppedUntilUnixNanos()
 		return res.GetLines(), res.GetCursor(), err
 	}
-	if page.Text != "" || page.OnlyRefused {
+	v.lookUp([]string{page.Principal})
+	onePerson := v.known[page.Principal] != nil && !page.WithNamesakes
+	if page.Text != "" || page.OnlyRefused || onePerson {
 		fetch = filtered(fetch, maxItems, func(l *pb.AuditLine) bool {
+			if onePerson && l.PrincipalNow != "" && l.PrincipalNow != page.Principal {
+				return false
+			}
 			return (!page.OnlyRefused || l.Refusal != "") && matches(page.Text, l.Command, l.What, l.Details, l.Message)
 		})
 	}

@@ -534,8 +534,8 @@ type AuditRequest struct {
 	// Only commands that changed this account, or moved or tried to move its money. With "all", the
 	// lines that concern this path, also under its former names.
 	Account string `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
-	// Only this principal's commands, also under its former names. If nobody has the path, those of
-	// all who had it.
+	// Only this principal's commands, also under its former names. Those of earlier holders of the
+	// path are included, and marked with principal_now.
 	Principal      string `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
 	FromUnixNanos  int64  `protobuf:"varint,3,opt,name=from_unix_nanos,json=fromUnixNanos,proto3" json:"from_unix_nanos,omitempty"`
 	UntilUnixNanos int64  `protobuf:"varint,4,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
