@@ -34,13 +34,18 @@ func (e erasedPath) raise(tx *command.Tx) {
 func revokeErasedPaths(tx *command.Tx, p *personal.Person) {
 	for _, held := range p.Tenures {
 		if n := tree.Find(tx, held.Path); n == nil || n.Born == p.ID {
-			// The certificate of a successor must work at once, although it is backdated to a whole second.
-			erasedPath{personal.Digest(string(held.Path)), held.Until - certificateBackdating - second}.raise(tx)
+			revokePathUntil(tx, held.Path, held.Until)
 		}
 	}
 }
 
-// erasedAt returns the time of a path's revocation by an erasure, or 0. It costs nothing until the first erasure.
+// revokePathUntil revokes the certificates and external tokens of whoever had a path until a time.
+func revokePathUntil(tx *command.Tx, p path.Path, until int64) {
+	// The certificate of a successor must work at once, although it is backdated to a whole second.
+	erasedPath{personal.Digest(string(p)), until - certificateBackdating - second}.raise(tx)
+}
+
+// erasedAt returns the time of revokePathUntil, or 0. It costs nothing until a path is erased or reused.
 func erasedAt(r kv.Reader, p path.Path) (at int64) {
 	if erasedPaths.Untyped().IsEmpty(r) {
 		return 0

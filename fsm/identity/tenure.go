@@ -19,6 +19,7 @@ func takeNames(tx *command.Tx, p path.Path) {
 	if !hasTenures(tx, p) {
 		return
 	}
+	revokePredecessor(tx, p, 0)
 	tenure.Take(tx, string(p))
 	if tree.Users.Covers(p) {
 		tenure.Take(tx, p.Base())
@@ -38,11 +39,29 @@ func moveNames(tx *command.Tx, from, to path.Path) {
 	if !hasTenures(tx, from) {
 		return
 	}
-	tenure.Release(tx, string(from), tree.RefTo(tx, from), false)
+	holder := tree.RefTo(tx, from)
+	tenure.Release(tx, string(from), holder, false)
+	revokePredecessor(tx, to, holder.Born)
 	tenure.Take(tx, string(to))
 	if from.Base() != to.Base() && tree.Users.Covers(from) {
 		releaseImpliedLogin(tx, from)
 		tenure.Take(tx, to.Base())
+	}
+}
+
+// revokePredecessor keeps the certificates of a renamed user from logging in as the next holder of her path.
+// A user who was removed and is created again may be the same person, and keeps them.
+func revokePredecessor(tx *command.Tx, p path.Path, successor uint64) {
+	var last tenure.Period
+	var wasRenamed bool
+	kv.MeterOf(tx).Uncounted(func() { // a large change of the tree must fit the budget as it did in format 4
+		if tree.Users.Covers(p) && tenure.IsVacant(tx, string(p)) {
+			last = tenure.At(tx, string(p), tenure.Present(tx, string(p)).Since-1)
+			wasRenamed = last.Holder.Born != 0 && last.Holder.Find(tx) != nil
+		}
+	})
+	if wasRenamed && last.Holder.Born != successor {
+		revokePathUntil(tx, p, last.Until)
 	}
 }
 
