@@ -25,14 +25,15 @@ func DisabledWarning(ctx context.Context, people pb.PeopleClient, principal stri
 	return "the user " + cmp.Or(user.DisplayName, user.Login) + " is disabled, and cannot log in to manage the project"
 }
 
-// DisabledAmong names those of the principals who are disabled, or is empty.
-func DisabledAmong(ctx context.Context, people pb.PeopleClient, principals ...string) string {
-	paths := slices.DeleteFunc(slices.Clone(principals), func(name string) bool { return !IsPath(name) })
-	slices.Sort(paths)
-	matches, _ := Match(ctx, people, slices.Compact(paths))
+// DisabledAmong names the disabled users among paths and logins, or is empty. It skips a name with a remark,
+// such as "(removed)".
+func DisabledAmong(ctx context.Context, people pb.PeopleClient, names ...string) string {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" || strings.HasSuffix(name, ")") })
+	slices.Sort(names)
+	matches, _ := Match(ctx, people, slices.Compact(names))
 	var disabled []string
 	for _, match := range matches {
-		if match.Person.GetDisabled() {
+		if match.Person.GetDisabled() && !slices.Contains(disabled, Describe(match.Person)) {
 			disabled = append(disabled, Describe(match.Person))
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
+	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/billchange"
 	"acquired/cmd/acquired/ledger"
@@ -184,6 +185,20 @@ var listVerb = cli.Verb{
 		"array": "the tasks of this array", "outcome": "only those that succeeded, failed, were cancelled or expired",
 	},
 	Shows: jobColumns,
+	Print: printJobList,
+	Warning: func(ctx context.Context, c *client.Client, _, answer proto.Message) string {
+		return person.DisabledAmong(ctx, c.People, cli.Described(answer.(*pb.JobsResponse).Jobs, submitterOf)...)
+	},
+}
+
+func submitterOf(j *pb.JobDescription) string { return cmp.Or(j.SubmitterNow, j.Submitter) }
+
+func printJobList(w io.Writer, answer proto.Message) {
+	list := proto.CloneOf(answer.(*pb.JobsResponse))
+	for _, j := range list.Jobs {
+		j.Submitter = submitterOf(j)
+	}
+	cli.Answer{Message: list.ProtoReflect(), Shows: jobColumns}.Table(w)
 }
 
 func listCommand(g *cli.Globals) *cobra.Command {
@@ -270,7 +285,7 @@ func printJob(w io.Writer, answer proto.Message) {
 	if j.Exit != 0 {
 		row("status", strconv.Itoa(int(j.Exit)))
 	}
-	row("submitter", cmp.Or(j.SubmitterNow, j.Submitter))
+	row("submitter", submitterOf(j))
 	row("project", j.Project)
 	row("worker", j.Worker)
 	row("submitted", cli.FormatNanos(j.SubmittedUnixNanos))

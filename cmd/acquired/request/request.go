@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
+	"acquired/client"
+	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/endflag"
 	"acquired/fsm/unit"
@@ -141,11 +143,18 @@ var verbs = []cli.Verb{{
 	Print:        printRequests,
 	WholeSeconds: true,
 }, {
-	Method:       pb.Request_Describe_FullMethodName,
-	Use:          "show ID",
-	Short:        "Show a request and everything that it would change",
-	Example:      "  acquired request show 12",
-	Print:        printRequest,
+	Method:  pb.Request_Describe_FullMethodName,
+	Use:     "show ID",
+	Short:   "Show a request and everything that it would change",
+	Example: "  acquired request show 12",
+	Print:   printRequest,
+	Warning: func(ctx context.Context, c *client.Client, _, answer proto.Message) string {
+		r := answer.(*pb.AskedCommand)
+		if r.ClosedUnixNanos == 0 { // its state says that it is suspended
+			return ""
+		}
+		return person.DisabledAmong(ctx, c.People, r.Asker, r.Decider)
+	},
 	WholeSeconds: true,
 }, {
 	Method:  pb.Request_Comment_FullMethodName,

@@ -2,6 +2,7 @@ package slurm
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -12,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
+	"acquired/client"
+	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/billchange"
 	"acquired/cmd/acquired/internal/datehelp"
@@ -55,7 +58,7 @@ You see the jobs of the projects that you may Read.`,
 			"state": "only jobs that are waiting, running, finished or refunded", "job": "only this job or array (12) or task (12_3), of any user",
 		}),
 		Print:   printJobs,
-		Warning: warnOfIgnoredFilters,
+		Warning: warnOfJobs,
 		Hint:    cli.HintVisible,
 	}
 	refundJobs = cli.Verb{
@@ -101,6 +104,17 @@ func jobCommands(g *cli.Globals) []*cobra.Command {
 		verb: moveJobs, req: move, jobs: &move.Jobs, stepSize: &move.StepSize, nextStep: &move.NextStep, wholeArrays: &move.WholeArrays,
 	}
 	return []*cobra.Command{list, refunding.command(g), moving.command(g)}
+}
+
+func warnOfJobs(ctx context.Context, c *client.Client, request, answer proto.Message) string {
+	warning := warnOfIgnoredFilters(ctx, c, request, answer)
+	res := answer.(*pb.SlurmJobsResponse)
+	areOwn := res.User != request.(*pb.SlurmJobsRequest).User
+	if warning != "" || areOwn {
+		return warning
+	}
+	users := cli.Described(res.Jobs, func(j *pb.SlurmJob) string { return cmp.Or(j.UserNow, j.User) })
+	return person.DisabledAmong(ctx, c.People, users...)
 }
 
 func printJobs(w io.Writer, answer proto.Message) {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/client"
+	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/statement"
@@ -49,6 +50,11 @@ the project owes. It requires Read on the project. The console has the same as a
 				}
 				covered.warn(cmd)
 			}
+			var people []string
+			for _, asset := range s.Assets {
+				people = append(people, cli.Described(asset.ByPerson, (*pb.UsageSubtotal).GetName)...)
+			}
+			cli.Warn(cmd, person.DisabledAmong(ctx, c.People, people...))
 			return shownStatement{cli.Answer{Message: s.ProtoReflect()}, s}, nil
 		})
 	}

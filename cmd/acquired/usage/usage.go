@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
+	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
@@ -34,6 +35,9 @@ func reportCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.UsageReportRequest{}
 	verb := report
 	verb.Print = func(w io.Writer, answer proto.Message) { printReport(w, answer, req.By) }
+	verb.Warning = func(ctx context.Context, c *client.Client, _, answer proto.Message) string {
+		return person.DisabledAmong(ctx, c.People, cli.Described(answer.(*pb.UsageReportResponse).Rows, (*pb.UsageRow).GetConsumer)...)
+	}
 	cmd := verb.With(g, req)
 	monthRangeFlags(cmd, &req.FromUnixNanos, &req.UntilUnixNanos)
 	by := cmd.Flags().StringSlice("by", []string{"resource", "metric"}, "group rows by month, day, project, resource, plan, space, consumer, person, instance, metric")
