@@ -102,14 +102,14 @@ func lostAt(tx *command.Tx, caller *command.Caller, ends roleEnds, o command.Ope
 }
 
 // checkRoleEnd is CheckGrantEnd for applying a role to a holder. A temporary administrator may give
-// lasting roles to others, but not to themselves.
+// lasting roles to others, but not to themselves, and not a role that they hold only for a time.
 func (c *changer) checkRoleEnd(holder, role path.Path, end int64) error {
 	tx := c.tx
 	if !hasEnds(tx, &tx.Caller) {
 		return nil
 	}
 	ends := membershipEnds(tx, tx.Caller.Principal)
-	if holder.Covers(tx.Caller.Principal) {
+	if holder.Covers(tx.Caller.Principal) || slices.Contains(timedRoles(tx), role) {
 		ends.addApplied(tx, tx.Caller.Principal)
 	}
 	for _, need := range []command.Need{{Operation: command.ApplyRole, Path: role}, {Operation: command.Admin, Path: holder}} {
@@ -119,6 +119,34 @@ func (c *changer) checkRoleEnd(holder, role path.Path, end int64) error {
 		}
 	}
 	return nil
+}
+
+// CheckOwnGrantEnd refuses access until end, where 0 is never, that the caller takes with a permission from
+// a role that ends earlier. It accepts any grant to somebody else.
+func CheckOwnGrantEnd(tx *command.Tx, grantee path.Path, o command.Operation, p path.Path, end int64) error {
+	if grantee != tx.Caller.Principal || !hasEnds(tx, &tx.Caller) {
+		return nil
+	}
+	if len(timedRoles(tx)) == 0 {
+		return nil
+	}
+	ends := membershipEnds(tx, grantee)
+	ends.addApplied(tx, grantee)
+	return checkEndsBy(end, lostAt(tx, &tx.Caller, ends, o, p), o, p)
+}
+
+// timedRoles returns the roles that the caller holds with an end. Authorization has paid for reading them.
+func timedRoles(tx *command.Tx) (roles []path.Path) {
+	kv.MeterOf(tx).Uncounted(func() {
+		for holder := range tx.Caller.Principal.Ancestors() {
+			for _, applied := range identity.Applied(tx, holder) {
+				if applied.End != 0 && applied.InForce(tx.Time) {
+					roles = append(roles, applied.Role)
+				}
+			}
+		}
+	})
+	return roles
 }
 
 // addApplied adds the ends of a principal's applied roles. Of several grants of a role, the longest counts.

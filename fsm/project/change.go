@@ -87,6 +87,9 @@ func (p *project) appoint(tx *command.Tx, name string) error {
 	if err := acl.CheckGrantEnd(tx, command.Admin, p.path, 0); err != nil {
 		return err
 	}
+	if err := acl.CheckOwnGrantEnd(tx, next, command.Admin, p.path, 0); err != nil {
+		return err
+	}
 	var roles []acl.RoleChange
 	m := membershipOf(tx, next, p.path)
 	if m.bindsCallerFormat4(tx) {

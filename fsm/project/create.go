@@ -79,6 +79,9 @@ func create(tx *command.Tx, req *pb.CreateProjectRequest) (*pb.CreateProjectResp
 	}
 	roles := []acl.RoleChange{{Principal: first, Role: role(p, manager)}}
 	for _, one := range people {
+		if err := acl.CheckOwnGrantEnd(tx, one, command.Write, p.Parent(), end); err != nil {
+			return nil, err
+		}
 		startMembership(tx, one, p, end)
 		roles = append(roles, acl.RoleChange{Principal: one, Role: role(p, member)})
 	}

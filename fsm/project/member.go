@@ -47,6 +47,9 @@ func addMember(tx *command.Tx, req *pb.AddMemberRequest) (*pb.AddMemberResponse,
 	if err != nil {
 		return nil, err
 	}
+	if err := acl.CheckOwnGrantEnd(tx, one[0], command.Admin, p, end); err != nil {
+		return nil, err
+	}
 	if err := of.join(tx, one[0], end); err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/kv"
@@ -98,6 +99,9 @@ func addMembers(tx *command.Tx, req *pb.AddMembersRequest) (*pb.AddMembersRespon
 		}
 		switch principal := found[0]; {
 		case !isMember(tx, principal, p):
+			if err := acl.CheckOwnGrantEnd(tx, principal, command.Admin, p, end); err != nil {
+				return nil, err
+			}
 			if err := of.join(tx, principal, end); err != nil {
 				return nil, fault.KindOf(err).New("cannot add %s: %v", principal, err).With("path", string(principal))
 			}
@@ -107,6 +111,9 @@ func addMembers(tx *command.Tx, req *pb.AddMembersRequest) (*pb.AddMembersRespon
 			added[end] = append(added[end], principal)
 			res.Added++
 		case extend(tx, principal, p, one.EndUnixNanos):
+			if err := acl.CheckOwnGrantEnd(tx, principal, command.Admin, p, end); err != nil {
+				return nil, err
+			}
 			res.Extended++
 		default:
 			res.Unchanged++

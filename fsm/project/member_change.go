@@ -76,6 +76,9 @@ func changeMember(tx *command.Tx, req *pb.ChangeMemberRequest) (*pb.ChangeMember
 		if err := acl.CheckGrantEnd(tx, command.Admin, p, m.end); err != nil {
 			return nil, err
 		}
+		if err := acl.CheckOwnGrantEnd(tx, principal, command.Admin, p, m.end); err != nil {
+			return nil, err
+		}
 		m.through = selfGrantedThrough(tx, principal, p)
 	}
 	if req.Deputy != nil && *req.Deputy != m.deputy {
