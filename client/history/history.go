@@ -117,8 +117,9 @@ func ReviewStatus(row *pb.AccessReviewRow) string {
 	if row.Grant.GetDeputy() {
 		return strings.TrimSuffix("deputy, "+status, ", ")
 	}
+	granted := row.Grant.GetGranted()
 	kind, backers := row.Delegated.GetKind(), strings.Join(row.Delegated.GetBy(), " ")
-	if kind != "share" && kind != "link" || backers == row.Grant.GetGranted().GetBy() {
+	if kind != "share" && kind != "link" || backers == granted.GetBy() || backers == author(granted) {
 		return status
 	}
 	if status != "" {

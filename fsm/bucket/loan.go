@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/internal/userlimit"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
@@ -286,7 +287,7 @@ func lent(v *command.Reading, req *pb.LentRequest) (*pb.LentResponse, error) {
 			break
 		}
 		res.Loans = append(res.Loans, &pb.DatasetLoan{
-			Principal: names.Of(l.borrower.Current(v)), Operations: l.operations, AccessKeyId: l.accessKeyID, Urls: l.urls,
+			Principal: past.Author(v, names, l.borrower), Operations: l.operations, AccessKeyId: l.accessKeyID, Urls: l.urls,
 			IssuedUnixNanos: l.issued, ExpiresUnixNanos: l.expires,
 		})
 	}

@@ -103,7 +103,7 @@ func listTrash(v *command.Reading, req *pb.DrivePageRequest) (*pb.DriveTrashResp
 		}
 		gone := it.removal
 		res.Entries = append(res.Entries, &pb.TrashEntry{
-			Id: gone.id.String(), Path: string(d.path) + "/" + gone.path, Size: it.tally.bytes, Files: it.tally.files, By: describe.who(gone.by),
+			Id: gone.id.String(), Path: string(d.path) + "/" + gone.path, Size: it.tally.bytes, Files: it.tally.files, By: describe.author(gone.by),
 			RemovedUnixNanos: gone.at, ExpiresUnixNanos: max(gone.due, d.trashExpiry(gone.at)),
 		})
 	}

@@ -268,6 +268,14 @@ func (d describer) who(ref tree.Ref) string {
 	return d.names.Of(ref.Current(d.r))
 }
 
+// author is who for a query whose answer has no field for whoNow.
+func (d describer) author(ref tree.Ref) string {
+	if d.whoNow(ref) == "" {
+		return d.who(ref)
+	}
+	return past.Author(d.r, d.names, ref)
+}
+
 // whoNow is empty in the response of a command, which is stored.
 func (d describer) whoNow(ref tree.Ref) string {
 	if _, isCommand := d.r.(*command.Tx); isCommand || d.names == nil || ref.Born == 0 {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/kv"
 	pb "acquired/proto/acquired/v1"
 )
@@ -16,7 +17,7 @@ func listPeriods(v *command.Reading, _ *pb.PeriodsRequest) (*pb.PeriodsResponse,
 	res, told := &pb.PeriodsResponse{}, namesFor(v)
 	for p := range periods.All(v) {
 		res.Periods = append(res.Periods, &pb.Period{
-			Name: p.name, UntilUnixNanos: p.until, Index: p.index, UnixNanos: p.time, Principal: told.Of(p.principal),
+			Name: p.name, UntilUnixNanos: p.until, Index: p.index, UnixNanos: p.time, Principal: past.AuthorAt(v, told.Names, p.principal, p.time),
 		})
 	}
 	slices.Reverse(res.Periods) // the newest is first in the table

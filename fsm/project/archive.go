@@ -4,6 +4,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/internal/admission"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -131,7 +132,7 @@ func describeArchival(r kv.Reader, told *acl.Names, p path.Path, shown *pb.Proje
 	}
 	nearest := marks[0]
 	shown.ArchivedUnixNanos = nearest.at
-	shown.ArchivedBy = told.Of(nearest.by.Current(r))
+	shown.ArchivedBy = past.Author(r, told, nearest.by)
 	if nearest.project != p {
 		shown.ArchivedWith = told.Of(nearest.project)
 	}

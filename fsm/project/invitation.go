@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/kv"
 	"acquired/fsm/notify"
 	"acquired/fsm/path"
@@ -263,6 +264,12 @@ func (i invitation) grant(tx *command.Tx, principal path.Path) error {
 		return nil
 	}
 	m.end, m.inviter, m.through = end, i.inviter, ""
+	if inviter.Principal == principal && !i.byOperator {
+		if err := acl.CheckOwnGrantEnd(tx, principal, command.Admin, i.project, end); err != nil {
+			return err
+		}
+		m.through = selfGrantedThrough(tx, principal, i.project)
+	}
 	m.store(tx)
 	return nil
 }
@@ -301,8 +308,9 @@ func listInvitations(v *command.Reading, req *pb.InvitationsRequest) (*pb.Invita
 	res, told := &pb.InvitationsResponse{}, acl.NamesFor(v, &v.Caller, v.Time)
 	for open := range invitationsIn.Scan(v, p, nil, false) {
 		shown := open.describe(v)
-		if inviter := path.Path(shown.InvitedBy); !told.Known(inviter) {
-			shown.InvitedBy, shown.InvitedByName = told.Of(inviter), ""
+		shown.InvitedBy = past.Author(v, told, open.inviter)
+		if !told.Known(open.inviter.Current(v)) {
+			shown.InvitedByName = ""
 		}
 		res.Invitations = append(res.Invitations, shown)
 	}

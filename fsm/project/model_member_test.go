@@ -198,7 +198,7 @@ func (r *run) memberStep(t *rapid.T) {
 			if limit := w.limitOf(one.inviter, one.project); later(one.end, limit) {
 				one.end = limit
 			}
-			of.admit(other, one.end, false)
+			of.admit(other, one.end, w.grantsSelf(one.inviter, other, one.project))
 		}
 	case "wait":
 		want = ""

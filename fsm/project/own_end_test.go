@@ -89,7 +89,7 @@ func TestNothingOutlastsADeputy(t *testing.T) {
 			fsmtest.Must(prof, project.Create, &pb.CreateProjectRequest{Path: projects[1], Manager: "/user/prof"})
 		}
 		for range 12 * (seed % 2) {
-			step(random.IntN(6), student, student, pick(random, projects[1:]...))
+			step(pick(random, 0, 1, 2, 3, 4, 5, 7), student, student, pick(random, projects[1:]...))
 		}
 		fsmtest.Must(prof, project.ChangeMember, &pb.ChangeMemberRequest{Project: course, Principal: student, EndUnixNanos: &last})
 		for range 60 {
@@ -149,6 +149,41 @@ func TestRolesPayersAndCertificatesEndWithTheirGrantor(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestTemporaryAdministratorKeepsNothing(t *testing.T) {
+	t.Parallel()
+	m, _, standIn := newCourse(t)
+	last := m.Position().Time + calendar.Day
+	until := func(name path.Path, end int64) *pb.Annotation {
+		a := fsmtest.AppliedRole(name)
+		a.EndUnixNanos = end
+		return a
+	}
+	m.Principal("/user/friend")
+	m.Leaf("/role/data")
+	m.Clause("/user", command.Admin, "/role/cloudadmin")
+	m.Clause("/role", command.ApplyRole, "/role/cloudadmin")
+	m.Annotate(student, until("/role/cloudadmin", last))
+
+	_, created := fsmtest.Do(standIn, project.Create, &pb.CreateProjectRequest{Path: course + "/own", Manager: student})
+	_, joined := fsmtest.Do(standIn, project.AddMember, &pb.AddMemberRequest{Project: course, Principal: student})
+	_, listed := fsmtest.Do(standIn, project.AddMembers, &pb.AddMembersRequest{Project: course, Members: []*pb.NewMember{{Principal: student}}})
+	_, deputized := fsmtest.Do(standIn, project.ChangeMember, &pb.ChangeMemberRequest{Project: course, Principal: student, Deputy: new(true)})
+	_, appointed := fsmtest.Do(standIn, project.Change, &pb.ChangeProjectRequest{Path: course, Manager: student})
+	_, passedOn := fsmtest.Do(standIn, acl.Change, annotating("/user/friend", until("/role/cloudadmin", 0)))
+	invited := inviteAndAccept(standIn, standIn, course, 0)
+	fsmtest.Must(standIn, project.AddMember, &pb.AddMemberRequest{Project: course, Principal: student, EndUnixNanos: last})
+	_, extended := fsmtest.Do(standIn, project.AddMembers, &pb.AddMembersRequest{Project: course, Members: []*pb.NewMember{{Principal: student, EndUnixNanos: last + 1}}})
+	for i, err := range []error{created, joined, listed, deputized, appointed, passedOn, invited, extended} {
+		if fault.KindOf(err) != fault.Conflict {
+			t.Errorf("grant %d: got %v, want a conflict", i, err)
+		}
+	}
+
+	// The office's work for other people lasts.
+	fsmtest.Must(standIn, project.Create, &pb.CreateProjectRequest{Path: course + "/other", Manager: "/user/friend"})
+	fsmtest.Must(standIn, acl.Change, annotating("/user/friend", until("/role/data", 0)))
 }
 
 func TestReviewsShowTheTermsOfTheirTime(t *testing.T) {

@@ -81,6 +81,7 @@ func approve(tx *command.Tx, req *pb.ApproveRequestRequest) (*pb.ApproveRequestR
 		return nil, o.err
 	}
 	r.auditApproval(tx)
+	r.recordRenewal(tx, o.answer)
 	return r.endApproved(tx, o.answer)
 }
 

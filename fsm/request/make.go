@@ -132,7 +132,7 @@ func ask(tx *command.Tx, req *pb.MakeRequestRequest) (*pb.MakeRequestResponse, e
 		return nil, fault.Exhausted.New("there are %d requests, which is the most; those that ended are forgotten after %d days", c.kept, int64(keptAge/day))
 	}
 	if c.archived >= maxArchived {
-		return nil, fault.Exhausted.New("%d decided requests are kept, which is the limit: an administrator must shorten the retention of the history", c.archived)
+		return nil, fault.Exhausted.New("%d closed requests are kept, which is the limit: an administrator must shorten the retention of the history", c.archived)
 	}
 	c.kept++
 	counts.Put(tx.Tx, c)

@@ -85,6 +85,7 @@ func (v *reader) describe(r *request) *pb.AskedCommand {
 
 // explain adds what people read: names, the headline, amounts and comments.
 func (v *reader) explain(res *pb.AskedCommand, r *request, req proto.Message) {
+	r.fillRenewal(req)
 	amount, end := amendable(req)
 	if amount != nil {
 		res.Amount = *amount
@@ -95,7 +96,7 @@ func (v *reader) explain(res *pb.AskedCommand, r *request, req proto.Message) {
 	res.ApprovedAmount, res.ApprovedEndUnixNanos = r.amendment.amount, r.amendment.end
 	words := explain.New(v.Reading, v.told)
 	res.AskerName = words.Name(past.Show(v, v.told, r.asker))
-	words.Explain(res, req)
+	words.Explain(res, req, r.targets.nodes)
 	res.DeciderName = words.Name(past.Show(v, v.told, r.decider))
 	for _, c := range r.comments {
 		author, name := v.nameOf(c.author), words.Name(past.Show(v, v.told, c.author))
@@ -106,7 +107,7 @@ func (v *reader) explain(res *pb.AskedCommand, r *request, req proto.Message) {
 // Amendment returns what the approver of a request changed, in words, or "".
 func Amendment(v *command.Reading, r *pb.AskedCommand) string { return explain.Decision(v, r) }
 
-func (v *reader) nameOf(who tree.Ref) string { return v.told.Of(who.Current(v)) }
+func (v *reader) nameOf(who tree.Ref) string { return past.Author(v, v.told, who) }
 
 func (v *reader) summary(r *request, req proto.Message) []string {
 	t := r.targets

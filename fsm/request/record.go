@@ -1,7 +1,10 @@
 package request
 
 import (
+	"cmp"
 	"slices"
+
+	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
@@ -20,6 +23,8 @@ const (
 	// recordFormat is the first format that archives decisions, and sends reminders.
 	recordFormat = 5
 	maxArchived  = 1_000_000
+	// minRecordedWait and the limit on open requests bound what one asker adds to the archive.
+	minRecordedWait = 7 * day
 )
 
 // archive lists the archived requests by the time at which they closed.
@@ -33,14 +38,43 @@ func (r *request) closedAt() int64 {
 	return r.until - keptAge
 }
 
-// isDecision leaves out what askers can close themselves, so that nobody can fill the archive alone.
-func (r *request) isDecision() bool {
-	return (r.state == approved || r.state == denied) && !samePerson(r.asker, r.decider)
+// isRecord reports whether somebody else has answered the request, or it has waited in vain. It leaves out
+// what askers can open and close at any rate, so that nobody can fill the archive alone.
+func (r *request) isRecord() bool {
+	isQuestion := func(c comment) bool { return !samePerson(r.asker, c.author) }
+	switch {
+	case r.state == open:
+		return false
+	case slices.ContainsFunc(r.comments, isQuestion):
+		return true
+	case r.state == approved || r.state == denied:
+		return !samePerson(r.asker, r.decider)
+	}
+	return r.state != revoked && r.closedAt()-r.asked >= minRecordedWait
 }
 
-// retire archives a decision, and deletes any other request.
+// recordRenewal keeps the amount and the end from the answer to a renewal.
+func (r *request) recordRenewal(tx *command.Tx, answer proto.Message) {
+	granted, ok := answer.(*pb.AllocationResponse)
+	if ok && tx.Format >= recordFormat && r.kind == string(proto.MessageName(&pb.RenewAllocationRequest{})) {
+		r.renewal = amendment{amount: granted.Allocation.GetGranted(), end: granted.Allocation.GetEndUnixNanos()}
+	}
+}
+
+// fillRenewal adds the defaults with which a renewal was approved to its command.
+func (r *request) fillRenewal(req proto.Message) {
+	renew, ok := req.(*pb.RenewAllocationRequest)
+	if ok && r.amendment.amount == "" {
+		renew.Amount = cmp.Or(renew.Amount, r.renewal.amount)
+	}
+	if ok && r.amendment.end == 0 {
+		renew.EndUnixNanos = cmp.Or(renew.EndUnixNanos, r.renewal.end)
+	}
+}
+
+// retire archives a record, and deletes any other request.
 func (r request) retire(tx *command.Tx) {
-	if tx.Format < recordFormat || !r.isDecision() {
+	if tx.Format < recordFormat || !r.isRecord() {
 		r.forget(tx)
 		return
 	}

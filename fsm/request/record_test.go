@@ -2,6 +2,7 @@ package request_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"acquired/fsm/calendar"
@@ -10,8 +11,10 @@ import (
 	"acquired/fsm/internal/history"
 	"acquired/fsm/notify"
 	"acquired/fsm/notify/notifytest"
+	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/request"
+	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -107,5 +110,51 @@ func TestAnOpenRequestGetsOneReminder(t *testing.T) {
 		if !slices.Equal(got, want) {
 			t.Errorf("day %d: reminders of %v, want %v", day, got, want)
 		}
+	}
+}
+
+func TestRequestsThatWaitedInVainAreRecords(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	mistake, questioned, givenUp, expired := w.pay("a"), w.pay("b"), w.pay("c"), w.pay("d")
+	fsmtest.Must(w.boss, request.Comment, &pb.CommentOnRequestRequest{Id: questioned, Text: "What for?"})
+	for _, id := range []string{mistake, questioned, givenUp} {
+		fsmtest.Must(w.clerk, request.Withdraw, &pb.WithdrawRequestRequest{Id: id})
+		w.passDays(4)
+	}
+	w.passDays(30)
+	w.passDays(1000)
+	if got, want := w.closed(w.clerk, ""), []string{expired, givenUp, questioned}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestRecordNamesNoNamesake(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	fsmtest.Must(w.Operator, project.Create, &pb.CreateProjectRequest{Path: "/project/lab", Manager: "/user/boss", Members: []string{"/user/clerk"}})
+	id := fsmtest.Must(w.clerk, request.Make, w.wish(&pb.AddMemberRequest{Project: "/project/lab", Principal: "/user/stranger"})).Id
+	fsmtest.Must(w.Operator, request.Deny, &pb.DenyRequestRequest{Id: id})
+	for _, p := range []path.Path{"/user/clerk", "/user/stranger"} {
+		w.Remove(p)
+		w.Principal(p)
+	}
+	shown, err := fsmtest.Ask(w.Operator, request.Describe, &pb.DescribeRequestRequest{Id: id})
+	if shown.GetAsker() != "/user/clerk (removed)" || !strings.Contains(shown.Headline, "add stranger (removed) to") {
+		t.Errorf("got %v and %v, want both people marked as removed", shown, err)
+	}
+}
+
+func TestRecordOfARenewalKeepsWhatWasGranted(t *testing.T) {
+	t.Parallel()
+	c := newCentre(t)
+	id := fsmtest.Must(c.clerk, request.Make, c.wish(&pb.RenewAllocationRequest{Allocation: "1"})).Id
+	asked, _ := fsmtest.Ask(c.clerk, request.Describe, &pb.DescribeRequestRequest{Id: id})
+	fsmtest.Must(c.boss, request.Approve, &pb.ApproveRequestRequest{Id: id})
+	fsmtest.Must(c.boss, usage.ChangeAllocation, &pb.ChangeAllocationRequest{Allocation: "1", Add: "7"})
+	c.passDays(1000)
+	kept, err := fsmtest.Ask(c.clerk, request.Describe, &pb.DescribeRequestRequest{Id: id})
+	if kept.GetEndUnixNanos() != asked.EndUnixNanos || !strings.Contains(kept.Headline, "with 500,000 USD until") {
+		t.Errorf("got %v and %v, want the amount and the end of %v", kept, err, asked)
 	}
 }

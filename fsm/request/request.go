@@ -94,23 +94,26 @@ type request struct {
 	// Since format 5, retire sets these. project saves lists the work of findProject.
 	project  tree.Ref
 	archived bool
+	// renewal is what an approved renewal granted, because its defaults change with the allocation.
+	renewal amendment
 }
 
 func (r *request) fields(f kv.Fields) kv.Fields {
 	f = r.asker.Fields(f.Uint(&r.number, (*uint64)(&r.state))).Text(&r.kind).Bytes(&r.message)
 	f = f.Text(&r.reason).Int(&r.asked, &r.until).Path(&r.decider.Path).Text(&r.answer)
-	if f.End(r.decider.Born == 0 && r.targets.index == 0 && !r.archived) {
+	fitsFormat4 := !r.archived && r.renewal == amendment{}
+	if f.End(r.decider.Born == 0 && r.targets.index == 0 && fitsFormat4) {
 		return f
 	}
 	f = kv.List(f.Uint(&r.decider.Born), &r.vouchers, identity.MaxActors, (*tree.Ref).Fields)
-	if f = r.targets.fields(f); f.End(r.twin == 0 && len(r.comments) == 0 && r.amendment == amendment{} && !r.archived) {
+	if f = r.targets.fields(f); f.End(r.twin == 0 && len(r.comments) == 0 && r.amendment == amendment{} && fitsFormat4) {
 		return f
 	}
 	f = kv.List(f.Uint(&r.twin), &r.comments, 2*maxComments, (*comment).fields)
-	if f = f.Text(&r.amendment.amount).Int(&r.amendment.end); f.End(!r.archived) {
+	if f = f.Text(&r.amendment.amount).Int(&r.amendment.end); f.End(fitsFormat4) {
 		return f
 	}
-	return f.With(r.project.Fields).Bool(&r.archived)
+	return f.With(r.project.Fields).Bool(&r.archived).Text(&r.renewal.amount).Int(&r.renewal.end)
 }
 
 var requests = kv.NewTable(&Schema, "request/request", (*request).fields, func(r request) number { return number(r.number) }, 0)
@@ -205,6 +208,9 @@ func (r request) end(tx *command.Tx, as state) {
 
 // forget deletes the request.
 func (r *request) forget(tx *command.Tx) {
+	if tx.Format >= recordFormat && r.state == open { // its asker was revoked
+		lapses.Delete(tx.Tx, lapseKey(r.reminder()))
+	}
 	lapses.Delete(tx.Tx, lapseKey{r.until, r.number})
 	requests.Delete(tx.Tx, number(r.number))
 	c, _ := counts.Get(tx, theCount)

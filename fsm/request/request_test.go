@@ -177,8 +177,11 @@ func TestRequestsEnd(t *testing.T) {
 	}
 	w.Wait(90 * 24 * 3600 * 1e9)
 	fsmtest.Must(w.Operator, ledger.CreateAsset, &pb.CreateAssetRequest{Code: "LATER"})
-	_, err = fsmtest.Ask(w.clerk, request.Describe, &pb.DescribeRequestRequest{Id: third})
+	_, err = fsmtest.Ask(w.clerk, request.Describe, &pb.DescribeRequestRequest{Id: second})
 	w.want("describe after 90 days", err, fault.NotFound, "no request")
+	w.passDays(4000)
+	_, err = fsmtest.Ask(w.clerk, request.Describe, &pb.DescribeRequestRequest{Id: third})
+	w.want("describe a record after the history's retention", err, fault.NotFound, "no request")
 }
 
 // TestWhoSeesRequests: the asker, and who could approve.

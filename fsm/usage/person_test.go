@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/path"
 	"acquired/fsm/usage"
@@ -126,4 +127,23 @@ func TestInstanceStopsAfterItsConsumerHasLeft(t *testing.T) {
 		wantText(t, "the shares of the "+function, e.sharesOfMarch(), "/user/left0 24.00\n")
 		e.verify()
 	}
+}
+
+func TestVoidStaysWithItsAuthor(t *testing.T) {
+	t.Parallel()
+	e := withSlurm(newEstate(t))
+	e.join(physics, "/user/bo")
+	e.connect(e.runNow(1, "cy", 1))
+	bo := e.As(command.Caller{Principal: "/user/bo", Operator: true, Method: command.ByCertificate, Issued: e.Position().Time})
+	fsmtest.Must(bo, usage.RefundSlurmJobs, &pb.RefundSlurmJobsRequest{Jobs: []string{"1"}, Reason: "a hang"})
+	wantAuthor := func(want string) {
+		t.Helper()
+		wantText(t, "the author", ask(e, e.Operator, usage.Records, &pb.UsageRecordsRequest{Project: physics, Voided: true}).Records[0].VoidedBy, want)
+	}
+	e.rename("/user/bo", "left")
+	wantAuthor("/user/bo")
+	e.join(physics, "/user/bo")
+	wantAuthor("/user/left")
+	e.Remove("/user/left")
+	wantAuthor("/user/left (removed)")
 }

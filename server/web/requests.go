@@ -200,3 +200,6 @@ func answerRequest(v *visit) error {
 	}
 	return v.confirm(done, next)
 }
+
+// AskerIsRemoved reports whether the asker's path leads to somebody else by now.
+func (p requestPage) AskerIsRemoved() bool { return isFormerName(p.Asker) }

@@ -4687,8 +4687,8 @@ class LedgerService(Service):
         account: Only commands that changed this account, or moved or tried to move its money. With "all",
         the lines that concern this path, also under its former names.
 
-        principal: Only this principal's commands, also under its former names. If nobody has the path, those
-        of all who had it.
+        principal: Only this principal's commands, also under its former names. Those of earlier holders of
+        the path are included, and marked with principal_now.
 
         limit: At most 1000; 0 means 100.
 
@@ -4739,8 +4739,8 @@ class LedgerService(Service):
         account: Only commands that changed this account, or moved or tried to move its money. With "all",
         the lines that concern this path, also under its former names.
 
-        principal: Only this principal's commands, also under its former names. If nobody has the path, those
-        of all who had it.
+        principal: Only this principal's commands, also under its former names. Those of earlier holders of
+        the path are included, and marked with principal_now.
 
         limit: At most 1000; 0 means 100.
 
@@ -6238,8 +6238,8 @@ class RequestService(Service):
         id: str = "",
         timeout: t.Optional[float] = None,
     ) -> m.AskedCommand:
-        """Describe returns a request that the caller may see. An approved or denied request is kept for as long
-        as the history of permissions, and any other for 90 days after it closes.
+        """Describe returns a request that the caller may see. It is kept for as long as the history of
+        permissions if an approver answered it or it waited for a week, and otherwise for 90 days.
         """
         return self._call(m.AskedCommand, "request/describe", {
             "id": id,

@@ -4732,8 +4732,8 @@ class AuditRequest:
     that concern this path, also under its former names.
     """
     principal: str = ""
-    """Only this principal's commands, also under its former names. If nobody has the path, those of all who
-    had it.
+    """Only this principal's commands, also under its former names. Those of earlier holders of the path are
+    included, and marked with principal_now.
     """
     from_unix_nanos: int = 0
     until_unix_nanos: int = 0

@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/notify"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
@@ -27,6 +28,8 @@ type Explainer struct {
 	names *acl.Names
 	// res is the request at hand.
 	res *pb.AskedCommand
+	// targets are the nodes that the request named when it was made.
+	targets []tree.Ref
 }
 
 // New returns an Explainer for the caller of a query.
@@ -34,8 +37,8 @@ func New(v *command.Reading, names *acl.Names) *Explainer { return &Explainer{v:
 
 // Explain adds the headline, project, asset and resource to a request that has its asker's name and summary.
 // One that has not ended also gets its changes and warnings. A renewal that is no longer possible becomes outdated.
-func (e *Explainer) Explain(res *pb.AskedCommand, req proto.Message) {
-	e.res = res
+func (e *Explainer) Explain(res *pb.AskedCommand, req proto.Message, targets []tree.Ref) {
+	e.res, e.targets = res, targets
 	wish := e.wish(req)
 	if wish == "" && len(res.Summary) > 0 {
 		wish = "to " + e.withNames(res.Summary[0])
@@ -141,6 +144,18 @@ func (e *Explainer) Name(principal string) string {
 	return cmp.Or(name, login)
 }
 
+// nameInRequest is Name for whoever had a path when the request was made.
+func (e *Explainer) nameInRequest(principal string) string {
+	if p, ok := e.visible(principal); ok {
+		for _, target := range e.targets {
+			if target.Path == p {
+				return e.Name(past.Show(e.v, e.names, target))
+			}
+		}
+	}
+	return e.Name(principal)
+}
+
 // title returns a project's title or, if the reader may not View it, its path.
 func (e *Explainer) title(at string) string {
 	return cmp.Or(query(e.v, project.Describe, &pb.DescribeProjectRequest{Path: at}).GetTitle(), at)
@@ -155,7 +170,7 @@ func (e *Explainer) withNames(line string) string {
 		case ok && tree.IsProject(p):
 			words[i] = e.title(bare) + word[len(bare):]
 		case ok && identity.IsPrincipal(tree.Find(e.v, p)):
-			words[i] = e.Name(bare) + word[len(bare):]
+			words[i] = e.nameInRequest(bare) + word[len(bare):]
 		}
 	}
 	return strings.Join(words, " ")

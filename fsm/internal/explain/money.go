@@ -161,6 +161,12 @@ func (e *Explainer) renew(c *pb.RenewAllocationRequest) string {
 	}
 	wish := "to renew the allocation of " + e.title(a.Project)
 	if !e.isOpen() && (c.Amount == "" || c.EndUnixNanos == 0) { // the defaults may have changed since
+		if c.Amount != "" {
+			wish += " with " + e.amount(c.Amount)
+		}
+		if c.EndUnixNanos != 0 {
+			wish += " until " + lastDay(c.EndUnixNanos)
+		}
 		return wish
 	}
 	if err := usage.CheckRenewable(e.v, a.Id); err != nil && e.isOpen() {
@@ -224,7 +230,7 @@ func (e *Explainer) moveEnd(before, after int64) string {
 	e.change("Last day", lastDay(before), lastDay(after))
 	switch {
 	case !e.isOpen():
-		return "an end on " + lastDay(after)
+		return "a new last day of " + lastDay(after)
 	case after < before:
 		e.warn("this shortens the allocation: its last day would be " + lastDay(after) + " instead of " + lastDay(before))
 		return "an earlier end on " + lastDay(after)

@@ -24,10 +24,10 @@ func (e *Explainer) createProject(c *pb.CreateProjectRequest) string {
 	e.setProject(c.Path)
 	e.change("Short name", "", strings.TrimPrefix(c.Path, string(tree.Projects)+"/"))
 	e.change("Description", "", c.Description)
-	e.change("Manager", "", e.Name(c.Manager))
+	e.change("Manager", "", e.nameInRequest(c.Manager))
 	var members []string
 	for _, member := range c.Members {
-		members = append(members, e.Name(member))
+		members = append(members, e.nameInRequest(member))
 	}
 	e.change("Members", "", strings.Join(members, ", "))
 	for _, item := range c.Claims {
@@ -35,7 +35,7 @@ func (e *Explainer) createProject(c *pb.CreateProjectRequest) string {
 	}
 	e.changeFields(nil, c.Fields)
 	if c.Manager != e.res.Asker {
-		wish += ", managed by " + e.Name(c.Manager) + ","
+		wish += ", managed by " + e.nameInRequest(c.Manager) + ","
 	}
 	if c.Allocation != nil {
 		wish += " with " + e.newAllocation(e.withPoolResources(c.Allocation))
@@ -88,7 +88,7 @@ func (e *Explainer) changeProject(c *pb.ChangeProjectRequest) string {
 		e.change("Description", now.Description, *c.Description)
 	}
 	if c.Manager != "" && c.Manager != now.Manager {
-		e.res.Changes = append(e.res.Changes, &pb.RequestedChange{What: "Manager", Before: e.Name(now.Manager), After: e.Name(c.Manager)})
+		e.res.Changes = append(e.res.Changes, &pb.RequestedChange{What: "Manager", Before: e.Name(now.Manager), After: e.nameInRequest(c.Manager)})
 	}
 	if e.changeFields(now.Fields, c.Fields); len(e.res.Changes) == 0 {
 		return ""
@@ -110,7 +110,7 @@ func (e *Explainer) setContact(c *pb.SetContactRequest) string {
 	if len(e.res.Changes) == 0 || c.Digest != nil {
 		return ""
 	}
-	return "to change " + e.changedValues() + " of " + e.Name(c.Principal)
+	return "to change " + e.changedValues() + " of " + e.nameInRequest(c.Principal)
 }
 
 // quantity writes a value of a request's amount, with its asset or the unit of its resource.

@@ -59,6 +59,28 @@ func IfRemoved(r kv.Reader, told *acl.Names, person tree.Ref) string {
 	return Now(r, told, person)
 }
 
+// Author is for a field that has no companion for Now. It follows renames, and marks a removed person only
+// once her path is somebody else's.
+func Author(r kv.Reader, told *acl.Names, person tree.Ref) string {
+	person.Path = person.Current(r)
+	return unlessTaken(r, told, person)
+}
+
+// AuthorAt is Author for a path that was stored without an id. That path stays until somebody else has it.
+func AuthorAt(v *command.Reading, told *acl.Names, p path.Path, nanos int64) string {
+	if p == "" || tree.Find(v, p) == nil {
+		return told.Of(p)
+	}
+	return unlessTaken(v, told, At(v, p, nanos))
+}
+
+func unlessTaken(r kv.Reader, told *acl.Names, person tree.Ref) string {
+	if person.Born == 0 || tree.Find(r, person.Path) == nil {
+		return told.Of(person.Path)
+	}
+	return Show(r, told, person)
+}
+
 // At returns who had a path at a log time. Before the history of permissions starts, that is its oldest known holder.
 func At(v *command.Reading, p path.Path, nanos int64) tree.Ref {
 	if !identity.IsPrincipalPath(p) {

@@ -57,8 +57,8 @@ type RequestClient interface {
 	SetPolicy(ctx context.Context, in *SetRequestPolicyRequest, opts ...grpc.CallOption) (*SetRequestPolicyResponse, error)
 	// Policy returns those rules, and the pools that the caller may View. Requires no permission.
 	Policy(ctx context.Context, in *RequestPolicyRequest, opts ...grpc.CallOption) (*RequestPolicy, error)
-	// Describe returns a request that the caller may see. An approved or denied request is kept for as
-	// long as the history of permissions, and any other for 90 days after it closes.
+	// Describe returns a request that the caller may see. It is kept for as long as the history of
+	// permissions if an approver answered it or it waited for a week, and otherwise for 90 days.
 	Describe(ctx context.Context, in *DescribeRequestRequest, opts ...grpc.CallOption) (*AskedCommand, error)
 	// Requests lists the requests of the caller and the open ones that the caller could approve,
 	// the oldest first.
@@ -190,8 +190,8 @@ type RequestServer interface {
 	SetPolicy(context.Context, *SetRequestPolicyRequest) (*SetRequestPolicyResponse, error)
 	// Policy returns those rules, and the pools that the caller may View. Requires no permission.
 	Policy(context.Context, *RequestPolicyRequest) (*RequestPolicy, error)
-	// Describe returns a request that the caller may see. An approved or denied request is kept for as
-	// long as the history of permissions, and any other for 90 days after it closes.
+	// Describe returns a request that the caller may see. It is kept for as long as the history of
+	// permissions if an approver answered it or it waited for a week, and otherwise for 90 days.
 	Describe(context.Context, *DescribeRequestRequest) (*AskedCommand, error)
 	// Requests lists the requests of the caller and the open ones that the caller could approve,
 	// the oldest first.

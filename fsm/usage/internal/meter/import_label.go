@@ -6,6 +6,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
@@ -207,7 +208,7 @@ func listImports(v *command.Reading, req *pb.UsageImportsRequest) (*pb.UsageImpo
 		shown := &pb.UsageImport{
 			Name:             x.key.name,
 			File:             x.file,
-			By:               told.Of(x.by.Current(v)),
+			By:               past.Author(v, told, x.by),
 			StartedUnixNanos: x.started,
 			Counted:          x.counted,
 			State:            outcomeCounted,

@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/past"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
@@ -63,7 +64,9 @@ func listRecords(v *command.Reading, req *pb.UsageRecordsRequest) (*pb.UsageReco
 			continue
 		}
 		if (in.Resource == "" || s.ResourcePath == in.Resource) && (s.IsReadable(reads, s.PlanKey()) || r.SentByCaller(v)) {
-			res.Records = append(res.Records, r.Describe(v, &s, told))
+			shown := r.Describe(v, &s, told)
+			shown.VoidedBy = past.AuthorAt(v, told, r.Void.By, r.Void.When)
+			res.Records = append(res.Records, shown)
 		}
 	}
 	if len(res.Records) == 0 && req.Cursor == "" {
