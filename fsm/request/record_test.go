@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/claim"
 	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/internal/history"
@@ -156,5 +157,20 @@ func TestRecordOfARenewalKeepsWhatWasGranted(t *testing.T) {
 	kept, err := fsmtest.Ask(c.clerk, request.Describe, &pb.DescribeRequestRequest{Id: id})
 	if kept.GetEndUnixNanos() != asked.EndUnixNanos || !strings.Contains(kept.Headline, "with 500,000 USD until") {
 		t.Errorf("got %v and %v, want the amount and the end of %v", kept, err, asked)
+	}
+}
+
+func TestIncreaseNamesOneOfSeveralResources(t *testing.T) {
+	t.Parallel()
+	c := newCentre(t)
+	fsmtest.Must(c.Operator, claim.PutResource, &pb.PutResourceRequest{Path: "/resource/batch"})
+	second := c.grant("10")
+	second.Project = climate
+	second.Resources = []string{"/resource/batch"}
+	granted := fsmtest.Must(c.Operator, usage.GrantAllocation, second).Allocation
+	id := fsmtest.Must(c.clerk, request.Make, c.wish(&pb.ChangeAllocationRequest{Allocation: granted.Id, Add: "5"})).Id
+	shown, err := fsmtest.Ask(c.Operator, request.Describe, &pb.DescribeRequestRequest{Id: id})
+	if !strings.Contains(shown.GetHeadline(), "5 USD more for Climate models on batch") {
+		t.Errorf("got %v and %v, want a headline with the resource", shown, err)
 	}
 }

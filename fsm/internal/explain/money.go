@@ -57,6 +57,20 @@ func (e *Explainer) allocation(id string) *pb.ProjectAllocation {
 	return nil
 }
 
+// titleWithResources names an allocation's project, and its resources if these tell it from the project's others.
+func (e *Explainer) titleWithResources(a *pb.ProjectAllocation) string {
+	title := e.title(a.Project)
+	if len(a.Resources) == 0 {
+		return title
+	}
+	for _, other := range query(e.v, usage.Allocations, &pb.ListAllocationsRequest{Project: a.Project, Limit: 20}).GetAllocations() {
+		if !slices.Equal(other.Resources, a.Resources) {
+			return title + " on " + strings.ReplaceAll(strings.Join(a.Resources, ", "), "/resource/", "")
+		}
+	}
+	return title
+}
+
 // standing says what is left, which belongs only in an open request.
 func (e *Explainer) standing(a *pb.ProjectAllocation) string {
 	if !e.isOpen() {
@@ -159,7 +173,7 @@ func (e *Explainer) renew(c *pb.RenewAllocationRequest) string {
 	if a == nil {
 		return ""
 	}
-	wish := "to renew the allocation of " + e.title(a.Project)
+	wish := "to renew the allocation of " + e.titleWithResources(a)
 	if !e.isOpen() && (c.Amount == "" || c.EndUnixNanos == 0) { // the defaults may have changed since
 		if c.Amount != "" {
 			wish += " with " + e.amount(c.Amount)
@@ -223,7 +237,7 @@ func (e *Explainer) changeAllocation(c *pb.ChangeAllocationRequest) string {
 	if a.State == "ended" && c.EndUnixNanos == 0 {
 		e.warn("the allocation ended on " + lastDay(a.EndUnixNanos) + ", so an increase only pays for usage until then")
 	}
-	return "for " + strings.Join(wishes, " and ") + " for " + e.title(a.Project) + e.standing(a)
+	return "for " + strings.Join(wishes, " and ") + " for " + e.titleWithResources(a) + e.standing(a)
 }
 
 func (e *Explainer) moveEnd(before, after int64) string {
