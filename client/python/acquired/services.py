@@ -1854,6 +1854,7 @@ class DriveService(Service):
         self,
         *,
         steps: t.Sequence[m.FileStep] = (),
+        mounted: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.DriveOpResponse:
@@ -1861,9 +1862,14 @@ class DriveService(Service):
         also Read.
 
         steps: 1 to 1000.
+
+        mounted: The steps come from a mounted drive, where editors save by removing or renaming a file and
+        putting a new one at its name. Within 30 seconds, the new file then continues the versions and shares
+        of the old one. WebDAV sets this.
         """
         return self._call(m.DriveOpResponse, "drive/op", {
             "steps": steps,
+            "mounted": mounted,
         }, timeout, idempotency_key)
 
     def empty_trash(

@@ -1952,6 +1952,11 @@ class AbandonUploadsRequest:
 class DriveOpRequest:
     steps: t.List[FileStep] = dc.field(default_factory=builtins.list)
     """1 to 1000."""
+    mounted: bool = False
+    """The steps come from a mounted drive, where editors save by removing or renaming a file and putting a
+    new one at its name. Within 30 seconds, the new file then continues the versions and shares of the
+    old one. WebDAV sets this.
+    """
 
 
 @dc.dataclass
@@ -2012,6 +2017,10 @@ class LockFile:
     """Locks everything below the path too."""
     owner: str = ""
     """A description of the holder, of up to 256 bytes."""
+    force: bool = False
+    """In an unlock, breaks the lock whoever holds it, and is refused if there is none. The token is then
+    optional. Requires Admin on the drive, unless the lock is the caller's.
+    """
 
 
 @dc.dataclass

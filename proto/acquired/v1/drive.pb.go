@@ -1618,7 +1618,11 @@ func (x *AbandonUploadsRequest) GetIds() []string {
 type DriveOpRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 1 to 1000.
-	Steps         []*FileStep `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
+	Steps []*FileStep `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
+	// The steps come from a mounted drive, where editors save by removing or renaming a file and putting
+	// a new one at its name. Within 30 seconds, the new file then continues the versions and shares of
+	// the old one. WebDAV sets this.
+	Mounted       bool `protobuf:"varint,2,opt,name=mounted,proto3" json:"mounted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1658,6 +1662,13 @@ func (x *DriveOpRequest) GetSteps() []*FileStep {
 		return x.Steps
 	}
 	return nil
+}
+
+func (x *DriveOpRequest) GetMounted() bool {
+	if x != nil {
+		return x.Mounted
+	}
+	return false
 }
 
 type FileStep struct {
@@ -2024,7 +2035,10 @@ type LockFile struct {
 	// Locks everything below the path too.
 	Recursive bool `protobuf:"varint,4,opt,name=recursive,proto3" json:"recursive,omitempty"`
 	// A description of the holder, of up to 256 bytes.
-	Owner         string `protobuf:"bytes,5,opt,name=owner,proto3" json:"owner,omitempty"`
+	Owner string `protobuf:"bytes,5,opt,name=owner,proto3" json:"owner,omitempty"`
+	// In an unlock, breaks the lock whoever holds it, and is refused if there is none. The token is then
+	// optional. Requires Admin on the drive, unless the lock is the caller's.
+	Force         bool `protobuf:"varint,6,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2092,6 +2106,13 @@ func (x *LockFile) GetOwner() string {
 		return x.Owner
 	}
 	return ""
+}
+
+func (x *LockFile) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
 }
 
 // RestoreFile takes a file or folder out of the trash.
@@ -4725,9 +4746,10 @@ const file_acquired_v1_drive_proto_rawDesc = "" +
 	"\x04move\x18\a \x01(\bR\x04move\x12\x1e\n" +
 	"\aproblem\x18\b \x01(\tB\x04\x80\xa6&\x01R\aproblem\")\n" +
 	"\x15AbandonUploadsRequest\x12\x10\n" +
-	"\x03ids\x18\x01 \x03(\tR\x03ids\"=\n" +
+	"\x03ids\x18\x01 \x03(\tR\x03ids\"W\n" +
 	"\x0eDriveOpRequest\x12+\n" +
-	"\x05steps\x18\x01 \x03(\v2\x15.acquired.v1.FileStepR\x05steps\"\xc4\x03\n" +
+	"\x05steps\x18\x01 \x03(\v2\x15.acquired.v1.FileStepR\x05steps\x12\x18\n" +
+	"\amounted\x18\x02 \x01(\bR\amounted\"\xc4\x03\n" +
 	"\bFileStep\x12(\n" +
 	"\x03put\x18\x01 \x01(\v2\x14.acquired.v1.PutFileH\x00R\x03put\x12\x16\n" +
 	"\x05mkdir\x18\x02 \x01(\tH\x00R\x05mkdir\x12+\n" +
@@ -4749,13 +4771,14 @@ const file_acquired_v1_drive_proto_rawDesc = "" +
 	"\bMoveFile\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x18\n" +
-	"\areplace\x18\x03 \x01(\bR\areplace\"\x82\x01\n" +
+	"\areplace\x18\x03 \x01(\bR\areplace\"\x98\x01\n" +
 	"\bLockFile\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12\x18\n" +
 	"\aseconds\x18\x03 \x01(\rR\aseconds\x12\x1c\n" +
 	"\trecursive\x18\x04 \x01(\bR\trecursive\x12\x14\n" +
-	"\x05owner\x18\x05 \x01(\tR\x05owner\"A\n" +
+	"\x05owner\x18\x05 \x01(\tR\x05owner\x12\x14\n" +
+	"\x05force\x18\x06 \x01(\bR\x05force\"A\n" +
 	"\vRestoreFile\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x0e\n" +
