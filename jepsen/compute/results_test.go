@@ -21,7 +21,7 @@ import (
 )
 
 var (
-	resultJobs    = flag.Int("result-jobs", 4, "how many jobs TestResultsSurviveFaults runs")
+	resultJobs    = flag.Int("result-jobs", 4, "how many jobs of each kind TestResultsSurviveFaults runs")
 	workerProgram = flag.String("worker-program", "", "the program of that test's worker (default: the one that is built)")
 )
 
@@ -118,6 +118,7 @@ const killWorker, stopWorker, stopStore, fillQuota = "kill the worker", "stop th
 // TestResultsSurviveFaults injects a fault at a random point of each run: before any of the worker's calls,
 // or while the command runs. A job that waits for its drive may lose its worker too. The model is that the
 // folder has the files that were there, plus those of the last run, and that each finished run is paid once.
+// It then draws scripts that resume, where they run, and what else they leave behind.
 func TestResultsSurviveFaults(t *testing.T) {
 	t.Parallel()
 	seed, _ := strconv.ParseUint(cmp.Or(os.Getenv("ACQUIRED_SEED"), "1"), 10, 64)
@@ -141,6 +142,9 @@ func TestResultsSurviveFaults(t *testing.T) {
 	w.runJob(0, "", "")
 	for n := 1; n <= *resultJobs; n++ {
 		w.runJob(n, faults[n%len(faults)], faults[w.random.IntN(len(faults))])
+	}
+	for n := range max(*resultJobs, len(places)) {
+		w.runScript(n, places[n%len(places)], faults[w.random.IntN(len(faults))])
 	}
 	eventually(t, "no run has left files", func() bool { // a worker that is killed may leave an empty workspace for a minute
 		left, _ := filepath.Glob(filepath.Join(w.dir, "scratch", "*", "*", "*"))

@@ -306,6 +306,16 @@ func testAsSubmitter(s *site) {
 	id := s.submitAs("ada", "rm out; mkdir out; stat -c %U input >out/owner", "--chdir", open, "--in", path+"/input", "--out", path+"/out")
 	s.wantEnd(id, "succeeded", "")
 	s.wantResults(id, path+"/out", map[string]string{"owner": "ada\n"})
+
+	// It also keeps results and writes the output as the user.
+	open, path = publicDir(s.t), s.createDrive("resumed", nil)
+	id = s.submitAs("ada", "test -e done || { stat -c %U log >out/owner; touch done; exit 1; }", "--chdir", open, "--out", path+"/out", "--env", "ACQUIRED_STDOUT=log")
+	s.wantEnd(id, "failed", "for the next run")
+	s.Run("job", "retry", id)
+	s.wantEnd(id, "succeeded", "")
+	s.wantResults(id, path+"/out", map[string]string{"owner": "ada\n"})
+	s.must(os.Chmod(filepath.Join(open, "log"), 0o666))
+	s.wantEnd(s.submitAs("bo", "true", "--chdir", open, "--env", "ACQUIRED_STDOUT=log"), "succeeded", "belongs to another Unix user")
 }
 
 func testUIDRange(s *site) {

@@ -3,6 +3,7 @@ package job
 import (
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -30,8 +31,8 @@ func logsCommand(g *cli.Globals) *cobra.Command {
 		Use:   "logs ID",
 		Short: "Print the end of a job's output",
 		Long: `logs prints the last 2 KiB of the standard output and of the standard error of the job's latest
-finished run. "[...]" marks omitted text. A worker with --logs keeps the complete output in a file,
-which "job show" names. ID can also be the name of one of your jobs.`,
+finished run. "[...]" marks omitted text. With --chdir, --out or a worker's --logs, the complete output
+is in a file, which "job show" names. ID can also be the name of one of your jobs.`,
 		Example: "  acquired job logs 81234.2",
 		Args:    cli.Arguments(1, 1, "ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -66,6 +67,9 @@ which "job show" names. ID can also be the name of one of your jobs.`,
 			logs := jobLogs{ID: j.Id, State: j.State, Stdout: j.Output, Stderr: j.Tail, Log: j.Log}
 			if g.Output == cli.FormatTable { // without aligning the job's tabs
 				logs.Table(cmd.OutOrStdout())
+				if j.Log != "" && (strings.HasPrefix(j.Output, "[...]") || strings.HasPrefix(j.Tail, "[...]")) {
+					fmt.Fprintln(cmd.ErrOrStderr(), "the complete output is in", cli.Printable(j.Log))
+				}
 				return nil
 			}
 			return g.Output.Show(cmd.OutOrStdout(), logs)

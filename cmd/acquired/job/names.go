@@ -114,11 +114,17 @@ func submitNamed(ctx context.Context, c *client.Client, f *specFlags, requestID 
 	}
 	req := &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{f.spec}}
 	res, err := c.Job.Submit(client.WithRequestID(ctx, requestID), req)
-	if !f.namedByScript || !isNameTaken(res, err) {
+	suffix := sha256.Sum256([]byte(requestID)) // the same when the request is repeated
+	switch {
+	case !isNameTaken(res, err):
+		return res, err
+	case f.namedByScript:
+		f.spec.Name += fmt.Sprintf("-%x", suffix[:5])
+	case err != nil && len(f.outputEnv) > 0: // an older command line submitted the same job without them
+		f.spec.Environment = f.spec.Environment[len(f.outputEnv):]
+	default:
 		return res, err
 	}
-	suffix := sha256.Sum256([]byte(requestID)) // the same when the request is repeated
-	f.spec.Name += fmt.Sprintf("-%x", suffix[:5])
 	return c.Job.Submit(client.WithRequestID(ctx, fmt.Sprintf("%x", suffix[:16])), req)
 }
 

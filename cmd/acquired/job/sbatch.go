@@ -1,7 +1,9 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -60,6 +62,17 @@ func (f *specFlags) applyDirectives(cmd *cobra.Command, script string) error {
 		return cli.Usage("script %s: #SBATCH: %w", script, err)
 	}
 
+	for _, o := range asked.Outputs {
+		if directory, _ := cmd.Flags().GetString("chdir"); directory == "" {
+			asked.Ignored = append(asked.Ignored, fmt.Sprintf("line %d: --%s=%s (it requires --chdir; --out stores the output too)", o.Line, o.Name, o.Value))
+			continue
+		}
+		name, _ := cmd.Flags().GetString("name")
+		value := sbatch.WithJobName(o.Value, cmp.Or(name, filepath.Base(script)))
+		f.outputEnv = append(f.outputEnv, o.Variable+"="+value)
+		used = append(used, "--"+o.Name+"="+value)
+	}
+
 	notes := cmd.ErrOrStderr()
 	if len(used) > 0 {
 		fmt.Fprintln(notes, "Using from #SBATCH:", cli.Printable(strings.Join(used, " ")))
@@ -70,9 +83,6 @@ func (f *specFlags) applyDirectives(cmd *cobra.Command, script string) error {
 	keepsFiles := cmd.Flags().Changed("chdir") || cmd.Flags().Changed("out")
 	if len(used)+len(asked.Ignored) > 0 && !keepsFiles {
 		fmt.Fprintln(notes, "warning: the job starts in an empty directory that is deleted afterwards; to keep its files, use --chdir . or --out")
-	}
-	if missing := sbatch.MissingVariables(f.spec.Script, cmd.Flags().Changed("array")); len(missing) > 0 {
-		fmt.Fprintf(notes, "warning: the script uses %s, which will not be set; $ACQUIRED_JOB is the job's id\n", strings.Join(missing, ", "))
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,6 +38,8 @@ type specFlags struct {
 	// sizedByScript says the same of the cores, memory or GPUs.
 	sizedByScript bool
 	ignoreSbatch  bool
+	// outputEnv has the variables for #SBATCH --output and its like. They come before those of --env.
+	outputEnv []string
 }
 
 // conditions are those of dependencies, with their flags.
@@ -116,6 +119,7 @@ func specCommand(use string, do func(cmd *cobra.Command, f *specFlags) error) *c
 				return err
 			}
 		}
+		warnOfSlurmFeatures(f.spec.Script, cmd.Flags().Changed("array"), cmd.ErrOrStderr())
 		if err := f.fill(cmd); err != nil {
 			return err
 		}
@@ -144,7 +148,7 @@ func (f *specFlags) fill(cmd *cobra.Command) (err error) {
 	if f.spec.Tags, err = pairs("tag", f.tags); err != nil {
 		return err
 	}
-	if f.spec.Environment, err = pairs("env", f.env); err != nil {
+	if f.spec.Environment, err = pairs("env", slices.Concat(f.outputEnv, f.env)); err != nil {
 		return err
 	}
 	for _, v := range f.spec.Environment {
@@ -238,6 +242,8 @@ func submitCommand(g *cli.Globals) *cobra.Command {
 				fmt.Fprintf(cmd.ErrOrStderr(), "warning: nothing new will run, because the name %q is taken by the same job; "+
 					"to run it again, choose another name or use: acquired job retry %s\n", spec.Name, id)
 			}
+			explainResults(spec, cmd.ErrOrStderr())
+			warnOfInnerDrives(ctx, c, spec, cmd.ErrOrStderr())
 			if f.sizedByScript {
 				warnIfTooLarge(ctx, c, spec, id, cmd.ErrOrStderr())
 			}
@@ -262,6 +268,8 @@ When the job finishes, it is charged for the time it ran and the rest is release
 A SCRIPT is a local file that starts with #! or ends in .sh. It is sent with the job, and starts in an
 empty scratch directory. Its #SBATCH lines for name, array, time, cores, memory, GPUs and dependencies
 apply unless a flag overrides them. A COMMAND after -- must exist on the worker.
+
+With --chdir, the output goes to slurm-ID.out in that directory, or to the file of #SBATCH --output.
 
 With --wait, submit waits for the job, prints the end of its output, and exits with its status.`
 	cmd.Example = `  acquired job submit /queue/short --array 1-500%20 --time 10m sweep.sh

@@ -27,7 +27,7 @@ func (o option) String() string {
 var longNames = map[string]string{
 	"a": "array", "A": "account", "c": "cpus-per-task", "d": "dependency", "D": "chdir", "e": "error", "G": "gpus",
 	"J": "job-name", "n": "ntasks", "N": "nodes", "o": "output", "p": "partition", "t": "time",
-	"tasks": "ntasks", "tasks-per-node": "ntasks-per-node",
+	"out": "output", "err": "error", "tasks": "ntasks", "tasks-per-node": "ntasks-per-node",
 }
 
 // readOptions returns the options above the script's first command, where Slurm stops reading, and notes on

@@ -15,6 +15,8 @@ type Request struct {
 	Time        time.Duration
 	// After has the jobs to wait for, by condition: "ok", "any" or "failed".
 	After map[string][]string
+	// Outputs say where the standard output and error go.
+	Outputs []OutputOption
 	// Ignored names each line or option that has no effect, with the reason if there is one.
 	Ignored []string
 
@@ -27,7 +29,7 @@ type Request struct {
 // alternatives say what to use instead of the commonest options that are ignored.
 var alternatives = map[string]string{
 	"account": "use --project", "chdir": "use --chdir", "partition": "the queue decides", "begin": "use --start-after",
-	"output": "use --out or job logs", "error": "use --out or job logs", "export": "use --env",
+	"export":    "use --env",
 	"mail-type": "use --notify", "mail-user": "use --notify", "no-requeue": "use --fail-when-lost",
 }
 
@@ -58,6 +60,8 @@ func (r *Request) apply(o option) (err error) {
 		r.Name, err = o.value, requireValue(o)
 	case "array":
 		r.Array, err = sortIndexes(o.value), requireValue(o)
+	case "output", "error", "open-mode":
+		r.Outputs = append(r.Outputs, OutputOption{o.line, o.name, outputVariables[o.name], o.value})
 	case "dependency":
 		err = r.applyDependency(o)
 	case "time":

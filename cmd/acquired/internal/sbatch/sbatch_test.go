@@ -100,7 +100,31 @@ func TestVariables(t *testing.T) {
 	if got := sbatch.MissingVariables(script, false); !slices.Equal(got, []string{"SLURM_ARRAY_TASK_ID", "SLURM_JOB_ID"}) {
 		t.Errorf("a single job lacks %v", got)
 	}
-	if got := sbatch.Variables([]byte("#!/bin/sh\necho\n"), sbatch.Run{Cores: 1}); got != nil {
+	if got := sbatch.Variables([]byte("#!/bin/sh\necho\n"), sbatch.Run{Cores: 1}); len(got) > 0 {
 		t.Errorf("an ordinary script gets %v", got)
+	}
+}
+
+func TestFileNames(t *testing.T) {
+	t.Parallel()
+	run := sbatch.Run{Job: "9.4", Array: "7.1", Task: "12", Host: "n1.example.org", User: "ada"}
+	for pattern, want := range map[string]string{
+		"logs/%x-%j.out": "logs/5%a-9.4.out", "%A_%4a": "7.1_0012", "%N.%u": "n1.ada", "%%x%%j%q%": "%x%j%q%", "%99999999999999999999a": "0000000012",
+	} {
+		if got := run.FileName(sbatch.WithJobName(pattern, "5%a")); got != want {
+			t.Errorf("%s: got %s, want %s", pattern, got, want)
+		}
+	}
+}
+
+func TestCommandWarnings(t *testing.T) {
+	t.Parallel()
+	for script, want := range map[string]int{
+		"module load gcc\ntime srun -n 2 ./a": 2, "cd x && ml GCC": 1, "if true; then module -q restore; fi": 1, "x=$(/usr/bin/srun a)": 1,
+		"# module load gcc\n./a # srun": 0, "echo the module is ready >srun.log": 0, "module = 3": 0,
+	} {
+		if got := sbatch.CommandWarnings([]byte(script)); len(got) != want {
+			t.Errorf("%q: got %q, want %d warnings", script, got, want)
+		}
 	}
 }

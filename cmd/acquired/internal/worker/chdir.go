@@ -3,17 +3,13 @@ package worker
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"syscall"
-
-	"golang.org/x/sys/unix"
 
 	"acquired/client/work"
 )
@@ -29,28 +25,24 @@ type links struct {
 	Directory string
 	Names     []string
 	User      *syscall.Credential
+	// Output and Resume are as in sharedDirectory.
+	Output string
+	Resume resumeDirectory
 }
 
 // sharedDirectory is the directory of a job with --chdir.
 type sharedDirectory struct {
 	user *syscall.Credential
-	// output is the path of its "out", if the job has an output folder, and before what was there already.
+	// output is the path of its "out", if the job has an output folder.
 	// Unless the run has claimed it, other jobs may write there too.
 	output    string
 	isClaimed bool
-	before    map[string]fileStamp
-	notes     []string
+	// resume is empty if nothing is kept for the next run. hasResumable says that it has results.
+	resume       resumeDirectory
+	hasResumable bool
+	record       resumeRecord
+	notes        []string
 }
-
-// fileStamp changes whenever a file does.
-type fileStamp struct {
-	inode   uint64
-	size    int64
-	changed unix.Timespec
-	owner   uint32
-}
-
-func stampOf(stat *unix.Stat_t) fileStamp { return fileStamp{stat.Ino, stat.Size, stat.Ctim, stat.Uid} }
 
 // namesToLink returns the names that a job expects in its directory. Runs take turns on each name, so none
 // is linked for a job that uses the scratch directory itself, and for a task only those that it mentions.
@@ -73,7 +65,7 @@ func namesToLink(t *work.Task) (names []string) {
 }
 
 // link creates the links of a job. It replaces nothing but those of the job's earlier runs.
-func (w *workspace) link(t *work.Task, user *syscall.Credential) (shared sharedDirectory, err error) {
+func (w *workspace) link(t *work.Task, a account) (shared sharedDirectory, err error) {
 	if t.Directory == "" || t.Results == nil && len(t.Inputs) == 0 {
 		return shared, nil
 	}
@@ -82,20 +74,23 @@ func (w *workspace) link(t *work.Task, user *syscall.Credential) (shared sharedD
 	if hasOutput {
 		names = slices.Insert(names, 0, outputClaim)
 	}
-	if err := saveJSON(w.links(), links{t.Directory, names, user}); err != nil {
+	shared.user = a.user
+	if t.Results != nil {
+		shared.output = filepath.Join(t.Directory, t.Results.Name)
+	}
+	record := links{Directory: t.Directory, Names: names, User: a.user, Output: shared.output}
+	if hasOutput && !a.isTemporary { // the next job with a temporary user id is somebody else's
+		record.Resume = resumeDirectoryOf(t)
+	}
+	if err := saveJSON(w.links(), record); err != nil {
 		return shared, err
 	}
-	shared.user = user
-	err = asUser(user, func() error {
-		if t.Results != nil {
-			shared.output = filepath.Join(t.Directory, t.Results.Name)
-			defer func() { shared.before, _ = shared.stamps() }() // once it is claimed
-		}
+	err = asUser(a.user, func() error {
 		for _, name := range names {
 			at := filepath.Join(t.Directory, name)
 			err := placeLink(filepath.Join(w.scratch(), name), at, t.Id)
 			if hasOutput && name == t.Results.Name && (err == nil || errors.Is(err, fs.ErrExist)) {
-				shared.isClaimed, err = true, nil
+				shared.isClaimed, shared.resume, err = true, record.Resume, nil
 			}
 			if err != nil {
 				return err
@@ -142,110 +137,14 @@ func (w *workspace) unlink() error {
 	return asUser(l.User, func() (err error) {
 		for _, name := range slices.Backward(l.Names) {
 			at := filepath.Join(l.Directory, name)
-			if target, _ := os.Readlink(at); target == filepath.Join(w.scratch(), name) {
-				err = errors.Join(err, os.Remove(at))
+			if target, _ := os.Readlink(at); target != filepath.Join(w.scratch(), name) {
+				continue
 			}
-		}
-		return err
-	})
-}
-
-// stamps returns the regular files in "out", by their relative names. It has none if
-// that is missing, or the link of a run.
-func (s *sharedDirectory) stamps() (map[string]fileStamp, error) {
-	target, _ := os.Readlink(s.output)
-	if info, err := os.Stat(s.output); err != nil || !info.IsDir() || strings.Contains(target, "/"+workspacePrefix) {
-		return nil, nil
-	}
-	all, top := make(map[string]fileStamp), s.output+"/" // it may be the user's own link
-	err := filepath.WalkDir(top, func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() {
-			return err
-		}
-		var stat unix.Stat_t
-		if err = unix.Lstat(name, &stat); err == nil {
-			all[strings.TrimPrefix(name, top)] = stampOf(&stat)
-		}
-		return err
-	})
-	return all, err
-}
-
-// harvest copies what the run wrote to "out" into the scratch directory, if that is not the link: the user
-// had such a directory already, or the job removed the link and created one. It copies up to room bytes,
-// and calls beforeCopy first, because that can take long.
-func (s *sharedDirectory) harvest(w *workspace, t *work.Task, room uint64, beforeCopy func()) error {
-	if s.output == "" {
-		return nil
-	}
-	var changed map[string]fileStamp
-	var size uint64
-	var hasResults bool
-	err := asUser(s.user, func() (err error) {
-		results, _ := os.ReadDir(w.results(t))
-		hasResults = len(results) > 0
-		changed, err = s.stamps()
-		return err
-	})
-	maps.DeleteFunc(changed, func(name string, stamp fileStamp) bool { return s.before[name] == stamp })
-	s.leaveOutForeign(changed)
-	for _, stamp := range changed {
-		size += min(uint64(stamp.size), room+1)
-	}
-	switch {
-	case !s.isClaimed && len(changed) > 0 && !hasResults:
-		return fmt.Errorf("files were written to %s, which jobs that run side by side share: write results to $ACQUIRED_SCRATCH/out", s.output)
-	case !s.isClaimed:
-		return nil
-	case err != nil || len(changed) == 0:
-		return err
-	case size > room:
-		return fmt.Errorf("the new files in %s exceed the %d MiB that the worker has room for", s.output, room>>20)
-	}
-	beforeCopy()
-	return asUser(s.user, func() error {
-		for name, stamp := range changed {
-			if err := copyFile(filepath.Join(s.output, name), filepath.Join(w.results(t), name), stamp); err != nil {
-				return err
+			if name == outputClaim && l.Resume != "" { // no later run has begun
+				l.Resume.endRun(l.User, l.Output)
 			}
+			err = errors.Join(err, os.Remove(at))
 		}
-		return nil
+		return err
 	})
-}
-
-// leaveOutForeign removes the files of other Unix users from the changed ones, with a note. The job may have
-// overwritten them, but somebody else may also have put them there.
-func (s *sharedDirectory) leaveOutForeign(changed map[string]fileStamp) {
-	var foreign []string
-	for name, stamp := range changed {
-		if s.user != nil && stamp.owner != s.user.Uid {
-			foreign = append(foreign, name)
-			delete(changed, name)
-		}
-	}
-	if len(foreign) > 0 && s.isClaimed {
-		s.notes = append(s.notes, fmt.Sprintf("changed files in %s that belong to another Unix user stay there, and were not stored: %d, such as %q",
-			s.output, len(foreign), slices.Min(foreign)))
-	}
-}
-
-func copyFile(from, to string, stamp fileStamp) error {
-	source, err := os.OpenFile(from, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
-	if err != nil {
-		return err
-	}
-	defer source.Close()
-	var stat unix.Stat_t
-	if err := errors.Join(unix.Fstat(int(source.Fd()), &stat), os.MkdirAll(filepath.Dir(to), 0o700)); err != nil {
-		return err
-	}
-	if stampOf(&stat) != stamp {
-		return fmt.Errorf("%s changed after the job had ended", from)
-	}
-	target, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_TRUNC|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, fs.FileMode(stat.Mode).Perm())
-	if err != nil {
-		return err
-	}
-	_, err = io.CopyN(target, source, stamp.size)
-	return errors.Join(err, target.Close())
 }

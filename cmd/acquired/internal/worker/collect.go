@@ -29,11 +29,11 @@ const (
 // collector moves the results of a run to where no job can replace them with links to the worker's own
 // files, under the names that they get in the drive.
 type collector struct {
-	root    *os.Root
-	journal *journal
+	root        *os.Root
+	journal     *journal
+	journalFile string
 	// top is the job's name for the directory of its results.
 	top   string
-	notes []string
 	noted int
 }
 
@@ -51,7 +51,7 @@ func (w *workspace) collect(t *work.Task, j *journal) error {
 	if err := errors.Join(os.Chmod(w.root, 0o700), root.MkdirAll(collectedName, 0o700)); err != nil {
 		return err
 	}
-	c := &collector{root: root, journal: j, top: t.Results.Name}
+	c := &collector{root: root, journal: j, journalFile: w.journal(), top: t.Results.Name}
 	if stored, err := root.Readlink(heldRecord); err == nil { // the worker was killed in moveFile
 		if err := c.checkHeld(stored); err != nil {
 			return err
@@ -60,7 +60,7 @@ func (w *workspace) collect(t *work.Task, j *journal) error {
 	if err := c.moveResults(path.Join("scratch", t.Results.Name)); isDiskFault(err) {
 		return err
 	} else if err != nil {
-		c.notes = append(c.notes, "the results are incomplete: "+err.Error())
+		j.Tail = withNotes(j.Tail, "the results are incomplete: "+err.Error())
 		j.failForGood()
 	}
 	if j.Log, err = c.moveStream(stdoutName, t.Id+".out"); err != nil {
@@ -75,9 +75,9 @@ func (w *workspace) collect(t *work.Task, j *journal) error {
 	}
 	j.Files = len(files)
 	if c.noted > maxNotes {
-		c.notes = append(c.notes, fmt.Sprintf("%d more files were left out or renamed", c.noted-maxNotes))
+		j.Tail = withNotes(j.Tail, fmt.Sprintf("%d more files were left out or renamed", c.noted-maxNotes))
 	}
-	j.Collected, j.Tail = true, withNotes(j.Tail, c.notes...)
+	j.Collected = true
 	// Inputs may be confidential or large, and the results may have to wait for days. Whatever cannot be
 	// removed now goes with the workspace. Without the journal, a restart would count the files again.
 	if saveJSON(w.journal(), j) == nil {
@@ -205,9 +205,11 @@ func (c *collector) moveStream(from, name string) (string, error) {
 	return name, err
 }
 
+// note saves the journal, because a restarted worker does not see the file again.
 func (c *collector) note(text string) {
-	if c.noted++; c.noted <= maxNotes {
-		c.notes = append(c.notes, text)
+	if c.noted++; c.noted <= maxNotes && !strings.Contains(c.journal.Tail, text) {
+		c.journal.Tail = withNotes(c.journal.Tail, text)
+		_ = saveJSON(c.journalFile, c.journal) // collect saves it again
 	}
 }
 

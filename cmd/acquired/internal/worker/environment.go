@@ -46,9 +46,28 @@ func reservedVariables(t *work.Task, scratch string) map[string]string {
 	}
 }
 
-// slurmVariables lets a script that was written for Slurm find its task and its cores.
-func slurmVariables(t *work.Task, directory string) map[string]string {
-	return sbatch.Variables(t.Script, sbatch.Run{Directory: directory, Array: t.Array, Task: cli.Number(t.Task), Cores: wholeCores(t)})
+// slurmRun describes a run to a script that was written for Slurm.
+func slurmRun(t *work.Task, directory string) sbatch.Run {
+	run := sbatch.Run{Job: t.Id, Directory: directory, Array: t.Array, Task: cli.Number(t.Task), Cores: wholeCores(t)}
+	if t.Array != "" {
+		return run
+	}
+	// A task from a partner cluster arrives as a single job with these variables.
+	run.Array, run.Task = jobVariable(t, "ACQUIRED_ARRAY"), jobVariable(t, "ACQUIRED_TASK")
+	if strings.Trim(run.Array+run.Task, "0123456789.") != "" {
+		run.Array, run.Task = "", ""
+	}
+	return run
+}
+
+// jobVariable returns the last value that a job gives a variable.
+func jobVariable(t *work.Task, name string) (value string) {
+	for _, v := range t.Environment {
+		if v.Key == name {
+			value = v.Value
+		}
+	}
+	return value
 }
 
 // wholeCores rounds the job's cores up, to a number of threads.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"acquired/client/work"
+	"acquired/cmd/acquired/internal/sbatch"
 	"acquired/cmd/acquired/job/supervisor"
 	pb "acquired/proto/acquired/v1"
 )
@@ -142,6 +143,10 @@ func (r *runner) runIn(ctx context.Context, t *work.Task, w *workspace) (j *jour
 	if err != nil {
 		return nil, notStarted(ctx, t, err)
 	}
+	var staged fileSet
+	if t.Results != nil {
+		staged, _ = survey(w.scratch()) // the worker has just written it
+	}
 	e, err := r.execute(ctx, t, w, a)
 	if err != nil {
 		return nil, err
@@ -155,12 +160,17 @@ func (r *runner) runIn(ctx context.Context, t *work.Task, w *workspace) (j *jour
 			room = min(room, r.scratchSize)
 		}
 		e.unsaved = shared.harvest(w, t, room, func() { r.beginHarvest(t, w, a) })
+		e.settleStrays(t, w, a, staged)
 	}
 	if isDiskFault(e.unsaved) && checkSpace(r.parent()) != nil { // the job can cause other errors
 		return nil, &work.WorkerError{Err: e.unsaved, Started: true}
 	}
+	result = r.resultOf(t, &e, cause)
+	if result != nil && shared.hasResumable {
+		e.notes = append(e.notes, fmt.Sprintf("the results so far stay in %s for the next run; remove it if you do not retry the job", shared.resume))
+	}
 	t.Tail = withNotes(string(e.Stderr), slices.Concat(shared.notes, e.notes, r.problems(t, &e))...)
-	if result = r.resultOf(t, &e, cause); !mustStore {
+	if !mustStore {
 		return nil, result
 	}
 	// From here on, a restart of the worker does not lose the run.
@@ -191,13 +201,17 @@ func (r *runner) prepare(ctx context.Context, t *work.Task, w *workspace, a acco
 			return shared, err
 		}
 	}
-	if shared, err = w.link(t, a.user); err != nil {
+	if shared, err = w.link(t, a); err != nil {
 		return shared, err
 	}
 	if err := r.checkOutput(ctx, t); err != nil {
 		return shared, err
 	}
-	return shared, r.stageIn(ctx, t, w, r.scratchSize)
+	if err := r.stageIn(ctx, t, w, r.scratchSize); err != nil {
+		return shared, err
+	}
+	err = shared.beginRun(w, t)
+	return shared, err
 }
 
 // refusal is a reason why a job cannot start that another try would meet too.
@@ -252,15 +266,27 @@ func withNotes(tail string, notes ...string) string {
 // execution is how the processes of a run ended.
 type execution struct {
 	supervisor.Result
-	// notes name the job's variables that were ignored.
+	// notes are for the job's log, such as the variables that were ignored.
 	notes []string
 	// unsent says why the answers of an audit scan are incomplete.
 	unsent error
 	// unsaved says why results in the job's own directory are incomplete.
 	unsaved error
-	// streamsAreCut is set if the output for the job's folder is incomplete, and overLimit if its files
+	// streamsAreCut is set if the output for the job's folder or directory is incomplete, and overLimit if its files
 	// exceeded the scratch size.
 	streamsAreCut, overLimit bool
+}
+
+func (e *execution) settleStrays(t *work.Task, w *workspace, a account, staged fileSet) {
+	err := asUser(a.user, func() error {
+		notes, err := w.settleStrays(t, staged)
+		e.notes = append(e.notes, notes...)
+		e.unsaved = cmp.Or(e.unsaved, err)
+		return nil
+	})
+	if err != nil {
+		e.notes = append(e.notes, "any files outside "+t.Results.Name+"/ were deleted: "+err.Error())
+	}
 }
 
 // problems returns notes for the job's log on what went wrong around its command.
@@ -304,6 +330,11 @@ func (r *runner) execute(ctx context.Context, t *work.Task, w *workspace, a acco
 	if err = cmp.Or(err, w.handOver(a.user)); err != nil {
 		return e, &work.WorkerError{Err: fmt.Errorf("scratch directory: %w", err)}
 	}
+	outputs := r.openOutputFiles(t, a)
+	defer outputs.close()
+	if t.Results == nil { // otherwise it is the file in the output folder
+		t.LogAddress = cmp.Or(t.LogAddress, outputs.address())
+	}
 	var gpus []string
 	if r.gpus.managed {
 		gpus = r.gpus.take(int(t.Size.GetGpus()))
@@ -323,9 +354,10 @@ func (r *runner) execute(ctx context.Context, t *work.Task, w *workspace, a acco
 		Input:  t.Payload, User: a.user, Private: a.isTemporary,
 		NoSetuid: a.isTemporary && t.Image == "", // Apptainer may need it, and forbids it inside
 		Limit:    time.Duration(t.TimeLimitSeconds) * time.Second, Grace: killAfter,
-	}, append(streams, log)...)
-	e = execution{Result: result, notes: notes, overLimit: wasOverLimit(), unsent: finish()}
-	e.streamsAreCut = len(result.FailedLogs) > 0 && result.FailedLogs[0] < len(streams)
+	}, slices.Concat(streams, outputs.logs, []supervisor.Log{log})...)
+	e = execution{Result: result, notes: append(notes, outputs.notes...), overLimit: wasOverLimit(), unsent: finish()}
+	isCutInScratch := len(result.FailedLogs) > 0 && result.FailedLogs[0] < len(streams)
+	e.streamsAreCut = len(result.FailedLogs) > 0 && result.FailedLogs[0] < len(streams)+len(outputs.logs)
 	t.OutputBytes = growingFile{log.File}.Size()
 	switch {
 	case err != nil:
@@ -333,7 +365,7 @@ func (r *runner) execute(ctx context.Context, t *work.Task, w *workspace, a acco
 	case e.StartError != "" && r.isOwnFault(e.Errno):
 		return e, &work.WorkerError{Err: errors.New(e.StartError)}
 	case e.Stopped || e.TimedOut || e.overLimit:
-	case e.streamsAreCut && e.LogErrno != 0:
+	case isCutInScratch && e.LogErrno != 0:
 		return e, &work.WorkerError{Err: fmt.Errorf("scratch directory: %w", e.LogErrno), Started: true}
 	case e.Status != 0:
 		if err := checkSpace(r.parent()); err != nil { // the likely reason
@@ -353,7 +385,7 @@ func (r *runner) environmentFor(t *work.Task, w *workspace, a account, gpus []st
 		assigned[gpuVariable] = strings.Join(gpus, ",")
 	}
 	defaults := make(map[string]string)
-	maps.Copy(defaults, slurmVariables(t, r.directoryFor(t, w)))
+	maps.Copy(defaults, sbatch.Variables(t.Script, slurmRun(t, r.directoryFor(t, w))))
 	maps.Copy(defaults, a.variables)
 	if a.user == nil {
 		// The job shares the worker's home directory, where acquired would find the worker's context.

@@ -57,6 +57,9 @@ func (r *runner) store(t *work.Task, w *workspace, j *journal) error {
 		err := r.upload(ctx, api, t, w, j)
 		t.Tail = j.Tail
 		switch cause := context.Cause(stop); {
+		case err == nil && j.result() == nil:
+			w.forgetRuns()
+			return nil
 		case err == nil:
 			return j.result()
 		case cause == work.ErrLost || errors.Is(err, work.ErrLost):

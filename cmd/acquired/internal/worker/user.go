@@ -48,6 +48,14 @@ func credentialOf(uid, gid string, groups []string) (*syscall.Credential, error)
 	return &syscall.Credential{Uid: ids[0], Gid: ids[1], Groups: ids[2:]}, nil
 }
 
+// uidOf returns the id of a user; nil is the worker's.
+func uidOf(user *syscall.Credential) uint32 {
+	if user == nil {
+		return uint32(os.Geteuid())
+	}
+	return user.Uid
+}
+
 func userVariables(name, home string) map[string]string {
 	return map[string]string{"HOME": home, "USER": name, "LOGNAME": name}
 }

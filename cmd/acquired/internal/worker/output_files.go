@@ -1,0 +1,134 @@
+package worker
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"acquired/client/work"
+	"acquired/cmd/acquired/internal/sbatch"
+	"acquired/cmd/acquired/job/supervisor"
+)
+
+// maxLogAddress is the cluster's limit, in bytes.
+const maxLogAddress = 1 << 10
+
+// outputFiles are the files in a job's shared directory that get its standard output and error.
+type outputFiles struct {
+	task    *work.Task
+	account account
+	run     sbatch.Run
+
+	logs  []supervisor.Log
+	notes []string
+}
+
+// openOutputFiles only notes what it cannot open, because a job may start in a directory that it cannot write.
+func (r *runner) openOutputFiles(t *work.Task, a account) *outputFiles {
+	o := &outputFiles{task: t, account: a, run: slurmRun(t, t.Directory)}
+	stdout, stderr := jobVariable(t, sbatch.OutputVariable), jobVariable(t, sbatch.ErrorVariable)
+	isWanted := t.Results == nil || sbatch.HasDirectives(t.Script) || stdout != "" || stderr != ""
+	if t.Directory == "" || t.Audit || !isWanted {
+		return o
+	}
+	o.run.Host = r.home.Host
+	o.run.User = cmp.Or(a.variables["USER"], t.UnixName, filepath.Base(t.Submitter))
+	err := asUser(a.user, func() error {
+		if !exists(t.Directory) { // the supervisor reports it
+			return nil
+		}
+		err := o.add(stdout, supervisor.Selection{Stdout: true, Stderr: stderr == ""})
+		if stderr != "" {
+			err = cmp.Or(err, o.add(stderr, supervisor.Selection{Stderr: true}))
+		}
+		return err
+	})
+	if err != nil {
+		o.notes = append(o.notes, "the output was not written to the job's directory: "+err.Error())
+	}
+	return o
+}
+
+// add opens the file that a pattern names, or else the default one.
+func (o *outputFiles) add(pattern string, streams supervisor.Selection) error {
+	if pattern == os.DevNull {
+		return nil
+	}
+	if pattern != "" {
+		// Later runs and other tasks add to what the job has written.
+		replace := o.task.Run == 1 && !o.run.SharesFile(pattern) && jobVariable(o.task, sbatch.OpenModeVariable) != "append"
+		err := o.open(o.run.FileName(pattern), replace, streams)
+		if err == nil {
+			return nil
+		}
+		o.notes = append(o.notes, fmt.Sprintf("using %s for the output instead: %v", o.run.DefaultFile(), err))
+	}
+	if o.open(o.run.DefaultFile(), false, streams) == nil {
+		return nil
+	}
+	// An earlier run may have had another user id.
+	return o.open(fmt.Sprintf("%s.%d", o.run.DefaultFile(), o.task.Run), false, streams)
+}
+
+func (o *outputFiles) open(name string, replace bool, streams supervisor.Selection) error {
+	if !filepath.IsAbs(name) {
+		name = o.task.Directory + "/" + name // Join would resolve ".." without regard to links
+	}
+	mode := fs.FileMode(0o777)
+	if o.account.isTemporary { // like the job's own files
+		mode = 0o700
+	}
+	directory, _ := filepath.Split(name)
+	if err := os.MkdirAll(directory, mode); err != nil {
+		return err
+	}
+	file, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND|os.O_CREATE|os.O_EXCL, mode&0o666)
+	if errors.Is(err, fs.ErrExist) {
+		file, err = o.openExisting(name, replace)
+	}
+	if err == nil {
+		o.logs = append(o.logs, supervisor.Log{File: file, Selection: streams})
+	}
+	return err
+}
+
+// openExisting accepts only a plain file of the job's user. Others may be able to create its name.
+func (o *outputFiles) openExisting(name string, replace bool) (*os.File, error) {
+	file, err := openRegular(name, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return nil, err
+	}
+	info, err := file.Stat()
+	switch {
+	case err != nil:
+	case ownerOf(info) != uidOf(o.account.user):
+		err = fmt.Errorf("%s belongs to another Unix user", name)
+	case info.Sys().(*syscall.Stat_t).Nlink > 1:
+		err = fmt.Errorf("%s is a hard link", name)
+	case replace:
+		err = file.Truncate(0)
+	}
+	if err != nil {
+		file.Close()
+		return nil, err
+	}
+	return file, nil
+}
+
+// address returns the name of the first file, if the cluster can store it.
+func (o *outputFiles) address() string {
+	if len(o.logs) == 0 || len(o.logs[0].File.Name()) > maxLogAddress {
+		return ""
+	}
+	return o.logs[0].File.Name()
+}
+
+func (o *outputFiles) close() {
+	for _, log := range o.logs {
+		log.File.Close()
+	}
+}

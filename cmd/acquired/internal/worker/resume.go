@@ -1,0 +1,157 @@
+package worker
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"io"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"acquired/client/work"
+)
+
+// resumeDirectory is a private directory in a job's shared directory. A script that finds a checkpoint
+// there skips the work that is done, so the results of that work must reach the next run, on any worker.
+// It is removed when the job has succeeded, and is used only as the job's user.
+type resumeDirectory string
+
+// maxResumeRecord bounds what the worker reads of a file that the user can replace, in bytes.
+const maxResumeRecord = 64 << 20
+
+// results has the job's files, unless the shared directory has a real "out".
+func (d resumeDirectory) results() string { return filepath.Join(string(d), "out") }
+func (d resumeDirectory) record() string  { return filepath.Join(string(d), "runs.json") }
+
+// resumeRecord tells the job's files in a real "out" from the others.
+type resumeRecord struct {
+	// Own has the hashed names of the files that finished runs wrote.
+	Own map[uint64]bool
+	// Before has the hashed stamps of the files that a run found, until it has finished. It is then nil.
+	Before map[uint64]bool
+	// IsComplete says that the record is older than everything that the job has stored.
+	IsComplete bool
+}
+
+func resumeDirectoryOf(t *work.Task) resumeDirectory {
+	// Another cluster, or a restored one, may have a job with the same id.
+	job := hashText(fmt.Sprintf("%q %q %q", t.Results.Path, t.Command, t.Script))
+	return resumeDirectory(filepath.Join(t.Directory, fmt.Sprintf(".acquired-job-%s-%08x", t.Id, uint32(job))))
+}
+
+func hashText(text string) uint64 {
+	hash := fnv.New64a()
+	hash.Write([]byte(text))
+	return hash.Sum64()
+}
+
+func hashFile(name string, stamp fileStamp) uint64 {
+	return hashText(fmt.Sprintf("%s %d %d %d", name, stamp.size, stamp.modified, stamp.changed))
+}
+
+// isOwnedBy reports whether it is a real directory of the user. Others may be able to create its name.
+func (d resumeDirectory) isOwnedBy(user *syscall.Credential) bool {
+	info, err := os.Lstat(string(d))
+	return err == nil && info.IsDir() && ownerOf(info) == uidOf(user)
+}
+
+// begin records the start of a run that finds these files in a real "out".
+func (d resumeDirectory) begin(t *work.Task, user *syscall.Credential, present fileSet) (record resumeRecord, err error) {
+	if t.Run == 1 { // it would be that of another job
+		d.remove(user)
+	}
+	if err := os.MkdirAll(string(d), 0o700); err != nil {
+		return record, err
+	}
+	if !d.isOwnedBy(user) {
+		_ = syscall.Rmdir(string(d)) // the file system may give all new files one owner
+		return record, fmt.Errorf("%s belongs to another Unix user", d)
+	}
+	if record, err = d.load(); err != nil {
+		record = resumeRecord{IsComplete: len(t.EarlierResults) == 0}
+	}
+	record.finishRun(present) // one that was interrupted
+	record.beginRun(present)
+	if err := os.MkdirAll(d.results(), 0o700); err != nil {
+		return record, err
+	}
+	return record, d.save(record)
+}
+
+func (r *resumeRecord) beginRun(present fileSet) {
+	r.Before = make(map[uint64]bool)
+	for name, stamp := range present {
+		r.Before[hashFile(name, stamp)] = true
+	}
+}
+
+// finishRun adds the files that have changed since beginRun to the job's own, and forgets those that are gone.
+func (r *resumeRecord) finishRun(present fileSet) {
+	own := make(map[uint64]bool)
+	for name, stamp := range present {
+		if r.owns(name) || r.Before != nil && !r.Before[hashFile(name, stamp)] {
+			own[hashText(name)] = true
+		}
+	}
+	r.Own, r.Before = own, nil
+}
+
+func (r *resumeRecord) owns(name string) bool { return r.Own[hashText(name)] }
+
+func (d resumeDirectory) load() (record resumeRecord, err error) {
+	file, err := openRegular(d.record(), os.O_RDONLY, 0)
+	if err != nil {
+		return record, err
+	}
+	defer file.Close()
+	err = json.NewDecoder(io.LimitReader(file, maxResumeRecord)).Decode(&record)
+	return record, err
+}
+
+// save is saveJSON for a directory in which the user may have put anything.
+func (d resumeDirectory) save(record resumeRecord) error {
+	file, err := os.CreateTemp(string(d), "new-")
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(json.NewEncoder(file).Encode(record), file.Close()); err != nil {
+		return err
+	}
+	return os.Rename(file.Name(), d.record())
+}
+
+// endRun records the end of a run before other jobs may write to "out". It removes the directory if the job
+// has no results yet. If it fails, the next run makes up for it.
+func (d resumeDirectory) endRun(user *syscall.Credential, output string) {
+	if !d.isOwnedBy(user) {
+		return
+	}
+	record, _ := d.load() // without one, the job has no files in "out"
+	present, err := surveyOutput(output)
+	record.finishRun(present)
+	switch {
+	case err != nil:
+	case len(record.Own) == 0 && syscall.Rmdir(d.results()) == nil:
+		d.remove(user)
+	default:
+		_ = d.save(record)
+	}
+}
+
+func (d resumeDirectory) remove(user *syscall.Credential) {
+	if d.isOwnedBy(user) {
+		_ = removeTree(string(d)) // what is left harms nothing, and its user can remove it
+	}
+}
+
+// forgetRuns removes the resume directory of a job whose results are all stored.
+func (w *workspace) forgetRuns() {
+	if l, err := loadJSON[links](w.links()); err == nil && l.Resume != "" {
+		_ = asUser(l.User, func() error {
+			l.Resume.remove(l.User)
+			return nil
+		})
+	}
+}

@@ -1,0 +1,132 @@
+package worker
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"acquired/client/work"
+	"acquired/cmd/acquired/internal/sbatch"
+)
+
+// strays are the files that a run created or changed in its scratch directory, outside "out". They are
+// usually temporary, and may be large or confidential, so they are stored only if they are clearly results.
+type strays struct {
+	scratch string
+	files   fileSet
+	// names are those of all regular ones, sorted.
+	names []string
+}
+
+// settleStrays adds the strays that are results to "out", and returns notes on what is not going to be
+// stored. Call it as the job's user, with the files that were there before the run.
+func (w *workspace) settleStrays(t *work.Task, staged fileSet) (notes []string, err error) {
+	s := &strays{}
+	if s.scratch, err = filepath.EvalSymlinks(w.scratch()); err != nil {
+		return nil, nil // the job removed it
+	}
+	out := s.resolve(t.Results.Name)
+	s.files, _ = survey(s.scratch) // what cannot be read is listed too
+	s.files.take(func(name string, stamp fileStamp) bool {
+		return name == t.Results.Name || stamp.hasSameContent(staged[name])
+	})
+	results := make(fileSet)
+	for name, stamp := range s.files {
+		switch below, isResult := strings.CutPrefix(name, out+"/"); {
+		case isResult:
+			results[below] = stamp
+			delete(s.files, name)
+		case stamp.kind.IsDir():
+			delete(s.files, name)
+		case stamp.kind.IsRegular():
+			s.names = append(s.names, name)
+		}
+	}
+	slices.Sort(s.names)
+
+	if len(results) == 0 && t.Directory == "" && sbatch.HasDirectives(t.Script) { // it expects its directory to last
+		err = s.keepAllNew(out, staged)
+	} else {
+		err = s.keepLinked(out, results)
+	}
+	empty := results.take(func(_ string, stamp fileStamp) bool { return stamp.kind.IsDir() })
+	return slices.Concat(
+		s.files.notes("deleted, because only "+t.Results.Name+"/ is stored", ""),
+		empty.notes("empty directories were not stored", t.Results.Name),
+	), err
+}
+
+// resolve returns the name in the scratch directory to which a link leads, or else the name itself.
+func (s *strays) resolve(name string) string {
+	target, _ := filepath.EvalSymlinks(filepath.Join(s.scratch, name))
+	if below, ok := strings.CutPrefix(target, s.scratch+"/"); ok {
+		return below
+	}
+	return name
+}
+
+// keepAllNew leaves out inputs that were changed or renamed: other people may read the output folder.
+func (s *strays) keepAllNew(out string, staged fileSet) error {
+	inputs := make(map[uint64]fileStamp)
+	for _, stamp := range staged {
+		inputs[stamp.inode] = stamp
+	}
+	for _, name := range s.names {
+		stamp := s.files[name]
+		if _, isInput := staged[name]; isInput || stamp.hasSameContent(inputs[stamp.inode]) {
+			continue
+		}
+		if err := s.keep(name, filepath.Join(out, name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// keepLinked replaces the links in "out" that lead to strays with those files. The collector names the others.
+func (s *strays) keepLinked(out string, results fileSet) error {
+	for name, stamp := range results {
+		if stamp.kind != fs.ModeSymlink {
+			continue
+		}
+		link := filepath.Join(out, name)
+		target := s.resolve(link)
+		linked := s.atOrBelow(target)
+		if len(linked) == 0 {
+			continue
+		}
+		if err := os.Remove(filepath.Join(s.scratch, link)); err != nil {
+			return err
+		}
+		for _, file := range linked {
+			if err := s.keep(file, link+strings.TrimPrefix(file, target)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (s *strays) atOrBelow(name string) []string {
+	if _, found := slices.BinarySearch(s.names, name); found {
+		return []string{name}
+	}
+	first, _ := slices.BinarySearch(s.names, name+"/")
+	end, _ := slices.BinarySearch(s.names, name+string('/'+1))
+	return s.names[first:end]
+}
+
+// keep gives a stray a second name, because several links may lead to it.
+func (s *strays) keep(name, as string) error {
+	from, to := filepath.Join(s.scratch, name), filepath.Join(s.scratch, as)
+	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
+		return err
+	}
+	delete(s.files, name)
+	if os.Link(from, to) != nil { // not all file systems have hard links
+		return os.Rename(from, to)
+	}
+	return nil
+}

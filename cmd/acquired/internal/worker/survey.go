@@ -1,0 +1,94 @@
+package worker
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// fileStamp changes whenever a file does.
+type fileStamp struct {
+	kind              fs.FileMode
+	inode             uint64
+	size              int64
+	modified, changed int64
+	owner             uint32
+}
+
+func stampOf(kind fs.FileMode, stat *unix.Stat_t) fileStamp {
+	return fileStamp{kind, stat.Ino, stat.Size, stat.Mtim.Nano(), stat.Ctim.Nano(), stat.Uid}
+}
+
+// hasSameContent ignores a new owner, mode or hard link.
+func (s fileStamp) hasSameContent(other fileStamp) bool {
+	return s.inode == other.inode && s.size == other.size && s.modified == other.modified
+}
+
+// fileSet has the leaves of a tree by their relative names: files of all kinds, and empty directories.
+type fileSet map[string]fileStamp
+
+// survey lists a directory, which may be a link. It goes on after an error and returns the first. A
+// directory that cannot be read is an irregular file.
+func survey(directory string) (files fileSet, first error) {
+	files = make(fileSet)
+	top := directory + "/"
+	_ = filepath.WalkDir(top, func(at string, entry fs.DirEntry, err error) error {
+		var stat unix.Stat_t
+		kind := fs.ModeIrregular
+		if err == nil {
+			kind, err = entry.Type(), unix.Lstat(at, &stat)
+		}
+		first = cmp.Or(first, err)
+		if name := strings.TrimPrefix(at, top); name != "" {
+			files[name] = stampOf(kind, &stat)
+			delete(files, filepath.Dir(name))
+		}
+		return nil
+	})
+	return files, first
+}
+
+// take removes the files that match, and returns them.
+func (f fileSet) take(matches func(name string, stamp fileStamp) bool) fileSet {
+	taken := make(fileSet)
+	for name, stamp := range f {
+		if matches(name, stamp) {
+			taken[name] = stamp
+			delete(f, name)
+		}
+	}
+	return taken
+}
+
+// notes returns a note for the job's log, unless there are no files. Its examples are from different
+// subdirectories, so that a large one does not hide the others.
+func (f fileSet) notes(text, directory string) []string {
+	const maxExamples, maxLength = 8, 80
+	if len(f) == 0 {
+		return nil
+	}
+	var examples []string
+	var previous string
+	for _, name := range slices.Sorted(maps.Keys(f)) {
+		first, _, _ := strings.Cut(name, "/")
+		if first == previous || len(examples) == maxExamples {
+			continue
+		}
+		previous = first
+		if len(name) > maxLength {
+			name = name[:maxLength] + "..."
+		}
+		examples = append(examples, fmt.Sprintf("%q", filepath.Join(directory, name)))
+	}
+	note := text + ": " + strings.Join(examples, ", ")
+	if more := len(f) - len(examples); more > 0 {
+		note += fmt.Sprintf(" and %d more", more)
+	}
+	return []string{note}
+}

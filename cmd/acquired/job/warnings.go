@@ -1,0 +1,61 @@
+package job
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path"
+	"regexp"
+	"strings"
+
+	"acquired/client"
+	"acquired/client/drive"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/sbatch"
+	pb "acquired/proto/acquired/v1"
+)
+
+// warnOfSlurmFeatures names what a script expects of Slurm and does not get.
+func warnOfSlurmFeatures(script []byte, isArray bool, notes io.Writer) {
+	if missing := sbatch.MissingVariables(script, isArray); len(missing) > 0 {
+		fmt.Fprintf(notes, "warning: the script uses %s, which will not be set; $ACQUIRED_JOB is the job's id\n", strings.Join(missing, ", "))
+	}
+	for _, warning := range sbatch.CommandWarnings(script) {
+		fmt.Fprintln(notes, "warning:", warning)
+	}
+}
+
+// explainResults says which files of a job are stored in its output folder.
+func explainResults(spec *pb.JobSpec, notes io.Writer) {
+	switch {
+	case spec.Output == "":
+	case spec.Directory != "":
+		fmt.Fprintln(notes, "Storing the files that the job writes to out/; its other files stay in its directory")
+	case sbatch.HasDirectives(spec.Script):
+		fmt.Fprintln(notes, "Storing the files that the job writes to out/, and deleting the others; if out/ stays empty, storing all new files")
+	default:
+		fmt.Fprintln(notes, "Storing the files that the job writes to out/, and deleting the others")
+	}
+}
+
+// warnOfInnerDrives names the drives inside the job's inputs, which its worker can neither copy nor see.
+func warnOfInnerDrives(ctx context.Context, c *client.Client, spec *pb.JobSpec, notes io.Writer) {
+	const taskMark = "{task}"
+	for _, input := range spec.Inputs {
+		folder, _, isPerTask := strings.Cut(input, taskMark)
+		if isPerTask {
+			folder = path.Dir(folder)
+		}
+		inner, err := drive.InnerDrives(ctx, c.Drive, folder)
+		if err != nil { // the job has been submitted either way
+			fmt.Fprintf(notes, "warning: cannot tell whether --in %s leaves out inner drives: %v\n", cli.Printable(input), err)
+		}
+		prefix := regexp.QuoteMeta(strings.TrimSuffix(input, "/") + "/")
+		pattern := "^" + strings.ReplaceAll(prefix, regexp.QuoteMeta(taskMark), `\d+`)
+		for _, d := range inner {
+			if isInside, _ := regexp.MatchString(pattern, d.Path); isInside {
+				fmt.Fprintf(notes, "warning: --in %s leaves out the inner drive %s, which needs its own --in\n", cli.Printable(input), d.Path)
+			}
+		}
+	}
+}
