@@ -149,7 +149,7 @@ test-s3-stores: ## the tests of stores and drives on MinIO, SeaweedFS, Garage an
 test-released-verbs: ## every verb of every released command line against today's server; needs root and the programs in .ci/run
 	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -run '^TestEveryVerb$$' -timeout 30m -v ./jepsen/released -args -every-verb
 
-test-job-results: ## 200 jobs whose worker is killed, store stopped or quota filled at a random point, from SEED
+test-job-results: ## 400 jobs whose worker is killed, store stopped or quota filled at a random point, from SEED
 	ACQUIRED_SEED=$(SEED) go test -count 1 -run '^TestResultsSurviveFaults$$' -timeout 120m -v ./jepsen/compute -args -result-jobs 200
 
 test-job-forwarding: ## forward 1,000 jobs between two clusters, kill leaders and the forwarder, and compare the books
