@@ -23,6 +23,8 @@ type edit struct {
 	leftDrives []command.ID
 	// paid is the last drive that passed checkPaid.
 	paid command.ID
+	// mounted is set if the steps may be those of an editor that saves a file.
+	mounted bool
 }
 
 func newEdit(tx *command.Tx) *edit {

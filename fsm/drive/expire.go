@@ -21,6 +21,7 @@ const (
 	trashDue
 	shareDue
 	billingDue
+	vacancyDue
 )
 
 type due struct {
@@ -103,6 +104,8 @@ func expireDue(tx *command.Tx, from int64) {
 		case shareDue:
 			s, _ := shares.Get(tx, d.id)
 			s.delete(tx)
+		case vacancyDue:
+			vacancies.Delete(tx.Tx, d.id)
 		case billingDue:
 			e.update(d.id, func(d *drive) { d.closeDay(tx) })
 		}

@@ -43,7 +43,7 @@ var _ = facts.Watch(shares, func(r kv.Reader, sh *share, s *facts.Set) {
 	Omit(facts.Traffic, "uploaded", "ofRun")
 
 var (
-	_ = facts.Ignore(facts.Traffic, items, versions, uploads, locks, objects)
+	_ = facts.Ignore(facts.Traffic, items, versions, uploads, locks, vacancies, objects)
 	_ = facts.Ignore(facts.Derived, globalTable, dues, sharedNames, lockExpiries, movedCopies, tierUses, olders)
 	_ = facts.Ignore("the state of objects in stores, which the cluster finds out",
 		garbage, remnants, damagedObjects, lostVersions, withheldDrives)

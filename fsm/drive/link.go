@@ -114,7 +114,8 @@ func linkUpload(tx *command.Tx, req *statev1.LinkUploadRequest) (*statev1.DriveD
 	case !begun:
 		err = fault.NotFound.New("the upload has finished or expired")
 	default:
-		_, err = e.put(&pb.PutFile{Upload: u.ID.String(), New: req.New, IfVersion: req.IfVersion})
+		put := &pb.PutFile{Upload: u.ID.String(), New: req.New, IfVersion: req.IfVersion}
+		_, err = e.step(&pb.FileStep{Step: &pb.FileStep_Put{Put: put}})
 	}
 	if err != nil {
 		return nil, err
@@ -127,6 +128,7 @@ func (e *edit) actAsLink(share string, secret int64) error {
 	access, err := AccessByLink(e.tx, e.now, Link{ID: id, Secret: secret})
 	if err == nil {
 		e.Access = *access
+		e.mounted = e.tx.Format >= MountFormat // only WebDAV renames and removes through a link
 	}
 	return err
 }

@@ -181,6 +181,9 @@ func (e *edit) unlock(req *pb.LockFile) error {
 	if err != nil {
 		return err
 	}
+	if req.Force {
+		return e.breakLock(&p, req.Token)
+	}
 	path := p.lockPath()
 	for _, held := range e.locksAround(p.drive.root, path) {
 		if held.covers(path) && held.token == req.Token && e.is(held.by) {
@@ -188,6 +191,25 @@ func (e *edit) unlock(req *pb.LockFile) error {
 		}
 	}
 	return nil
+}
+
+// breakLock ends the lock that covers a place. Locks are exclusive, so there is at most one.
+func (e *edit) breakLock(p *place, token string) error {
+	path := p.lockPath()
+	for _, held := range e.locksAround(p.drive.root, path) {
+		if !held.covers(path) || token != "" && token != held.token {
+			continue
+		}
+		if !e.is(held.by) {
+			if err := e.require(p, command.Admin); err != nil {
+				return err
+			}
+			e.tx.Note(noteOn("break the lock on", p.fullPath()))
+		}
+		deleteLock(e.tx, held.key())
+		return nil
+	}
+	return fault.Conflict.New("%s is not locked", p.text).With("path", p.text)
 }
 
 // Lock is a lock as seen from a path.
@@ -199,6 +221,10 @@ type Lock struct {
 	Recursive bool
 	// Token and Owner are set only for the caller's own locks.
 	Token, Owner string
+	// Holder is the principal or link that took it. The holder of a link is not told.
+	Holder string
+	// BreakToken is the token of another's lock, if the caller may break it.
+	BreakToken string
 	// Seconds is the time that remains.
 	Seconds int64
 }
@@ -213,15 +239,23 @@ func (a *Access) Locks(text string) (found []Lock, err error) {
 		return nil, err
 	}
 	path := p.lockPath()
-	for _, l := range a.locksAround(p.drive.root, path) {
+	around := a.locksAround(p.drive.root, path)
+	if len(around) == 0 {
+		return nil, nil
+	}
+	names, mayBreak := a.describer(), a.require(&p, command.Admin) == nil
+	for _, l := range around {
 		seen := Lock{Recursive: l.recursive, Seconds: (l.expires-a.now-1)/calendar.Second + 1}
 		if below, ok := strings.CutPrefix(l.path, path); ok {
 			seen.Below = strings.TrimSuffix(below, "/")
 		} else {
 			seen.Up = strings.Count(path[len(l.path):], "/")
 		}
+		seen.Holder = names.who(l.by)
 		if a.is(l.by) {
 			seen.Token, seen.Owner = l.token, l.owner
+		} else if mayBreak {
+			seen.BreakToken = l.token
 		}
 		found = append(found, seen)
 	}

@@ -59,6 +59,7 @@ func checkStep(step *pb.FileStep) error {
 
 func op(tx *command.Tx, req *pb.DriveOpRequest) (*pb.DriveOpResponse, error) {
 	e, res := newEdit(tx), &pb.DriveOpResponse{Index: tx.Index}
+	e.mounted = req.Mounted
 	for _, step := range req.Steps {
 		id, err := e.step(step)
 		if err != nil {
@@ -73,6 +74,13 @@ func op(tx *command.Tx, req *pb.DriveOpRequest) (*pb.DriveOpResponse, error) {
 }
 
 func (e *edit) step(step *pb.FileStep) (command.ID, error) {
+	if e.mounted {
+		return e.mountedStep(step)
+	}
+	return e.plainStep(step)
+}
+
+func (e *edit) plainStep(step *pb.FileStep) (command.ID, error) {
 	switch s := step.Step.(type) {
 	case *pb.FileStep_Put:
 		return e.put(s.Put)

@@ -15,6 +15,7 @@ var Personal = &personal.Hook{Rules: []personal.TableRule{
 	personal.For(versions, personal.Rule[version]{Kind: filesKind, Export: exportVersion}),
 	personal.For(uploads, personal.Rule[Upload]{Kind: filesKind, Export: exportUpload}),
 	personal.For(locks, personal.Rule[lock]{Kind: filesKind, Export: exportLock, Erase: eraseLockOwner}),
+	personal.For(vacancies, personal.Rule[vacancy]{Kind: filesKind, Export: exportVacancy}),
 	personal.Skip(objects, garbage, olders, dues, remnants),
 }}
 
@@ -43,6 +44,10 @@ func exportUpload(_ kv.Reader, _ *personal.Person, u *Upload, out *personal.Reco
 
 func exportLock(_ kv.Reader, _ *personal.Person, l *lock, out *personal.Record) {
 	out.Text("path", l.path).Text("lock_owner", l.owner).Time("lock_expires", l.expires)
+}
+
+func exportVacancy(_ kv.Reader, _ *personal.Person, v *vacancy, out *personal.Record) {
+	out.Text("path", v.path).Time("moved", v.at)
 }
 
 // eraseLockOwner deletes the name that the WebDAV client gave.

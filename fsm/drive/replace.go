@@ -46,7 +46,8 @@ func (e *edit) moveOver(req *pb.MoveFile) (command.ID, error) {
 	// An empty older version is no history: a WebDAV client that locks a new name leaves one.
 	hasHistory := file.tally.inAllTiers() > file.current.size || isShared(e.tx, file.id)
 	leavesShare := from.via != nil && from.share != to.share
-	if !hasHistory && !leavesShare {
+	mayContinue := e.mounted && isBackupName(req.To)
+	if !hasHistory && !leavesShare && !mayContinue {
 		discard(e.tx, chainOf(e.tx, file).detach(e.tx), purgeRoot) // the copy has changed the tallies in source
 		return id, nil
 	}

@@ -16,6 +16,11 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 		return
 	}
 	rememberLostVersions(tx, r)
+	if tx.Format >= MountFormat {
+		for v := range vacancies.All(r.Backup) { // no save spans a restore
+			v.end(tx)
+		}
+	}
 	for saved := range shares.All(r.Backup) {
 		kind := shareKind
 		if saved.isLink() {

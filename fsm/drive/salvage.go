@@ -230,7 +230,7 @@ func (e *edit) createSalvaged(to *place, v version) error {
 		return err
 	}
 	versions.Insert(e.tx.Tx, v)
-	folder.attach(e.tx, item{id: v.file, current: v, tally: stored(v.tier, v.size).plus(tally{files: 1, bytes: v.size})}, name)
+	folder.attach(e.tx, fileWith(v), name)
 	return nil
 }
 

@@ -88,7 +88,12 @@ func findVersion(r kv.Reader, id command.ID) (v version, c chain, d drive, ok bo
 func createFile(tx *command.Tx, folder chain, name string, v version) {
 	v.file = tx.NewID()
 	versions.Insert(tx.Tx, v)
-	folder.attach(tx, item{id: v.file, current: v, tally: stored(v.tier, v.size).plus(tally{files: 1, bytes: v.size})}, name)
+	folder.attach(tx, fileWith(v), name)
+}
+
+// fileWith returns the file whose only version is v.
+func fileWith(v version) item {
+	return item{id: v.file, current: v, tally: stored(v.tier, v.size).plus(tally{files: 1, bytes: v.size})}
 }
 
 // addVersion gives the file of the chain a new current version, and deletes those that are too many.

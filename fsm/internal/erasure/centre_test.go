@@ -344,6 +344,9 @@ func (c *centre) storeFile(u *user) {
 		{Step: &pb.FileStep_Remove{Remove: folder + "/old"}},
 		{Step: &pb.FileStep_Lock{Lock: &pb.LockFile{Path: folder + "/results", Token: c.newID(), Owner: u.signature(), Seconds: 600}}},
 	}})
+	fsmtest.Must(c.as(u), drive.Op, &pb.DriveOpRequest{Mounted: true, Steps: []*pb.FileStep{
+		{Step: &pb.FileStep_Move{Move: &pb.MoveFile{From: folder + "/results", To: folder + "/results~"}}},
+	}})
 	fsmtest.Must(c.as(u), drive.Share, &pb.CreateShareRequest{Path: folder, With: []string{"/user/pat"}})
 	received := fsmtest.Must(c.manager, drive.Share, &pb.CreateShareRequest{Path: folder, With: []string{u.path()}})
 	fsmtest.Must(c.manager, drive.EndShare, &pb.EndShareRequest{Id: received.Id})
