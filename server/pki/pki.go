@@ -5,7 +5,7 @@
 // URI: acquired://CLUSTER/node/ID, acquired://CLUSTER/operator/NAME or, for the principal
 // /user/x, acquired://CLUSTER/principal/user/x. Certificates of nodes also have DNS names made
 // of the same words. So the standard verification of a server certificate proves which node
-// answers, whatever its address. All keys are Ed25519 and all connections are TLS 1.3.
+// answers, whatever its address. All keys are Ed25519 and all connections to these names are TLS 1.3.
 package pki
 
 import "acquired/proto/fault"

@@ -208,6 +208,25 @@ func TestOldTLSIsRefused(t *testing.T) {
 	checkRefused(t, "client", connect(t, old, credentials.PeerClientTLS("n1")).client, "protocol version")
 }
 
+func TestPublicNameSuitsMountsAndUploads(t *testing.T) {
+	t.Parallel()
+	authority := newAuthority(t, "demo", time.Now())
+	server := nodeCredentials(t, authority, "n1").HTTPSServerTLS(func() *tls.Certificate { return nil })
+	public := &tls.Config{ServerName: "acquired.example.org", InsecureSkipVerify: true, MaxVersion: tls.VersionTLS12}
+	for want, offered := range map[string][]string{"http/1.1": {"h2", "http/1.1"}, "h2": {"h2"}} {
+		public.NextProtos = offered
+		if got := connect(t, server, public); got.client != nil || got.protocol != want {
+			t.Errorf("TLS 1.2 with %q: got %+v, want %s", offered, got, want)
+		}
+	}
+	public.CipherSuites = []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA}
+	checkRefused(t, "CBC", connect(t, server, public).server, "no cipher suite")
+
+	program := caller(t, authority, "h2", nil)
+	program.MaxVersion = tls.VersionTLS12
+	checkRefused(t, "the name of the nodes", connect(t, server, program).server, "unsupported versions")
+}
+
 func TestSessionsAreNotResumed(t *testing.T) {
 	t.Parallel()
 	authority := newAuthority(t, "demo", time.Now())
