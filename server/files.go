@@ -45,6 +45,8 @@ func separateFiles(files *url.URL, next http.Handler) http.Handler {
 		switch public := top == "s" || top == "o"; {
 		case public && !onFilesHost && (r.Method == http.MethodGet || r.Method == http.MethodHead):
 			http.Redirect(w, r, files.String()+r.URL.RequestURI(), http.StatusTemporaryRedirect)
+		case r.Method == http.MethodOptions && r.URL.Path == "/": // part of WebDAV
+			next.ServeHTTP(w, r)
 		case onFilesHost && !public && top != "drive" && top != "dav" && top != "healthz" && top != "readyz":
 			http.NotFound(w, r)
 		default:

@@ -143,6 +143,7 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 	webDAV := byCertificate(limitConsoleRequests(n.drives.WebDAV(n.authn)))
 	mux.Handle("/dav", webDAV) // Windows does not follow a redirect to the slash
 	mux.Handle("/dav/", webDAV)
+	mux.Handle("OPTIONS /{$}", limitConsoleRequests(n.drives.WebDAVOptions()))
 	mux.Handle("/s/", limitConsoleRequests(n.drives.Links()))
 	if site != nil {
 		pages, err := web.New(web.Config{URL: site, Provider: n.provider, API: n.rpc.REST(), Log: n.log, Upload: n.drives.Upload, Start: c.Start, Sample: c.Sample, Sources: n.sources, Centre: n.centre})
@@ -167,7 +168,8 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: maxHTTPSStreams, WriteByteTimeout: httpsWriteTimeout, MaxReadFrameSize: 16 << 10,
 			// The connection's window covers those of all its streams. Otherwise requests that wait for
-			// memory could use it up and block the request that they wait for.
+			// memory could use it up and block the request that they wait for. These windows are too small for
+			// uploads from far away, so the public name prefers HTTP/1.1: see pki.HTTPSServerTLS.
 			MaxReceiveBufferPerStream: rpc.SmallRequestBytes, MaxReceiveBufferPerConnection: (maxHTTPSStreams + 1) * rpc.SmallRequestBytes,
 		},
 	}

@@ -31,6 +31,7 @@ var histories = flag.Int("histories", 1, "how many seeded histories TestRandomHi
 // named must have the bytes that were sent for it, and no acknowledged version may be lost.
 //
 // A second history drains stores, damages objects, restores older backups and salvages: see recoveryModel.
+// A third saves documents on a mount, in the ways that editors do: see editors.
 func TestRandomHistories(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes several seconds")
@@ -38,6 +39,7 @@ func TestRandomHistories(t *testing.T) {
 	for seed := range uint64(*histories) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { onFolder(t, 3, func(s *site) { runHistory(s, seed) }) })
 		t.Run(fmt.Sprint("recovery ", seed), func(t *testing.T) { onFolder(t, 1, func(s *site) { runRecoveryHistory(s, seed) }) })
+		t.Run(fmt.Sprint("editors ", seed), func(t *testing.T) { onFolder(t, 3, func(s *site) { runEditorsHistory(s, seed) }) })
 	}
 }
 

@@ -102,6 +102,11 @@ func TestWebDAVClients(t *testing.T) {
 		equal(t, "the trash has the removed file", strings.Contains(s.pathsInTrash(), "synced/gone/x"), true)
 		rclone("check", "--download", "up", ":webdav:", "--webdav-url", linkTo("/synced"))
 
+		// rclone deletes a file before it renames another to its name.
+		rclone("copyto", "up/a/index.html", remote+"/draft")
+		rclone("moveto", remote+"/draft", remote+"/a/b/c.txt")
+		equal(t, "versions after a rename", s.countVersions(run7+"/synced/a/b/c.txt"), 2)
+
 		// rclone deletes a file after it has failed to replace it.
 		_, full := s.link(&pb.CreateShareRequest{Path: run7 + "/synced", Permissions: []string{"Read", "Write"}, MaxUploadBytes: 1})
 		writeFiles(t, dir+"/up", map[string]string{"changed": "too large"})

@@ -260,6 +260,12 @@ func TestWebDAVLogin(t *testing.T) {
 		key, token := s.accessKey("/user/rosa"), s.Credential("/user/rosa").Token
 		for range 20 { // clients begin without a credential, which is no failure
 			equal(s.t, "challenge", try("", 401).Header.Get("WWW-Authenticate")[:5], "Basic")
+			equal(s.t, "challenge for Office", try("Bearer", 401).Header.Get("WWW-Authenticate")[:5], "Basic")
+		}
+		for _, url := range []string{"https://node1:7404/", davRoot, davRun7, davRoot + "no/such/drive"} {
+			for _, authorization := range []string{"", "Bearer"} {
+				equal(s.t, "classes of "+url, s.http("OPTIONS", url, "", 200, "Authorization", authorization).Header.Get("DAV"), "1, 2")
+			}
 		}
 		equal(s.t, "a browser is not asked for a password", try("", 401, "Sec-Fetch-Site", "none").Header.Get("WWW-Authenticate"), "Bearer")
 		try("", 401, "Cookie", "acquired="+token+"; __Host-acquired="+token)
@@ -295,7 +301,6 @@ func TestWebDAVLocksHoldOnAllNodes(t *testing.T) {
 			mia.do("PUT", file, "hers", 423)
 		}
 		mia.do("PUT", file, "hers", 412, "If", held)
-		mia.do("UNLOCK", file, "", 409, "Lock-Token", strings.Trim(held, "()"))
 		mia.do("DELETE", davRun7+"d", "", 423)
 		mia.lock(davRun7+"d", 423)
 		_, link := s.link(&pb.CreateShareRequest{Path: run7 + "/d", Permissions: []string{"Read", "Write"}})
@@ -310,6 +315,7 @@ func TestWebDAVLocksHoldOnAllNodes(t *testing.T) {
 		mia.lock(file, 423)
 		time.Sleep(15 * time.Second) // virtual
 		held = mia.lock(file, 200)
+		rosa.do("UNLOCK", file, "", 409, "Lock-Token", strings.Trim(held, "()"))
 		mia.do("MOVE", file, "", 201, "Destination", davRun7+"d/b.docx", "If", held)
 		rosa.do("PUT", file, "the lock went with the name", 201)
 
@@ -324,6 +330,53 @@ func TestWebDAVLocksHoldOnAllNodes(t *testing.T) {
 		sender.Close()
 		equal(s.t, "status", <-status, 423)
 		equal(s.t, "versions", s.countVersions(run7+"/d/a.docx"), 1)
+	})
+}
+
+func TestManagerBreaksALock(t *testing.T) {
+	onFolder(t, 1, func(s *site) {
+		rosa, mia, file := s.davUser("/user/rosa"), s.davUser("/user/mia"), davRun7+"a.docx"
+		held := rosa.lock(file, 201)
+		token := strings.Trim(held, "(<>)")
+		listing := mia.do("PROPFIND", file, "", 207, "Depth", "0").body
+		for _, told := range []string{listing, mia.do("PUT", file, "hers", 423).body, mia.do("LOCK", file, lockBody, 423).body} {
+			equal(s.t, "the holder is in "+told, strings.Contains(told, "/user/rosa"), true)
+		}
+		equal(s.t, "a manager sees the token", strings.Contains(listing, token), true)
+		mia.do("UNLOCK", file, "", 409, "Lock-Token", "<another>")
+		mia.do("UNLOCK", file, "", 204, "Lock-Token", "<"+token+">")
+		rosa.do("PUT", file, "too late", 412, "If", held)
+
+		mia.lock(file, 200)
+		equal(s.t, "a member sees the token", strings.Contains(rosa.do("PROPFIND", file, "", 207, "Depth", "0").body, "opaquelocktoken"), false)
+		s.want("a member breaks it", s.op(&pb.FileStep{Step: &pb.FileStep_Unlock{Unlock: &pb.LockFile{Path: run7 + "/a.docx", Force: true}}}), fault.Denied)
+	})
+}
+
+func TestDatesAndMD5OnEveryRoute(t *testing.T) {
+	onFolder(t, 1, func(s *site) {
+		const before, modified = "Sun, 09 Sep 2001 01:46:39 GMT", "Sun, 09 Sep 2001 01:46:40 GMT"
+		const md5OfNew = "Iq9kXRhZy1ym2gxITx836g=="
+		rosa := s.davUser("/user/rosa")
+		rosa.do("PUT", davRun7+"a", "first", 201)
+		_, toFolder := s.link(&pb.CreateShareRequest{Path: run7, Permissions: []string{"Read", "Write"}})
+		_, toFile := s.link(&pb.CreateShareRequest{Path: run7 + "/a", Permissions: []string{"Read", "Write"}})
+		for url, stored := range map[string]int{davRun7 + "a": 204, "https://node1:7404" + run7 + "/a": 201, toFolder + "a": 201, toFile: 201} {
+			rosa.do("PUT", davRun7+"a", "old", 204, "X-OC-Mtime", "1000000000")
+			for _, method := range []string{"GET", "HEAD"} {
+				rosa.do(method, url, "", 304, "If-Modified-Since", modified)
+				rosa.do(method, url, "", 200, "If-Modified-Since", before)
+				rosa.do(method, url, "", 200, "If-Modified-Since", modified, "If-None-Match", `"1.1"`)
+				rosa.do(method, url, "", 412, "If-Unmodified-Since", before)
+			}
+			if url != toFile {
+				rosa.do("DELETE", url, "", 412, "If-Unmodified-Since", before)
+			}
+			rosa.do("PUT", url, "new", 412, "If-Unmodified-Since", before)
+			rosa.do("PUT", url, "damaged", 400, "Content-MD5", md5OfNew)
+			equal(s.t, "after the refusals", rosa.do("GET", url, "", 200).body, "old")
+			rosa.do("PUT", url, "new", stored, "If-Unmodified-Since", modified, "Content-MD5", md5OfNew)
+		}
 	})
 }
 
@@ -362,6 +415,10 @@ func TestLinksOverWebDAV(t *testing.T) {
 		if all := visitor.do("PROPFIND", write+"d/", "", 207, "Depth", "1").body; strings.Contains(all, "run7") || strings.Contains(all, "rosa") {
 			s.t.Fatalf("the listing reveals other names:\n%s", all)
 		}
+		_, edit := share(0, "Read", "Write")
+		visitor.do("DELETE", edit+"dropped", "", 204)
+		visitor.do("PUT", edit+"dropped", "saved", 201)
+		equal(s.t, "versions after a save", s.countVersions(run7+"/public/dropped"), 2)
 		must(s.mia.Drive.RenewShare(s.t.Context(), &pb.RenewShareRequest{Id: id}))
 		for range s.IDs() {
 			visitor.do("PROPFIND", write, "", 404, "Depth", "1")

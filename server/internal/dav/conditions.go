@@ -10,6 +10,7 @@ import (
 	"golang.org/x/net/webdav"
 
 	"acquired/fsm/drive"
+	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
@@ -22,13 +23,30 @@ func isConditional(r *http.Request) bool {
 	return r.Header.Get("If") != "" || r.Header.Get("If-Match") != "" || r.Header.Get("If-None-Match") != ""
 }
 
-// checkConditions evaluates If-Match, If-None-Match and If, and collects the lock tokens of the last.
+// UnmodifiedSince returns the date of If-Unmodified-Since. RFC 9110 ignores a malformed one, and one beside If-Match.
+func UnmodifiedSince(r *http.Request) (date time.Time, ok bool) {
+	date, err := http.ParseTime(r.Header.Get("If-Unmodified-Since"))
+	return date, err == nil && r.Header.Get("If-Match") == ""
+}
+
+// ModifiedAfter compares a file's Last-Modified, which has whole seconds, with a date. It is false for a folder and for nil.
+func ModifiedAfter(file *pb.DriveFile, date time.Time) bool {
+	return file.GetVersion() != "" && time.Unix(0, file.ModifiedUnixNanos).Unix() > date.Unix()
+}
+
+// checkConditions evaluates If-Match, If-Unmodified-Since, If-None-Match and If, and collects the lock tokens of the last.
 func (q *request) checkConditions(target *resource) error {
 	if tags := q.r.Header.Get("If-Match"); tags != "" {
 		if !target.matches(tags) {
 			return errPrecondition
 		}
 		q.checksETag = tags != "*"
+	}
+	if date, ok := UnmodifiedSince(q.r); ok {
+		if ModifiedAfter(target.file, date) {
+			return errPrecondition
+		}
+		q.checksETag = true
 	}
 	if tags := q.r.Header.Get("If-None-Match"); tags != "" && target.matches(tags) {
 		return errPrecondition

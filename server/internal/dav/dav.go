@@ -123,6 +123,11 @@ func (q *request) serve() error {
 	return method.serve(q, target)
 }
 
+// Options answers an OPTIONS without a login, in the same way for every path.
+func Options(w http.ResponseWriter, format uint32) error {
+	return (&request{w: w, format: format}).options(nil)
+}
+
 func (q *request) options(*resource) error {
 	classes := "1, 2"
 	if q.ReadOnly || q.format < 4 {

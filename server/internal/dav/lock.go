@@ -35,10 +35,17 @@ func (q *request) checkUnlocked(res *resource, c change) error {
 	for _, l := range res.locks {
 		protects := l.Covers() || c == changesName && l.Up <= 1
 		if protects && (l.Token == "" || !slices.Contains(q.tokens, l.Token)) {
-			return refusal(http.StatusLocked, "%s is locked for %d more seconds", res.path, l.Seconds)
+			return errLocked(res, l)
 		}
 	}
 	return nil
+}
+
+func errLocked(res *resource, l drive.Lock) error {
+	if l.Holder == "" {
+		return refusal(http.StatusLocked, "%s is locked for %d more seconds", res.path, l.Seconds)
+	}
+	return refusal(http.StatusLocked, "%s is locked for %d more seconds by %s", res.path, l.Seconds, l.Holder)
 }
 
 // releaseLocks returns the steps that end the locks of a resource that is being removed.
@@ -102,8 +109,11 @@ func (q *request) activeLocks(url string, locks []drive.Lock) []byte {
 		}
 		b.WriteString(`<D:activelock xmlns:D="DAV:"><D:locktype><D:write/></D:locktype><D:lockscope><D:exclusive/></D:lockscope>`)
 		fmt.Fprintf(&b, "<D:depth>%s</D:depth><D:timeout>Second-%d</D:timeout>", depth, l.Seconds)
-		if l.Token != "" {
-			fmt.Fprintf(&b, "<D:owner>%s</D:owner><D:locktoken><D:href>%s</D:href></D:locktoken>", escapeXML(l.Owner), escapeXML(l.Token))
+		if owner := cmp.Or(l.Owner, l.Holder); owner != "" {
+			fmt.Fprintf(&b, "<D:owner>%s</D:owner>", escapeXML(owner))
+		}
+		if token := cmp.Or(l.Token, l.BreakToken); token != "" {
+			fmt.Fprintf(&b, "<D:locktoken><D:href>%s</D:href></D:locktoken>", escapeXML(token))
 		}
 		fmt.Fprintf(&b, "<D:lockroot><D:href>%s</D:href></D:lockroot></D:activelock>", escapeXML(q.rootOf(l, url)))
 	}
@@ -162,10 +172,19 @@ func (q *request) lock(target *resource) error {
 		entry: &entry{file: target.file, create: locks.createEmptyFile},
 	})
 	if locks.err != nil {
-		return locks.err
+		return target.nameHolder(locks.err)
 	}
 	res.send(q.w)
 	return nil
+}
+
+// nameHolder adds to the refusal of a lock whose lock is in the way.
+func (res *resource) nameHolder(err error) error {
+	i := slices.IndexFunc(res.locks, func(l drive.Lock) bool { return l.Covers() || l.Below != "" })
+	if i < 0 || statusOf(err) != http.StatusLocked {
+		return err
+	}
+	return errLocked(res, res.locks[i])
 }
 
 // lockSystem takes the lock of one request in the cluster, and keeps the first refusal.
@@ -230,8 +249,12 @@ func (q *request) unlock(target *resource) error {
 	if token == "" {
 		return fault.Invalid.New("an UNLOCK requires the header Lock-Token")
 	}
-	if _, ok := target.ownLock(token); !ok {
+	breaks := q.format >= drive.MountFormat &&
+		slices.ContainsFunc(target.locks, func(l drive.Lock) bool { return l.Covers() && l.BreakToken == token })
+	if _, own := target.ownLock(token); !own && !breaks {
 		return fault.Conflict.New("you have no lock with this token on %s", target.path)
 	}
-	return q.applyAndAnswer(http.StatusNoContent, unlockStep(target.path, token))
+	step := unlockStep(target.path, token)
+	step.GetUnlock().Force = breaks
+	return q.applyAndAnswer(http.StatusNoContent, step)
 }

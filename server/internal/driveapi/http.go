@@ -30,7 +30,10 @@ func (serve handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("X-Robots-Tag", "noindex")
 	h.Set("Cache-Control", "private, no-cache")
-	if err := serve(w, r); err != nil {
+	switch err := serve(w, r); {
+	case errors.Is(err, errModified):
+		http.Error(w, err.Error(), http.StatusPreconditionFailed)
+	case err != nil:
 		h.Del("ETag")
 		h.Del("Repr-Digest")
 		h.Del("Last-Modified")
@@ -59,6 +62,9 @@ func (a *API) serveFile(w http.ResponseWriter, r *http.Request) error {
 		if r.URL.RawQuery != "" || r.Header.Get("If-Match") != "" {
 			return fault.Invalid.New("DELETE moves the whole file to the trash: it takes no query and no If-Match")
 		}
+		if _, err := a.checkUnmodified(r, api); err != nil {
+			return err
+		}
 		_, err := api.Op(r.Context(), &pb.DriveOpRequest{Steps: []*pb.FileStep{{Step: &pb.FileStep_Remove{Remove: r.URL.Path}}}})
 		if err == nil {
 			w.WriteHeader(http.StatusNoContent)
@@ -68,13 +74,23 @@ func (a *API) serveFile(w http.ResponseWriter, r *http.Request) error {
 	return refuseMethod(w, "GET, HEAD, PUT, DELETE")
 }
 
-func (a *API) getFile(w http.ResponseWriter, r *http.Request, api pb.DriveClient, target string) error {
-	// A PUT to another node must be visible, and HTTP clients do not pass an index along.
-	if err := a.inLatest(r.Context(), func(*command.Reading) error { return nil }); err != nil {
-		return err
+// statLatest sees a PUT to another node, although HTTP clients do not pass an index along.
+func (a *API) statLatest(ctx context.Context, api pb.DriveClient, asked *pb.StatFileRequest) (*pb.DriveFile, error) {
+	if err := a.inLatest(ctx, func(*command.Reading) error { return nil }); err != nil {
+		return nil, err
 	}
+	return api.Stat(ctx, asked)
+}
+
+func (a *API) checkUnmodified(r *http.Request, api pb.DriveClient) (version string, err error) {
+	return unmodifiedVersion(r, func() (*pb.DriveFile, error) {
+		return a.statLatest(r.Context(), api, &pb.StatFileRequest{Path: r.URL.Path})
+	})
+}
+
+func (a *API) getFile(w http.ResponseWriter, r *http.Request, api pb.DriveClient, target string) error {
 	asked := &pb.StatFileRequest{Path: target, Version: r.URL.Query().Get("version")}
-	file, err := api.Stat(r.Context(), asked)
+	file, err := a.statLatest(r.Context(), api, asked)
 	switch {
 	case err != nil:
 		return err
@@ -84,6 +100,8 @@ func (a *API) getFile(w http.ResponseWriter, r *http.Request, api pb.DriveClient
 			return err
 		}
 		return writeListing(w, r, file, files, page{})
+	case answerByDate(w, r, file):
+		return nil
 	case r.Method == http.MethodHead:
 		writeHead(w, file)
 		return nil
@@ -128,6 +146,11 @@ func (a *API) putFile(w http.ResponseWriter, r *http.Request, api pb.DriveClient
 	asked, err := newUpload(r, r.URL.Path)
 	if err != nil {
 		return err
+	}
+	if put.IfVersion == "" {
+		if put.IfVersion, err = a.checkUnmodified(r, api); err != nil {
+			return err
+		}
 	}
 	err = a.put(w, r, api, asked, put, always)
 	switch {

@@ -180,6 +180,9 @@ func (a *API) getByLink(w http.ResponseWriter, r *http.Request, l drive.Link, ta
 }
 
 func (a *API) sendByLink(w http.ResponseWriter, r *http.Request, l drive.Link, tier *filestore.Tier, c *drive.Content) error {
+	if answerByDate(w, r, c.File) {
+		return nil
+	}
 	if r.Method == http.MethodHead {
 		writeHead(w, c.File)
 		return nil
@@ -214,9 +217,23 @@ func (a *API) putByLink(w http.ResponseWriter, r *http.Request, l drive.Link, ta
 	if r.Header.Get("If-Match") != "" || r.Header.Get("If-None-Match") != "" {
 		return fault.Invalid.New("a PUT through a link cannot be conditional")
 	}
+	version, err := unmodifiedVersion(r, func() (file *pb.DriveFile, err error) {
+		err = a.asLink(r.Context(), l, func(_ *command.Reading, access *drive.Access) (err error) {
+			file, err = access.Stat(&pb.StatFileRequest{Path: target})
+			return err
+		})
+		return file, err
+	})
+	if err != nil {
+		return err
+	}
+	put := &pb.PutFile{}
+	if !l.FromFormat3 { // the cluster may still have that format, whose links commit without conditions
+		put.IfVersion = version
+	}
 	asked, err := newUpload(r, target)
 	if err == nil {
-		err = a.uploadByLink(w, r, l, asked, &pb.PutFile{}, always)
+		err = a.uploadByLink(w, r, l, asked, put, always)
 	}
 	if err == nil {
 		w.WriteHeader(http.StatusCreated)

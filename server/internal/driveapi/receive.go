@@ -2,7 +2,10 @@ package driveapi
 
 import (
 	"context"
+	"crypto/md5"
 	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
 	"io"
 	"net/http"
 	"strings"
@@ -56,9 +59,20 @@ func (a *API) receive(w http.ResponseWriter, r *http.Request, find func(*command
 	if err := tier.Accepts(r.Context()); err != nil {
 		return err
 	}
-	hash := sha256.New()
-	if err := store(r.Context(), tier, &u, io.TeeReader(transfer.Reader(r.Body), hash)); err != nil {
+	hash, weakHash := sha256.New(), md5.New()
+	body := io.TeeReader(transfer.Reader(r.Body), hash)
+	declaredMD5 := r.Header.Get("Content-MD5")
+	checksMD5 := declaredMD5 != "" && r.Method == http.MethodPut // that of a form is not the file's
+	if checksMD5 {
+		body = io.TeeReader(body, weakHash)
+	}
+	if err := store(r.Context(), tier, &u, body); err != nil {
 		return err
+	}
+	if checksMD5 {
+		if err := checkMD5(declaredMD5, weakHash.Sum(nil)); err != nil {
+			return err
+		}
 	}
 	sum := hash.Sum(nil)
 	for _, name := range []string{"Repr-Digest", "Content-Digest"} {
@@ -68,6 +82,15 @@ func (a *API) receive(w http.ResponseWriter, r *http.Request, find func(*command
 	}
 	return a.server.ForwardSystem(r.Context(), drive.Arrived.Name,
 		&statev1.UploadsArrivedRequest{Uploads: []*statev1.ArrivedUpload{{Upload: u.ID.String(), Sha256: sum}}})
+}
+
+// checkMD5 also accepts the hexadecimal of md5sum, although the standard has base64.
+func checkMD5(declared string, sum []byte) error {
+	encoded := base64.StdEncoding.EncodeToString(sum)
+	if declared != encoded && !strings.EqualFold(declared, hex.EncodeToString(sum)) {
+		return fault.Invalid.New("the body has the MD5 %s, and its Content-MD5 header says %s", encoded, fault.Quote(declared))
+	}
+	return nil
 }
 
 // store streams an object. If it fails, ending the upload deletes the parts.

@@ -7,8 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/grpc"
+
 	"acquired/fsm/command"
 	"acquired/fsm/drive"
+	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
@@ -24,6 +27,9 @@ const davPrefix = "/dav"
 func (a *API) WebDAV(authenticator *authn.Authenticator) http.Handler {
 	logins := newDAVLogins(authenticator)
 	return handler(func(w http.ResponseWriter, r *http.Request) error {
+		if r.Method == http.MethodOptions && isAnonymous(r) {
+			return a.serveOptions(w, r)
+		}
 		caller, authorization, ok := logins.authenticate(w, r)
 		if !ok {
 			a.failedPuts.Add(r)
@@ -31,7 +37,7 @@ func (a *API) WebDAV(authenticator *authn.Authenticator) http.Handler {
 		}
 		mount := dav.Mount{
 			Prefix: davPrefix, Root: string(tree.Drives), ContentType: contentTypeOf, ReadOnly: caller.ReadOnly, FailedPuts: &a.failedPuts,
-			Files: userFiles{a, caller, pb.NewDriveClient(a.server.REST().As(r, authorization, ""))},
+			Files: userFiles{a, caller, &mountClient{DriveClient: pb.NewDriveClient(a.server.REST().As(r, authorization, ""))}},
 		}
 		if top, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, davPrefix+"/"), "/"); strings.HasPrefix(top, "share:") {
 			mount.Prefix, mount.Root = davPrefix+"/"+top, top
@@ -39,6 +45,13 @@ func (a *API) WebDAV(authenticator *authn.Authenticator) http.Handler {
 		mount.ServeHTTP(w, r)
 		return nil
 	})
+}
+
+// WebDAVOptions returns the handler of OPTIONS /, which Windows asks before it opens a path.
+func (a *API) WebDAVOptions() http.Handler { return handler(a.serveOptions) }
+
+func (a *API) serveOptions(w http.ResponseWriter, r *http.Request) error {
+	return a.inLatest(r.Context(), func(v *command.Reading) error { return dav.Options(w, system.CurrentFormat(v)) })
 }
 
 // isMount reports whether a request is from a file system driver, which may not follow a redirect.
@@ -56,7 +69,19 @@ func contentTypeOf(name string) string {
 type userFiles struct {
 	api    *API
 	caller command.Caller
-	client pb.DriveClient
+	client *mountClient
+}
+
+// mountClient tells the cluster that its steps come from a mount.
+type mountClient struct {
+	pb.DriveClient
+	// format is the cluster's, as of the read that comes before every write.
+	format uint32
+}
+
+func (c *mountClient) Op(ctx context.Context, req *pb.DriveOpRequest, options ...grpc.CallOption) (*pb.DriveOpResponse, error) {
+	req.Mounted = c.format >= drive.MountFormat
+	return c.DriveClient.Op(ctx, req, options...)
 }
 
 func (f userFiles) Read(ctx context.Context, read func(*command.Reading, *drive.Access) error) error {
@@ -67,6 +92,7 @@ func (f userFiles) Read(ctx context.Context, read func(*command.Reading, *drive.
 		return err
 	}
 	defer v.Close()
+	f.client.format = system.CurrentFormat(v)
 	return read(v, drive.AccessOf(v))
 }
 

@@ -86,6 +86,9 @@ func refuseRepeatedFailure(w http.ResponseWriter) {
 // Most WebDAV clients can only send a name and a password, so a token may be the password.
 func credentialOf(r *http.Request) (authorization, name string) {
 	authorization = r.Header.Get("Authorization")
+	if strings.EqualFold(strings.TrimSpace(authorization), "Bearer") { // Office asks how to log in
+		return "", ""
+	}
 	user, password, basic := r.BasicAuth()
 	if isJWT := strings.Count(password, ".") == 2; basic && isJWT {
 		authorization = "Bearer " + password
@@ -93,6 +96,11 @@ func credentialOf(r *http.Request) (authorization, name string) {
 		return authorization, user
 	}
 	return authorization, authorization
+}
+
+func isAnonymous(r *http.Request) bool {
+	authorization, _ := credentialOf(r)
+	return authorization == "" && (r.TLS == nil || len(r.TLS.PeerCertificates) == 0)
 }
 
 func (l *davLogins) callerOf(r *http.Request, authorization string, now time.Time) (command.Caller, error) {
