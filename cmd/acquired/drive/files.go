@@ -21,7 +21,7 @@ import (
 
 func fileCommands(g *cli.Globals) []*cobra.Command {
 	return []*cobra.Command{
-		lsCommand(g), mkdirCommand(g), mvCommand(g), cpCommand(g), rmCommand(g), restoreCommand(g), tierCommand(g),
+		lsCommand(g), mkdirCommand(g), mvCommand(g), cpCommand(g), rmCommand(g), restoreCommand(g), tierCommand(g), unlockCommand(g),
 		cli.Verb{
 			Method: pb.Drive_Stat_FullMethodName, Use: "stat PATH", Short: "Show a file, a version or a folder",
 			Flags: map[string]string{"version": "an older version"}, Shows: "path size version sha256 tier by created_unix_nanos modified_unix_nanos executable symlink damaged",
@@ -110,6 +110,16 @@ func rmCommand(g *cli.Globals) *cobra.Command {
 	}, func(_, once context.Context, c *client.Client, paths []string) (cli.Shape, error) {
 		res, err := op(once, c, cli.Described(paths, func(p string) *pb.FileStep { return &pb.FileStep{Step: &pb.FileStep_Remove{Remove: p}} })...)
 		return cli.Say(answer(res), "Moved %s to the trash; acquired drive restore undoes this", some(paths)), err
+	})
+}
+
+func unlockCommand(g *cli.Globals) *cobra.Command {
+	return write(g, &cobra.Command{
+		Use: "unlock PATH", Short: "Break the lock that an editor holds on a mounted file", Args: cli.Arguments(1, 1, "PATH"),
+		Long: "Breaks the WebDAV lock on a file or folder, so that others can save it again.\nBreaking another user's lock requires Admin on the drive.",
+	}, func(_, once context.Context, c *client.Client, args []string) (cli.Shape, error) {
+		res, err := op(once, c, &pb.FileStep{Step: &pb.FileStep_Unlock{Unlock: &pb.LockFile{Path: args[0], Force: true}}})
+		return cli.Say(answer(res), "Unlocked %s", some(args)), err
 	})
 }
 

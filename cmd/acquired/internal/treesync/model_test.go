@@ -155,6 +155,17 @@ func (h *history) applyPut(top string, config Config) (want expected) {
 			want.Skipped, protected, refused = append(want.Skipped, p), append(protected, key), append(refused, key)
 			continue
 		}
+		deletes := config.Delete && !slices.Contains(protected, key)
+		staysInTheWay := func(stored string) bool {
+			if n.Kind == "directory" {
+				return stored == key && !deletes
+			}
+			return strings.HasPrefix(stored, key+"/") && (!deletes || isExcluded(stored))
+		}
+		if slices.ContainsFunc(h.stored.paths(), staysInTheWay) {
+			want.Skipped, protected = append(want.Skipped, p), append(protected, key)
+			continue
+		}
 		if n.Kind == "directory" {
 			key += "/"
 		}
@@ -239,16 +250,11 @@ func (h *history) round(folder, reused string) {
 	equal(h.t, what+": folder", h.list(folder), h.stored.hashed())
 	equal(h.t, what+": changes of another run", h.put(top, folder, dry).Changes, nil)
 
-	// Without --delete, a file and a folder may have come to share a name, which no directory can hold.
-	clashes := slices.ContainsFunc(h.stored.paths(), func(p string) bool { return h.stored[p+"/"].Kind != "" })
 	fresh := h.t.TempDir()
-	err := h.get(folder, fresh)
-	if err != nil && !clashes {
+	if err := h.get(folder, fresh); err != nil {
 		h.t.Fatalf("%s: download: %v", what, err)
 	}
-	if !clashes {
-		equal(h.t, what+": download", readTree(fresh), h.stored)
-	}
+	equal(h.t, what+": download", readTree(fresh), h.stored)
 	_ = h.get(folder, reused) // where it clashes with earlier downloads, it must not write through their links
 	equal(h.t, what+": outside the downloads", readTree(h.outside), nil)
 	equal(h.t, what+": beside the downloads", len(must(os.ReadDir(filepath.Dir(reused)))), 1)

@@ -70,7 +70,7 @@ type Note struct {
 
 // Run uploads the roots. It goes on after what it must skip, unless that is the only root.
 func Run(ctx context.Context, api pb.DriveClient, config Config) (Result, error) {
-	r := &run{Config: config, api: api}
+	r := &run{Config: config, api: api, parents: make(map[string]parentFolder)}
 	r.Transfer.Skip = r.skipUpload
 	var err error
 	if r.DryRun {
@@ -94,6 +94,8 @@ type run struct {
 	upload func(u drive.Upload, local entry, stored *pb.DriveFile) error
 	// extras are the files and folders to delete.
 	extras []*pb.DriveFile
+	// parents are the folders of the roots, by their paths.
+	parents map[string]parentFolder
 
 	result Result
 	// notUploaded are the paths of the uploads that were skipped after the walk had accounted for them.

@@ -38,6 +38,12 @@ func (r *run) walkRoot(ctx context.Context, root Root) error {
 			return err
 		}
 	}
+	switch other, err := r.findRootClash(ctx, e, root.Path); {
+	case err != nil:
+		return err
+	case other != nil:
+		return r.skip(root.Source, errClash(other))
+	}
 	if target, err := os.Readlink(root.Source); err == nil && !r.FollowLinks && !e.isLink() {
 		r.warn(root.Source, "this symbolic link was followed to "+target+", because it is the only source")
 	}
@@ -138,20 +144,28 @@ func (w *walk) visitDirectory(ctx context.Context, directory entry, at string, s
 		if err := w.passExtras(ctx, remote, prefix+e.key(), entries); err != nil {
 			return err
 		}
-		if err := w.visit(ctx, e, at+"/"+e.name, remote, prefix); err != nil {
+		if err := w.visit(ctx, e, entries, at+"/"+e.name, remote, prefix); err != nil {
 			return err
 		}
 	}
 	return cmp.Or(ctx.Err(), w.passExtras(ctx, remote, endOf(prefix), entries))
 }
 
-func (w *walk) visit(ctx context.Context, e entry, at string, remote *listing, prefix string) error {
+func (w *walk) visit(ctx context.Context, e entry, siblings []entry, at string, remote *listing, prefix string) error {
 	if e.problem != nil {
 		return w.skip(e.source, e.problem)
 	}
 	stored, err := remote.take(ctx, prefix+e.key())
 	if err != nil {
 		return err
+	}
+	if stored == nil {
+		switch other, err := w.findClash(ctx, e, siblings, at, remote, prefix); {
+		case err != nil:
+			return err
+		case other != nil:
+			return w.skipUpload(drive.Upload{Source: e.source, Path: at}, errClash(other))
+		}
 	}
 	// Before format 4, a name may have been stored in another Unicode form, which the listing has elsewhere.
 	hasOtherForm := !norm.NFD.IsNormalString(e.name) && remote.folder != ""

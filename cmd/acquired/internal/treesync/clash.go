@@ -1,0 +1,147 @@
+package treesync
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"strings"
+
+	"acquired/client/drive"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// A drive can hold a file and a folder of one name, but a directory or a mount cannot. So an upload
+// creates no such pair, unless Delete then removes the older of the two.
+
+func errClash(stored *pb.DriveFile) error {
+	kind := "file"
+	if stored.Folder {
+		kind = "folder"
+	}
+	return fault.Exists.New("the %s %s has this name: remove it, or upload the directory above it with --delete", kind, stored.Path)
+}
+
+// statKind returns the folder or the file at a path, or nil. It leaves refusals to the upload.
+func (r *run) statKind(ctx context.Context, at string, folder bool) (*pb.DriveFile, error) {
+	if folder {
+		at += "/"
+	}
+	stored, err := r.api.Stat(ctx, &pb.StatFileRequest{Path: at})
+	switch {
+	case errors.Is(err, fault.NotFound), errors.Is(err, fault.Denied), errors.Is(err, fault.Invalid):
+		return nil, nil
+	case err != nil || stored.Folder != folder:
+		return nil, err
+	}
+	return stored, nil
+}
+
+// findClash returns what would keep its name beside a new entry of a listed folder, or nil.
+func (w *walk) findClash(ctx context.Context, e entry, siblings []entry, at string, remote *listing, prefix string) (*pb.DriveFile, error) {
+	deletes := w.Delete && !accountsFor(siblings, &pb.DriveFile{Name: e.name, Folder: !e.isDir()})
+	if deletes && (e.isDir() || len(w.Exclude) == 0) || remote.folder == "" {
+		return nil, nil
+	}
+	if !e.isDir() && !remote.mayHaveAhead(prefix+e.key()+"/") {
+		return nil, nil
+	}
+	other, err := w.statKind(ctx, at, !e.isDir())
+	if other == nil || !deletes {
+		return other, err
+	}
+	for stored, err := range drive.Below(ctx, w.api, other.Path) {
+		if err != nil || w.excludes(stored.Name) { // Delete keeps that, and so its folder
+			return other, err
+		}
+	}
+	return nil, nil
+}
+
+// mayHaveAhead is false if the current page shows that the rest of the listing lacks a relative path.
+func (l *listing) mayHaveAhead(relative string) bool {
+	i, found := slices.BinarySearchFunc(l.page, relative, func(f *pb.DriveFile, relative string) int {
+		return cmp.Compare(l.relative(f), relative)
+	})
+	return found || i == len(l.page) && l.more
+}
+
+// findRootClash is findClash for a root, beside which Delete removes nothing.
+func (r *run) findRootClash(ctx context.Context, e entry, at string) (*pb.DriveFile, error) {
+	around, err := r.describeParent(ctx, path.Dir(at))
+	if err != nil || around.blockedBy != nil {
+		return around.blockedBy, err
+	}
+	if !e.isDir() && around.listed && !around.folders[path.Base(at)] {
+		return nil, nil
+	}
+	other, err := r.statKind(ctx, at, !e.isDir())
+	if other == nil {
+		return nil, err
+	}
+	if same, err := r.statKind(ctx, at, e.isDir()); same != nil || err != nil { // the pair exists already
+		return nil, err
+	}
+	return other, nil
+}
+
+// parentFolder is where roots go. It saves a call for each of thousands of files.
+type parentFolder struct {
+	// blockedBy is a file that has the name of the folder, or of one that would be created above it.
+	blockedBy *pb.DriveFile
+	// listed is set if folders has the names of all folders in it.
+	listed  bool
+	folders map[string]bool
+}
+
+func (r *run) describeParent(ctx context.Context, at string) (parentFolder, error) {
+	parent, known := r.parents[at]
+	if known || at == "/" || at == "." {
+		return parent, nil
+	}
+	folder, err := r.statKind(ctx, at, true)
+	switch {
+	case err != nil:
+	case folder != nil:
+		parent, err = r.listFolders(ctx, folder)
+	default:
+		parent.listed = true
+		parent.blockedBy, err = r.findFileAbove(ctx, at)
+	}
+	r.parents[at] = parent
+	return parent, err
+}
+
+// listFolders gives up when asking about each root would take fewer calls.
+func (r *run) listFolders(ctx context.Context, folder *pb.DriveFile) (parentFolder, error) {
+	parent := parentFolder{folders: make(map[string]bool)}
+	req := &pb.ListFilesRequest{Path: folder.Path, Limit: 1000}
+	for pages := 1; pages < len(r.Roots) && !parent.listed; pages++ {
+		page, err := r.api.List(ctx, req)
+		if err != nil {
+			return parent, err
+		}
+		for _, stored := range page.Files {
+			if stored.Folder {
+				parent.folders[stored.Name] = true
+			}
+		}
+		req.Cursor, parent.listed = page.Cursor, page.Cursor == ""
+	}
+	return parent, nil
+}
+
+// findFileAbove returns the file that has the name of a missing folder, or of a missing folder above it.
+func (r *run) findFileAbove(ctx context.Context, missing string) (*pb.DriveFile, error) {
+	for at := missing; strings.LastIndexByte(at, '/') > 0; at = path.Dir(at) {
+		if file, err := r.statKind(ctx, at, false); file != nil || err != nil {
+			return file, err
+		}
+		if above, err := r.statKind(ctx, path.Dir(at), true); above != nil || err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}
