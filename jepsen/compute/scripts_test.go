@@ -18,11 +18,12 @@ const (
 	inScratch      place = "in scratch"
 	inShared       place = "in a shared directory"
 	inSharedOut    place = "in a shared directory that has its own out"
+	sideBySide     place = "in a shared directory, with its results in scratch"
 	withoutFolder  place = "in a shared directory, without an output folder"
 	slurmInScratch place = "as a Slurm script in scratch, which does not know out"
 )
 
-var places = []place{inShared, inSharedOut, inScratch, withoutFolder, slurmInScratch}
+var places = []place{inShared, inSharedOut, inScratch, withoutFolder, slurmInScratch, sideBySide}
 
 // leaving is something that a script leaves behind. After a success it is in the output folder, or still
 // in the shared directory, or named in the job's log.
@@ -76,6 +77,8 @@ func (w *resultsWorld) runScript(number int, at place, fault string) {
 	case inSharedOut:
 		w.must(os.Mkdir(filepath.Join(spec.Directory, "out"), 0o700))
 		write(w.t, filepath.Join(spec.Directory, "out", "unrelated"), "private")
+	case sideBySide:
+		results = "$ACQUIRED_SCRATCH/out"
 	case withoutFolder:
 		spec.Inputs, spec.Output, results = nil, "", "."
 	case slurmInScratch:
@@ -106,12 +109,12 @@ func (w *resultsWorld) runScript(number int, at place, fault string) {
 		w.must(os.Remove(filepath.Join(control, "fail")))
 		w.Run("job", "retry", id)
 	}
-	w.checkScript(w.awaitEnd(id), spec, left)
+	w.checkScript(w.awaitEnd(id), spec, at, left)
 	w.Run("job", "retry", id) // with nothing left to do, in a shared directory
-	w.checkScript(w.awaitEnd(id), spec, nil)
+	w.checkScript(w.awaitEnd(id), spec, at, nil)
 }
 
-func (w *resultsWorld) checkScript(j *pb.JobDescription, spec *pb.JobSpec, left []leaving) {
+func (w *resultsWorld) checkScript(j *pb.JobDescription, spec *pb.JobSpec, at place, left []leaving) {
 	if j.Outcome != "succeeded" {
 		w.t.Fatalf("job %s %s: %s", j.Id, j.Outcome, j.Tail)
 	}
@@ -124,6 +127,10 @@ func (w *resultsWorld) checkScript(j *pb.JobDescription, spec *pb.JobSpec, left 
 	}
 	stored := w.read(spec.Output)
 	want := map[string]string{"a": "a\n", "b": "b\n", "c": "c\n", "d": "d\n", "partial": "", "unrelated": ""}
+	// A run that starts with an empty out cannot remove a file of an earlier run. Its log has to say so.
+	if (at == inShared || at == sideBySide) && strings.Contains(j.Tail, "stay in the output folder") {
+		delete(want, "partial")
+	}
 	got := make(map[string]string)
 	for name := range want {
 		got[name] = stored[name]

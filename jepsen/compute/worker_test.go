@@ -30,7 +30,8 @@ func TestWorkerAndFiles(t *testing.T) {
 		name string
 		test func(*site)
 	}{
-		{"chdir", testChdir}, {"limits", testLimits}, {"free failures", testFreeFailures}, {"full disk", testFullDisk},
+		{"chdir", testChdir}, {"reruns", testReruns}, {"full directory", testFullDirectory},
+		{"limits", testLimits}, {"free failures", testFreeFailures}, {"full disk", testFullDisk},
 		{"as submitter", testAsSubmitter}, {"uid range", testUIDRange},
 	} {
 		t.Run(part.name, func(t *testing.T) {
@@ -160,6 +161,66 @@ func testChdir(s *site) {
 		s.t.Errorf("the user's file has %q, and %d runs were paid", mine, s.paidRuns()-paid)
 	}
 	wantStudy("begun input out")
+}
+
+// rerunScript requires an empty out beside its input, and does one step in each run.
+const rerunScript = `top=$PWD; cd -P %s; mkdir sub; cat ../input >>sub/copy; echo $ACQUIRED_RUN >>runs
+echo begin >>whole
+if test $ACQUIRED_RUN -lt 3; then
+	echo made >result$ACQUIRED_RUN; touch $top/done$ACQUIRED_RUN; sleep 600
+fi
+echo end >>whole`
+
+func testReruns(s *site) {
+	flags := []string{"--state", filepath.Join(s.t.TempDir(), "state")}
+	if os.Geteuid() == 0 {
+		flags = append(flags, "--user", "nobody")
+	}
+	cmd, _ := s.workerCommand(flags...)
+	worker := start(s.t, cmd)
+	jobs := make(map[string]*pb.JobSpec)
+	for i, out := range []string{"out", "$ACQUIRED_SCRATCH/out"} {
+		path := s.createDrive(fmt.Sprint("rerun", i), map[string]string{"input": "data"})
+		spec := &pb.JobSpec{Directory: publicDir(s.t), Inputs: []string{path + "/input"}, Output: path + "/out"}
+		jobs[s.submit(spec, fmt.Sprintf(rerunScript, out))] = spec
+	}
+	for i, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
+		for _, spec := range jobs {
+			eventually(s.t, "a step is done", func() bool { return exists(fmt.Sprintf("%s/done%d", spec.Directory, i+1)) })
+		}
+		worker.signal(signal)
+		<-worker.done
+		worker = start(s.t, s.Command(context.Background(), cmd.Args[1:]...))
+	}
+	for id, spec := range jobs {
+		s.wantEnd(id, "succeeded", `run 1 left them: "interrupted-run-1/runs", "result1"`)
+		s.wantResults(id, spec.Output, map[string]string{
+			"sub/copy": "data", "whole": "begin\nend\n", "result1": "made\n", "result2": "made\n",
+			"interrupted-run-1/runs": "1\n", "interrupted-run-2/runs": "2\n", "runs": "3\n",
+		})
+		if litter, _ := filepath.Glob(filepath.Join(spec.Directory, ".acquired*")); len(litter) > 0 {
+			s.t.Errorf("job %s left %v", id, litter)
+		}
+	}
+	// A link that the worker cannot replace with its file does not fail the job.
+	locked := &pb.JobSpec{Output: s.createDrive("locked", nil) + "/out"}
+	s.wantEnd(s.submit(locked, "echo 1 >target; ln -s ../target out/link; chmod 500 out"), "succeeded", `"target"`)
+}
+
+// testFullDirectory shows that a job needs no room in its shared directory, unless it names a file there.
+func testFullDirectory(s *site) {
+	cmd, _ := s.workerCommand()
+	small, readOnly := s.t.TempDir(), s.t.TempDir()
+	start(s.t, inMountNamespace(s.t, cmd, "mount -t tmpfs -o size=16k tmpfs "+small+"; mount -t tmpfs -o ro tmpfs "+readOnly))
+	s.wantEnd(s.submit(&pb.JobSpec{Directory: readOnly}, "seq 50000"), "succeeded", "the output was not written")
+	s.wantEnd(s.submit(&pb.JobSpec{Directory: small}, "seq 50000"), "succeeded", "the log file is incomplete")
+
+	named := []*pb.Metadatum{{Key: "ACQUIRED_STDOUT", Value: "log"}}
+	s.wantEnd(s.submit(&pb.JobSpec{Directory: small, Environment: named}, "seq 50000"), "failed", "the log file is incomplete")
+	out := s.createDrive("roomy", nil) + "/out"
+	id := s.submit(&pb.JobSpec{Directory: small, Environment: named, Output: out}, "echo 1 | tee out/result")
+	s.wantEnd(id, "succeeded", "")
+	s.wantResults(id, out, map[string]string{"result": "1\n"})
 }
 
 func testLimits(s *site) {
@@ -310,7 +371,7 @@ func testAsSubmitter(s *site) {
 	// It also keeps results and writes the output as the user.
 	open, path = publicDir(s.t), s.createDrive("resumed", nil)
 	id = s.submitAs("ada", "test -e done || { stat -c %U log >out/owner; touch done; exit 1; }", "--chdir", open, "--out", path+"/out", "--env", "ACQUIRED_STDOUT=log")
-	s.wantEnd(id, "failed", "for the next run")
+	s.wantEnd(id, "failed", "")
 	s.Run("job", "retry", id)
 	s.wantEnd(id, "succeeded", "")
 	s.wantResults(id, path+"/out", map[string]string{"owner": "ada\n"})

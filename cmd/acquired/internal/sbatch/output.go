@@ -28,6 +28,9 @@ var placeholder = regexp.MustCompile(`%\d*[%a-zA-Z]`)
 
 // WithJobName fills in the %x of a file name, which workers do not know.
 func WithJobName(pattern, name string) string {
+	if strings.Contains(pattern, `\`) { // in Slurm, this turns off all placeholders
+		return strings.NewReplacer(`\\`, `\`, `\`, "", "%", "%%").Replace(pattern)
+	}
 	return placeholder.ReplaceAllStringFunc(pattern, func(found string) string {
 		if strings.HasSuffix(found, "x") {
 			return strings.ReplaceAll(name, "%", "%%")

@@ -110,6 +110,7 @@ func TestFileNames(t *testing.T) {
 	run := sbatch.Run{Job: "9.4", Array: "7.1", Task: "12", Host: "n1.example.org", User: "ada"}
 	for pattern, want := range map[string]string{
 		"logs/%x-%j.out": "logs/5%a-9.4.out", "%A_%4a": "7.1_0012", "%N.%u": "n1.ada", "%%x%%j%q%": "%x%j%q%", "%99999999999999999999a": "0000000012",
+		`a\%j-%x`: "a%j-%x",
 	} {
 		if got := run.FileName(sbatch.WithJobName(pattern, "5%a")); got != want {
 			t.Errorf("%s: got %s, want %s", pattern, got, want)

@@ -28,6 +28,7 @@ type links struct {
 	// Output and Resume are as in sharedDirectory.
 	Output string
 	Resume resumeDirectory
+	Run    uint32
 }
 
 // sharedDirectory is the directory of a job with --chdir.
@@ -37,11 +38,10 @@ type sharedDirectory struct {
 	// Unless the run has claimed it, other jobs may write there too.
 	output    string
 	isClaimed bool
-	// resume is empty if nothing is kept for the next run. hasResumable says that it has results.
-	resume       resumeDirectory
-	hasResumable bool
-	record       resumeRecord
-	notes        []string
+	// resume is empty if nothing is kept for the next run.
+	resume resumeDirectory
+	record resumeRecord
+	notes  []string
 }
 
 // namesToLink returns the names that a job expects in its directory. Runs take turns on each name, so none
@@ -77,11 +77,11 @@ func (w *workspace) link(t *work.Task, a account) (shared sharedDirectory, err e
 	shared.user = a.user
 	if t.Results != nil {
 		shared.output = filepath.Join(t.Directory, t.Results.Name)
+		if !a.isTemporary { // the next job with a temporary user id is somebody else's
+			shared.resume = resumeDirectoryOf(t)
+		}
 	}
-	record := links{Directory: t.Directory, Names: names, User: a.user, Output: shared.output}
-	if hasOutput && !a.isTemporary { // the next job with a temporary user id is somebody else's
-		record.Resume = resumeDirectoryOf(t)
-	}
+	record := links{Directory: t.Directory, Names: names, User: a.user, Output: shared.output, Resume: shared.resume, Run: t.Run}
 	if err := saveJSON(w.links(), record); err != nil {
 		return shared, err
 	}
@@ -90,7 +90,7 @@ func (w *workspace) link(t *work.Task, a account) (shared sharedDirectory, err e
 			at := filepath.Join(t.Directory, name)
 			err := placeLink(filepath.Join(w.scratch(), name), at, t.Id)
 			if hasOutput && name == t.Results.Name && (err == nil || errors.Is(err, fs.ErrExist)) {
-				shared.isClaimed, shared.resume, err = true, record.Resume, nil
+				shared.isClaimed, err = true, nil
 			}
 			if err != nil {
 				return err

@@ -18,7 +18,7 @@ import (
 	"acquired/client/work"
 )
 
-// surveyOutput returns the files in the "out" of a shared directory. It has none if that is missing, or
+// surveyOutput returns the files in the "out" of a shared directory. It returns nil if that is missing, or
 // the link of a run.
 func surveyOutput(output string) (fileSet, error) {
 	target, _ := os.Readlink(output)
@@ -28,36 +28,35 @@ func surveyOutput(output string) (fileSet, error) {
 	return survey(output)
 }
 
-// beginRun notes what is in "out" before the command starts. If that is the run's link, it makes it lead
-// on to the results of the job's earlier runs.
-func (s *sharedDirectory) beginRun(w *workspace, t *work.Task) error {
+// beginRun notes what is in "out" before the command starts.
+func (s *sharedDirectory) beginRun(t *work.Task) error {
 	if s.output == "" {
 		return nil
 	}
-	var isLinked bool
+	var present fileSet
 	err := asUser(s.user, func() (err error) {
-		present, _ := surveyOutput(s.output) // harvest reports it
-		if s.resume != "" {
+		present, _ = surveyOutput(s.output) // harvest reports it
+		if t.Run == 1 {                     // it would be that of another job
+			s.resume.remove(s.user)
+		}
+		if s.isClaimed && s.resume != "" {
 			if s.record, err = s.resume.begin(t, s.user, present); err == nil {
-				target, _ := os.Readlink(s.output)
-				isLinked = target == w.results(t)
 				return nil
 			}
 			s.notes = append(s.notes, "cannot keep results from one run to the next: "+err.Error())
-			s.resume, s.record = "", resumeRecord{}
+			s.record = resumeRecord{}
 		}
 		s.record.beginRun(present)
 		return nil
 	})
-	if t.Run > 1 && !s.record.IsComplete {
+	hasEarlierResults := present != nil && s.record.IsComplete
+	if t.Run > 1 && !hasEarlierResults {
 		// The run may skip work whose results it does not have, so it must not undo them.
 		t.EarlierResults = nil
-		s.notes = append(s.notes, "this run did not get the results of earlier runs: those that were stored stay in the output folder, and those of interrupted runs are missing")
+		s.notes = append(s.notes, "this run began without the results of earlier runs. Files that they stored stay in the output folder, "+
+			"unless this run replaced them. If the job skipped finished work, check that its results are complete")
 	}
-	if err != nil || !isLinked {
-		return err
-	}
-	return errors.Join(os.Remove(w.results(t)), os.Symlink(s.resume.results(), w.results(t)))
+	return err
 }
 
 // harvest copies the results of all of the job's runs from the shared directory into the scratch directory.
@@ -66,22 +65,54 @@ func (s *sharedDirectory) harvest(w *workspace, t *work.Task, room uint64, befor
 	if s.output == "" {
 		return nil
 	}
-	var others, resumable fileSet
+	results := w.results(t)
+	own, err := s.ownFiles(results)
+	if err != nil {
+		return err
+	}
+	var rescued []rescuedRun
+	err = asUser(s.user, func() (err error) {
+		if s.resume.isOwnedBy(s.user) {
+			rescued, err = s.resume.rescuedRuns(results)
+		}
+		return err
+	})
+	if err != nil || len(own)+len(rescued) == 0 {
+		return err
+	}
+	all := []fileSet{own}
+	for _, run := range rescued {
+		all = append(all, run.files)
+	}
+	if !fitInto(room, all...) {
+		return fmt.Errorf("the new files in %s exceed the %d MiB that the worker has room for", s.output, room>>20)
+	}
+	beforeCopy()
+	return asUser(s.user, func() error {
+		if err := copyFiles(s.output, results, own); err != nil {
+			return err
+		}
+		for _, run := range rescued {
+			notes, err := run.moveTo(w, results)
+			if err != nil {
+				return err
+			}
+			s.notes = append(s.notes, notes...)
+		}
+		s.resume.removeIfEmpty()
+		return nil
+	})
+}
+
+// ownFiles returns the job's results in a real "out", and adds notes on the other files there.
+func (s *sharedDirectory) ownFiles(scratchResults string) (fileSet, error) {
+	var others fileSet
 	var hasResults bool
 	err := asUser(s.user, func() (err error) {
-		if s.resume != "" {
-			if target, _ := os.Readlink(w.results(t)); target == s.resume.results() {
-				_ = os.Remove(w.results(t)) // the collector refuses such a link
-			}
-			if exists(s.resume.results()) { // the job may have cleaned up its directory
-				resumable, err = survey(s.resume.results())
-			}
-		}
-		results, _ := os.ReadDir(w.results(t))
+		results, _ := os.ReadDir(scratchResults)
 		hasResults = len(results) > 0
-		var unread error
-		others, unread = surveyOutput(s.output)
-		return cmp.Or(err, unread)
+		others, err = surveyOutput(s.output)
+		return err
 	})
 	s.record.finishRun(others)
 	own := others.take(func(name string, _ fileStamp) bool { return s.record.owns(name) })
@@ -90,33 +121,21 @@ func (s *sharedDirectory) harvest(w *workspace, t *work.Task, room uint64, befor
 	foreign := own.take(func(_ string, stamp fileStamp) bool { return s.user != nil && stamp.owner != s.user.Uid })
 	switch {
 	case !s.isClaimed && len(own) > 0 && !hasResults:
-		return fmt.Errorf("files were written to %s, which jobs that run side by side share: write results to $ACQUIRED_SCRATCH/out", s.output)
+		return nil, fmt.Errorf("files were written to %s, which jobs that run side by side share: write results to $ACQUIRED_SCRATCH/out", s.output)
 	case !s.isClaimed:
 		s.notes = append(s.notes, own.notes("not stored, because only $ACQUIRED_SCRATCH/out is", s.output)...)
-		return nil
+		return nil, nil
 	case err != nil:
-		return err
+		return nil, err
 	}
-	s.hasResumable = len(resumable) > 0
+	name := filepath.Base(s.output)
 	s.notes = slices.Concat(s.notes,
-		others.notes("not stored, because they were there before", t.Results.Name),
-		foreign.notes("not stored, because they belong to another Unix user", t.Results.Name),
-		special.notes(notRegularNote, t.Results.Name),
-		resumable.take(isNotRegular).notes(notRegularNote, t.Results.Name),
+		others.notes("not stored, because they were there before", name),
+		foreign.notes("not stored, because they belong to another Unix user", name),
+		special.notes("links, special files and empty directories were not stored", name),
 	)
-	if len(own)+len(resumable) == 0 {
-		return nil
-	}
-	if !fitInto(room, own, resumable) {
-		return fmt.Errorf("the new files in %s exceed the %d MiB that the worker has room for", s.output, room>>20)
-	}
-	beforeCopy()
-	return asUser(s.user, func() error {
-		return cmp.Or(copyFiles(s.resume.results(), w.results(t), resumable), copyFiles(s.output, w.results(t), own))
-	})
+	return own, nil
 }
-
-const notRegularNote = "links, special files and empty directories were not stored"
 
 func isNotRegular(_ string, stamp fileStamp) bool { return !stamp.kind.IsRegular() }
 

@@ -138,7 +138,14 @@ func (r *runner) discardResults(ctx context.Context, w *workspace) {
 	r.discard(w)
 }
 
+func (r *runner) rescue(w *workspace) {
+	if err := w.rescue(); err != nil {
+		r.log.Warn("cannot keep the results of an interrupted run", "directory", w.root, "error", err)
+	}
+}
+
 func (r *runner) discard(w *workspace) {
+	r.rescue(w)
 	if err := w.remove(); err != nil {
 		r.log.Warn("cannot remove the scratch directory of a run", "error", err)
 	}

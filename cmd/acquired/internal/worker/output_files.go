@@ -25,6 +25,8 @@ type outputFiles struct {
 
 	logs  []supervisor.Log
 	notes []string
+	// areRequired is set if the job has named them, and has no output folder for a second copy.
+	areRequired bool
 }
 
 // openOutputFiles only notes what it cannot open, because a job may start in a directory that it cannot write.
@@ -35,6 +37,7 @@ func (r *runner) openOutputFiles(t *work.Task, a account) *outputFiles {
 	if t.Directory == "" || t.Audit || !isWanted {
 		return o
 	}
+	o.areRequired = t.Results == nil && stdout+stderr != ""
 	o.run.Host = r.home.Host
 	o.run.User = cmp.Or(a.variables["USER"], t.UnixName, filepath.Base(t.Submitter))
 	err := asUser(a.user, func() error {
@@ -55,7 +58,7 @@ func (r *runner) openOutputFiles(t *work.Task, a account) *outputFiles {
 
 // add opens the file that a pattern names, or else the default one.
 func (o *outputFiles) add(pattern string, streams supervisor.Selection) error {
-	if pattern == os.DevNull {
+	if pattern == os.DevNull || pattern == "none" { // sbatch accepts both
 		return nil
 	}
 	if pattern != "" {
@@ -91,6 +94,7 @@ func (o *outputFiles) open(name string, replace bool, streams supervisor.Selecti
 		file, err = o.openExisting(name, replace)
 	}
 	if err == nil {
+		streams.Limit = maxLog // the supervisor writes them, and disk quotas may not stop root
 		o.logs = append(o.logs, supervisor.Log{File: file, Selection: streams})
 	}
 	return err

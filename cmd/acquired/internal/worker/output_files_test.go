@@ -24,6 +24,7 @@ func TestOutputFiles(t *testing.T) {
 		{"default", "", "", 1, files{"slurm-7.1.out": "xx"}},
 		{"task", "STDERR=/dev/null", "6.1", 1, files{"slurm-6.1_3.out": "x3"}},
 		{"forwarded task", "STDERR=/dev/null ARRAY=5.1 TASK=4", "", 1, files{"slurm-5.1_4.out": "x4"}},
+		{"no file", "STDOUT=none", "", 1, files{}},
 		{"two files", "STDOUT=logs/%j STDERR=errors", "", 1, files{"logs/7.1": "x", "errors": "x"}},
 		{"first run", "STDOUT=mine STDERR=mine", "", 1, files{"mine": "xx"}},
 		{"later run", "STDOUT=mine", "", 2, files{"mine": "oldxx"}},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -21,9 +22,7 @@ type resumeDirectory string
 // maxResumeRecord bounds what the worker reads of a file that the user can replace, in bytes.
 const maxResumeRecord = 64 << 20
 
-// results has the job's files, unless the shared directory has a real "out".
-func (d resumeDirectory) results() string { return filepath.Join(string(d), "out") }
-func (d resumeDirectory) record() string  { return filepath.Join(string(d), "runs.json") }
+func (d resumeDirectory) record() string { return filepath.Join(string(d), "runs.json") }
 
 // resumeRecord tells the job's files in a real "out" from the others.
 type resumeRecord struct {
@@ -57,26 +56,29 @@ func (d resumeDirectory) isOwnedBy(user *syscall.Credential) bool {
 	return err == nil && info.IsDir() && ownerOf(info) == uidOf(user)
 }
 
-// begin records the start of a run that finds these files in a real "out".
-func (d resumeDirectory) begin(t *work.Task, user *syscall.Credential, present fileSet) (record resumeRecord, err error) {
-	if t.Run == 1 { // it would be that of another job
-		d.remove(user)
-	}
-	if err := os.MkdirAll(string(d), 0o700); err != nil {
-		return record, err
+func (d resumeDirectory) create(user *syscall.Credential) error {
+	if err := os.Mkdir(string(d), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
 	}
 	if !d.isOwnedBy(user) {
-		_ = syscall.Rmdir(string(d)) // the file system may give all new files one owner
-		return record, fmt.Errorf("%s belongs to another Unix user", d)
+		d.removeIfEmpty() // the file system may give all new files one owner
+		return fmt.Errorf("%s belongs to another Unix user", d)
+	}
+	return nil
+}
+
+func (d resumeDirectory) removeIfEmpty() { _ = syscall.Rmdir(string(d)) }
+
+// begin records the start of a run that finds these files in a real "out".
+func (d resumeDirectory) begin(t *work.Task, user *syscall.Credential, present fileSet) (record resumeRecord, err error) {
+	if err := d.create(user); err != nil {
+		return record, err
 	}
 	if record, err = d.load(); err != nil {
 		record = resumeRecord{IsComplete: len(t.EarlierResults) == 0}
 	}
 	record.finishRun(present) // one that was interrupted
 	record.beginRun(present)
-	if err := os.MkdirAll(d.results(), 0o700); err != nil {
-		return record, err
-	}
 	return record, d.save(record)
 }
 
@@ -117,13 +119,13 @@ func (d resumeDirectory) save(record resumeRecord) error {
 		return err
 	}
 	if err := errors.Join(json.NewEncoder(file).Encode(record), file.Close()); err != nil {
-		return err
+		return errors.Join(err, os.Remove(file.Name()))
 	}
 	return os.Rename(file.Name(), d.record())
 }
 
 // endRun records the end of a run before other jobs may write to "out". It removes the directory if the job
-// has no results yet. If it fails, the next run makes up for it.
+// has no results there. If it fails, the next run makes up for it.
 func (d resumeDirectory) endRun(user *syscall.Credential, output string) {
 	if !d.isOwnedBy(user) {
 		return
@@ -133,8 +135,9 @@ func (d resumeDirectory) endRun(user *syscall.Credential, output string) {
 	record.finishRun(present)
 	switch {
 	case err != nil:
-	case len(record.Own) == 0 && syscall.Rmdir(d.results()) == nil:
-		d.remove(user)
+	case len(record.Own) == 0:
+		_ = os.Remove(d.record())
+		d.removeIfEmpty()
 	default:
 		_ = d.save(record)
 	}
@@ -146,11 +149,14 @@ func (d resumeDirectory) remove(user *syscall.Credential) {
 	}
 }
 
-// forgetRuns removes the resume directory of a job whose results are all stored.
+// forgetRuns removes the resume directory of a job that has succeeded. Results that were rescued too late stay.
 func (w *workspace) forgetRuns() {
 	if l, err := loadJSON[links](w.links()); err == nil && l.Resume != "" {
 		_ = asUser(l.User, func() error {
-			l.Resume.remove(l.User)
+			if l.Resume.isOwnedBy(l.User) {
+				_ = os.Remove(l.Resume.record())
+				l.Resume.removeIfEmpty()
+			}
 			return nil
 		})
 	}

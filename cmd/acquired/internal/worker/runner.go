@@ -99,6 +99,7 @@ func (r *runner) run(ctx context.Context, t *work.Task) error {
 	if l, ok := r.kept[t.Token]; ok {
 		l.accepted.Store(true)
 		if !l.journal.isIntact() { // the job must not go on waiting for them
+			r.rescue(l.workspace) // before the next run can begin
 			return &work.WorkerError{Err: fmt.Errorf("%w: the worker or its machine stopped before they were complete on disk", errDamaged), Started: true}
 		}
 		return r.store(t, l.workspace, l.journal)
@@ -166,9 +167,6 @@ func (r *runner) runIn(ctx context.Context, t *work.Task, w *workspace) (j *jour
 		return nil, &work.WorkerError{Err: e.unsaved, Started: true}
 	}
 	result = r.resultOf(t, &e, cause)
-	if result != nil && shared.hasResumable {
-		e.notes = append(e.notes, fmt.Sprintf("the results so far stay in %s for the next run; remove it if you do not retry the job", shared.resume))
-	}
 	t.Tail = withNotes(string(e.Stderr), slices.Concat(shared.notes, e.notes, r.problems(t, &e))...)
 	if !mustStore {
 		return nil, result
@@ -210,7 +208,7 @@ func (r *runner) prepare(ctx context.Context, t *work.Task, w *workspace, a acco
 	if err := r.stageIn(ctx, t, w, r.scratchSize); err != nil {
 		return shared, err
 	}
-	err = shared.beginRun(w, t)
+	err = shared.beginRun(t)
 	return shared, err
 }
 
@@ -279,9 +277,7 @@ type execution struct {
 
 func (e *execution) settleStrays(t *work.Task, w *workspace, a account, staged fileSet) {
 	err := asUser(a.user, func() error {
-		notes, err := w.settleStrays(t, staged)
-		e.notes = append(e.notes, notes...)
-		e.unsaved = cmp.Or(e.unsaved, err)
+		e.notes = append(e.notes, w.settleStrays(t, staged)...)
 		return nil
 	})
 	if err != nil {
@@ -332,9 +328,6 @@ func (r *runner) execute(ctx context.Context, t *work.Task, w *workspace, a acco
 	}
 	outputs := r.openOutputFiles(t, a)
 	defer outputs.close()
-	if t.Results == nil { // otherwise it is the file in the output folder
-		t.LogAddress = cmp.Or(t.LogAddress, outputs.address())
-	}
 	var gpus []string
 	if r.gpus.managed {
 		gpus = r.gpus.take(int(t.Size.GetGpus()))
@@ -357,7 +350,11 @@ func (r *runner) execute(ctx context.Context, t *work.Task, w *workspace, a acco
 	}, slices.Concat(streams, outputs.logs, []supervisor.Log{log})...)
 	e = execution{Result: result, notes: append(notes, outputs.notes...), overLimit: wasOverLimit(), unsent: finish()}
 	isCutInScratch := len(result.FailedLogs) > 0 && result.FailedLogs[0] < len(streams)
-	e.streamsAreCut = len(result.FailedLogs) > 0 && result.FailedLogs[0] < len(streams)+len(outputs.logs)
+	isCut := len(result.FailedLogs) > 0 && result.FailedLogs[0] < len(streams)+len(outputs.logs)
+	e.streamsAreCut = isCutInScratch || isCut && outputs.areRequired
+	if t.Results == nil && !isCut { // with results, it is the file in the output folder
+		t.LogAddress = cmp.Or(t.LogAddress, outputs.address())
+	}
 	t.OutputBytes = growingFile{log.File}.Size()
 	switch {
 	case err != nil:

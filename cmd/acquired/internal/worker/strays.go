@@ -22,11 +22,12 @@ type strays struct {
 
 // settleStrays adds the strays that are results to "out", and returns notes on what is not going to be
 // stored. Call it as the job's user, with the files that were there before the run.
-func (w *workspace) settleStrays(t *work.Task, staged fileSet) (notes []string, err error) {
-	s := &strays{}
-	if s.scratch, err = filepath.EvalSymlinks(w.scratch()); err != nil {
-		return nil, nil // the job removed it
+func (w *workspace) settleStrays(t *work.Task, staged fileSet) (notes []string) {
+	scratch, err := filepath.EvalSymlinks(w.scratch())
+	if err != nil {
+		return nil // the job removed it
 	}
+	s := &strays{scratch: scratch}
 	out := s.resolve(t.Results.Name)
 	s.files, _ = survey(s.scratch) // what cannot be read is listed too
 	s.files.take(func(name string, stamp fileStamp) bool {
@@ -47,15 +48,15 @@ func (w *workspace) settleStrays(t *work.Task, staged fileSet) (notes []string, 
 	slices.Sort(s.names)
 
 	if len(results) == 0 && t.Directory == "" && sbatch.HasDirectives(t.Script) { // it expects its directory to last
-		err = s.keepAllNew(out, staged)
+		s.keepAllNew(out, staged)
 	} else {
-		err = s.keepLinked(out, results)
+		s.keepLinked(out, results)
 	}
 	empty := results.take(func(_ string, stamp fileStamp) bool { return stamp.kind.IsDir() })
 	return slices.Concat(
 		s.files.notes("deleted, because only "+t.Results.Name+"/ is stored", ""),
 		empty.notes("empty directories were not stored", t.Results.Name),
-	), err
+	)
 }
 
 // resolve returns the name in the scratch directory to which a link leads, or else the name itself.
@@ -68,7 +69,7 @@ func (s *strays) resolve(name string) string {
 }
 
 // keepAllNew leaves out inputs that were changed or renamed: other people may read the output folder.
-func (s *strays) keepAllNew(out string, staged fileSet) error {
+func (s *strays) keepAllNew(out string, staged fileSet) {
 	inputs := make(map[uint64]fileStamp)
 	for _, stamp := range staged {
 		inputs[stamp.inode] = stamp
@@ -78,15 +79,12 @@ func (s *strays) keepAllNew(out string, staged fileSet) error {
 		if _, isInput := staged[name]; isInput || stamp.hasSameContent(inputs[stamp.inode]) {
 			continue
 		}
-		if err := s.keep(name, filepath.Join(out, name)); err != nil {
-			return err
-		}
+		s.keep(name, filepath.Join(out, name))
 	}
-	return nil
 }
 
 // keepLinked replaces the links in "out" that lead to strays with those files. The collector names the others.
-func (s *strays) keepLinked(out string, results fileSet) error {
+func (s *strays) keepLinked(out string, results fileSet) {
 	for name, stamp := range results {
 		if stamp.kind != fs.ModeSymlink {
 			continue
@@ -94,19 +92,13 @@ func (s *strays) keepLinked(out string, results fileSet) error {
 		link := filepath.Join(out, name)
 		target := s.resolve(link)
 		linked := s.atOrBelow(target)
-		if len(linked) == 0 {
+		if len(linked) == 0 || os.Remove(filepath.Join(s.scratch, link)) != nil {
 			continue
 		}
-		if err := os.Remove(filepath.Join(s.scratch, link)); err != nil {
-			return err
-		}
 		for _, file := range linked {
-			if err := s.keep(file, link+strings.TrimPrefix(file, target)); err != nil {
-				return err
-			}
+			s.keep(file, link+strings.TrimPrefix(file, target))
 		}
 	}
-	return nil
 }
 
 func (s *strays) atOrBelow(name string) []string {
@@ -118,15 +110,14 @@ func (s *strays) atOrBelow(name string) []string {
 	return s.names[first:end]
 }
 
-// keep gives a stray a second name, because several links may lead to it.
-func (s *strays) keep(name, as string) error {
+// keep gives a stray a second name, because several links may lead to it. If that fails, the job's log
+// names it with the others.
+func (s *strays) keep(name, as string) {
 	from, to := filepath.Join(s.scratch, name), filepath.Join(s.scratch, as)
 	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
-		return err
+		return
 	}
-	delete(s.files, name)
-	if os.Link(from, to) != nil { // not all file systems have hard links
-		return os.Rename(from, to)
+	if os.Link(from, to) == nil || os.Rename(from, to) == nil { // not all file systems have hard links
+		delete(s.files, name)
 	}
-	return nil
 }
