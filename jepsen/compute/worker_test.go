@@ -132,6 +132,10 @@ func testChdir(s *site) {
 	wantStudy("")
 
 	// The next worker removes the links and the inputs of one that was killed.
+	abandoned := &pb.JobSpec{Directory: s.t.TempDir(), Output: s.createDrive("abandoned", nil) + "/out", FailWhenLost: true}
+	const resuming = "test -e done || { echo 1 >out/first; touch done; sleep 600; }"
+	lost := s.submit(abandoned, resuming)
+	eventually(s.t, "a step is done", func() bool { return exists(filepath.Join(abandoned.Directory, "done")) })
 	killed, _ := submit("killed", "touch begun; sleep 600")
 	eventually(s.t, "the job runs", func() bool { return exists(filepath.Join(study, "begun")) })
 	worker.signal(syscall.SIGKILL)
@@ -140,6 +144,20 @@ func testChdir(s *site) {
 	wantStudy("begun")
 	if left, _ := filepath.Glob(filepath.Join(scratch, "*"+killed+"*")); len(left) > 0 {
 		s.t.Errorf("%v is left", left)
+	}
+
+	// A new job names the results of a lost one, and a retry stores them.
+	s.wantEnd(lost, "failed", "")
+	s.wantEnd(s.submit(abandoned, resuming), "succeeded", ".acquired-job-"+lost)
+	s.Run("job", "retry", lost)
+	s.wantEnd(lost, "succeeded", `left them: "first"`)
+
+	// What is written through the link of an input is named, and a log that the job removed is not.
+	data := s.createDrive("linked", map[string]string{"data/reads": "x"}) + "/data"
+	indexer := s.submit(&pb.JobSpec{Directory: study, Inputs: []string{data}}, "touch data/index; rm slurm-*.out")
+	s.wantEnd(indexer, "succeeded", `temporary copies: "data/index"`)
+	if log := s.show(indexer).Log; log != "" {
+		s.t.Errorf("the job's log is %s, which it removed", log)
 	}
 
 	// Of a real directory "out", only what the run wrote is stored.

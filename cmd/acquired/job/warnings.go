@@ -6,6 +6,7 @@ import (
 	"io"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"acquired/client"
@@ -18,7 +19,11 @@ import (
 // warnOfSlurmFeatures names what a script expects of Slurm and does not get.
 func warnOfSlurmFeatures(script []byte, isArray bool, notes io.Writer) {
 	if missing := sbatch.MissingVariables(script, isArray); len(missing) > 0 {
-		fmt.Fprintf(notes, "warning: the script uses %s, which will not be set; $ACQUIRED_JOB is the job's id\n", strings.Join(missing, ", "))
+		advice := "$ACQUIRED_JOB is the job's id"
+		if slices.Contains(missing, "SLURM_ARRAY_TASK_ID") {
+			advice = "add --array to run it as an array"
+		}
+		fmt.Fprintf(notes, "warning: the script uses %s, which will not be set; %s\n", strings.Join(missing, ", "), advice)
 	}
 	for _, warning := range sbatch.CommandWarnings(script) {
 		fmt.Fprintln(notes, "warning:", warning)

@@ -72,6 +72,7 @@ func (s *sharedDirectory) harvest(w *workspace, t *work.Task, room uint64, befor
 	}
 	var rescued []rescuedRun
 	err = asUser(s.user, func() (err error) {
+		s.noteOtherJobs(t)
 		if s.resume.isOwnedBy(s.user) {
 			rescued, err = s.resume.rescuedRuns(results)
 		}

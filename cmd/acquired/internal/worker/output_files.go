@@ -123,12 +123,20 @@ func (o *outputFiles) openExisting(name string, replace bool) (*os.File, error) 
 	return file, nil
 }
 
-// address returns the name of the first file, if the cluster can store it.
+// address returns the name of the first file, if it is still there and the cluster can store the name.
 func (o *outputFiles) address() string {
 	if len(o.logs) == 0 || len(o.logs[0].File.Name()) > maxLogAddress {
 		return ""
 	}
-	return o.logs[0].File.Name()
+	name := o.logs[0].File.Name()
+	err := asUser(o.account.user, func() error {
+		_, err := os.Lstat(name)
+		return err
+	})
+	if err != nil {
+		return ""
+	}
+	return name
 }
 
 func (o *outputFiles) close() {

@@ -11,14 +11,16 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"acquired/client/work"
 )
 
 // The "out" in a scratch directory is empty at the start of each run. But a script that finds a checkpoint
 // in its shared directory does not write those results again, and an interrupted run cannot store them.
 // So they are copied to the job's resume directory, and the next run that finishes adds them to its own.
 
-// rescuedName is the format of the name of an interrupted run's results.
-const rescuedName = "interrupted-run-%d"
+// rescuedPrefix and the number of an interrupted run name its results.
+const rescuedPrefix = "interrupted-run-"
 
 // rescue copies the results that were not collected to the resume directory, if the job has one.
 func (w *workspace) rescue() error {
@@ -31,7 +33,7 @@ func (w *workspace) rescue() error {
 	}
 	results := filepath.Join(w.scratch(), filepath.Base(l.Output))
 	return asUser(l.User, func() error {
-		target := filepath.Join(string(l.Resume), fmt.Sprintf(rescuedName, l.Run))
+		target := filepath.Join(string(l.Resume), fmt.Sprint(rescuedPrefix, l.Run))
 		if info, err := os.Lstat(results); err != nil || !info.IsDir() || exists(target) {
 			return nil
 		}
@@ -56,6 +58,22 @@ func (w *workspace) rescue() error {
 	})
 }
 
+// noteOtherJobs names the rescued results of other jobs: a script that is submitted again finds their
+// checkpoints too. Tasks skip this, because each would list a directory that grows with the array.
+func (s *sharedDirectory) noteOtherJobs(t *work.Task) {
+	if t.Array != "" {
+		return
+	}
+	names, _ := fs.Glob(os.DirFS(t.Directory), resumePrefix+"*/"+rescuedPrefix+"*") // the pattern is valid
+	others := make(fileSet)
+	for _, name := range names {
+		if filepath.Dir(name) != filepath.Base(string(s.resume)) {
+			others[name] = fileStamp{}
+		}
+	}
+	s.notes = append(s.notes, others.notes(`not stored, because they are the results of other jobs, which "job retry" continues`, "")...)
+}
+
 // rescuedRun has the results of an interrupted run.
 type rescuedRun struct {
 	number    uint32
@@ -71,7 +89,7 @@ func (d resumeDirectory) rescuedRuns(results string) (runs []rescuedRun, err err
 	}
 	for _, entry := range entries {
 		run := rescuedRun{directory: filepath.Join(string(d), entry.Name())}
-		if _, err := fmt.Sscanf(entry.Name(), rescuedName, &run.number); err != nil || !entry.IsDir() {
+		if _, err := fmt.Sscanf(entry.Name(), rescuedPrefix+"%d", &run.number); err != nil || !entry.IsDir() {
 			continue
 		}
 		if run.files, err = survey(run.directory); err != nil {

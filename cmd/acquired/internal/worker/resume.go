@@ -19,6 +19,8 @@ import (
 // It is removed when the job has succeeded, and is used only as the job's user.
 type resumeDirectory string
 
+const resumePrefix = ".acquired-job-"
+
 // maxResumeRecord bounds what the worker reads of a file that the user can replace, in bytes.
 const maxResumeRecord = 64 << 20
 
@@ -37,7 +39,7 @@ type resumeRecord struct {
 func resumeDirectoryOf(t *work.Task) resumeDirectory {
 	// Another cluster, or a restored one, may have a job with the same id.
 	job := hashText(fmt.Sprintf("%q %q %q", t.Results.Path, t.Command, t.Script))
-	return resumeDirectory(filepath.Join(t.Directory, fmt.Sprintf(".acquired-job-%s-%08x", t.Id, uint32(job))))
+	return resumeDirectory(filepath.Join(t.Directory, fmt.Sprintf("%s%s-%08x", resumePrefix, t.Id, uint32(job))))
 }
 
 func hashText(text string) uint64 {

@@ -145,7 +145,7 @@ func (r *runner) runIn(ctx context.Context, t *work.Task, w *workspace) (j *jour
 		return nil, notStarted(ctx, t, err)
 	}
 	var staged fileSet
-	if t.Results != nil {
+	if t.Results != nil || t.Directory != "" && len(t.Inputs) > 0 {
 		staged, _ = survey(w.scratch()) // the worker has just written it
 	}
 	e, err := r.execute(ctx, t, w, a)
@@ -161,6 +161,8 @@ func (r *runner) runIn(ctx context.Context, t *work.Task, w *workspace) (j *jour
 			room = min(room, r.scratchSize)
 		}
 		e.unsaved = shared.harvest(w, t, room, func() { r.beginHarvest(t, w, a) })
+	}
+	if mustStore || t.Results == nil && staged != nil {
 		e.settleStrays(t, w, a, staged)
 	}
 	if isDiskFault(e.unsaved) && checkSpace(r.parent()) != nil { // the job can cause other errors
@@ -281,7 +283,7 @@ func (e *execution) settleStrays(t *work.Task, w *workspace, a account, staged f
 		return nil
 	})
 	if err != nil {
-		e.notes = append(e.notes, "any files outside "+t.Results.Name+"/ were deleted: "+err.Error())
+		e.notes = append(e.notes, "cannot list the files that are deleted with the scratch directory: "+err.Error())
 	}
 }
 

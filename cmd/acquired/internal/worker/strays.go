@@ -9,6 +9,7 @@ import (
 
 	"acquired/client/work"
 	"acquired/cmd/acquired/internal/sbatch"
+	pb "acquired/proto/acquired/v1"
 )
 
 // strays are the files that a run created or changed in its scratch directory, outside "out". They are
@@ -28,11 +29,18 @@ func (w *workspace) settleStrays(t *work.Task, staged fileSet) (notes []string) 
 		return nil // the job removed it
 	}
 	s := &strays{scratch: scratch}
-	out := s.resolve(t.Results.Name)
 	s.files, _ = survey(s.scratch) // what cannot be read is listed too
 	s.files.take(func(name string, stamp fileStamp) bool {
-		return name == t.Results.Name || stamp.hasSameContent(staged[name])
+		return name == t.Results.GetName() || stamp.hasSameContent(staged[name])
 	})
+	if t.Results == nil { // through their links, the inputs seem to be in the shared directory
+		inInputs := s.files.take(func(name string, _ fileStamp) bool {
+			top, _, _ := strings.Cut(name, "/")
+			return slices.ContainsFunc(t.Inputs, func(input *pb.JobFile) bool { return input.Name == top })
+		})
+		return inInputs.notes("deleted, because inputs are temporary copies", "")
+	}
+	out := s.resolve(t.Results.Name)
 	results := make(fileSet)
 	for name, stamp := range s.files {
 		switch below, isResult := strings.CutPrefix(name, out+"/"); {
@@ -54,7 +62,7 @@ func (w *workspace) settleStrays(t *work.Task, staged fileSet) (notes []string) 
 	}
 	empty := results.take(func(_ string, stamp fileStamp) bool { return stamp.kind.IsDir() })
 	return slices.Concat(
-		s.files.notes("deleted, because only "+t.Results.Name+"/ is stored", ""),
+		s.files.notes("deleted with the scratch directory (to keep them, move them to "+t.Results.Name+"/)", ""),
 		empty.notes("empty directories were not stored", t.Results.Name),
 	)
 }
