@@ -20,7 +20,6 @@ import (
 	"acquired/server/internal/filestore"
 	"acquired/server/internal/limit"
 	"acquired/server/internal/proxy"
-	"acquired/server/internal/rpc"
 	"acquired/server/pki"
 	"acquired/server/web"
 )
@@ -61,6 +60,11 @@ const (
 	maxHTTPSHeader      = 16 << 10
 	// maxHTTPSStreams is the limit on requests in progress on one HTTP/2 connection.
 	maxHTTPSStreams = 60
+	// An HTTP/2 upload sends one stream window per round trip. The connection's window bounds the unread bytes
+	// of any client, logged in or not. Two streams can use it up, so a handler must not wait for another
+	// request before it has read its own body.
+	httpsStreamWindow     = 2 << 20
+	httpsConnectionWindow = 3 << 20
 	// These limit the console requests in progress, which need no login.
 	maxConsoleRequests          = 1024
 	maxConsoleRequestsPerSource = 256
@@ -167,10 +171,7 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 		ReadTimeout: httpsReadTimeout, WriteTimeout: httpsWriteTimeout, IdleTimeout: time.Minute,
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: maxHTTPSStreams, WriteByteTimeout: httpsWriteTimeout, MaxReadFrameSize: 16 << 10,
-			// The connection's window covers those of all its streams. Otherwise requests that wait for
-			// memory could use it up and block the request that they wait for. These windows are too small for
-			// uploads from far away, so the public name prefers HTTP/1.1: see pki.HTTPSServerTLS.
-			MaxReceiveBufferPerStream: rpc.SmallRequestBytes, MaxReceiveBufferPerConnection: (maxHTTPSStreams + 1) * rpc.SmallRequestBytes,
+			MaxReceiveBufferPerStream: httpsStreamWindow, MaxReceiveBufferPerConnection: httpsConnectionWindow,
 		},
 	}
 	n.httpsAddress = listener.Addr().String()

@@ -41,12 +41,8 @@ func (c *Credentials) ServerTLS() *tls.Config {
 	}
 }
 
-// httpProtocols are those of programs that ask for a name of the nodes.
+// httpProtocols are those of programs and browsers.
 var httpProtocols = []string{"h2", "http/1.1"}
-
-// publicProtocols prefer HTTP/1.1, where TCP widens the window of an upload only while the node reads it.
-// With HTTP/2 every request gets the same window, which is either slow or lets waiting requests fill the memory.
-var publicProtocols = []string{"http/1.1", "h2"}
 
 // publicCiphers are for TLS 1.2, which the WebDAV client of Windows needs. All have forward secrecy and AEAD.
 var publicCiphers = []uint16{
@@ -58,7 +54,7 @@ var publicCiphers = []uint16{
 // HTTPSServerTLS gives the configuration of a listener for programs and browsers. Who asks for
 // a name of the nodes sees the certificate of this node, and may present one of the cluster.
 // Everybody else sees the other certificate, or that of the node while there is none, and is asked
-// for none: a browser would ask its user. Only they may use TLS 1.2, and they get HTTP/1.1 if they offer it.
+// for none: a browser would ask its user. Only they may use TLS 1.2.
 func (c *Credentials) HTTPSServerTLS(other func() *tls.Certificate) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
@@ -72,7 +68,7 @@ func (c *Credentials) HTTPSServerTLS(other func() *tls.Certificate) *tls.Config 
 				shown = certificate
 			}
 			return &tls.Config{
-				MinVersion: tls.VersionTLS12, CipherSuites: publicCiphers, NextProtos: publicProtocols,
+				MinVersion: tls.VersionTLS12, CipherSuites: publicCiphers, NextProtos: httpProtocols,
 				Certificates: []tls.Certificate{*shown}, SessionTicketsDisabled: true,
 			}, nil
 		},

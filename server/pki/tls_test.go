@@ -208,12 +208,12 @@ func TestOldTLSIsRefused(t *testing.T) {
 	checkRefused(t, "client", connect(t, old, credentials.PeerClientTLS("n1")).client, "protocol version")
 }
 
-func TestPublicNameSuitsMountsAndUploads(t *testing.T) {
+func TestOnlyThePublicNameAcceptsTLS12(t *testing.T) {
 	t.Parallel()
 	authority := newAuthority(t, "demo", time.Now())
 	server := nodeCredentials(t, authority, "n1").HTTPSServerTLS(func() *tls.Certificate { return nil })
 	public := &tls.Config{ServerName: "acquired.example.org", InsecureSkipVerify: true, MaxVersion: tls.VersionTLS12}
-	for want, offered := range map[string][]string{"http/1.1": {"h2", "http/1.1"}, "h2": {"h2"}} {
+	for want, offered := range map[string][]string{"h2": {"http/1.1", "h2"}, "http/1.1": {"http/1.1"}} {
 		public.NextProtos = offered
 		if got := connect(t, server, public); got.client != nil || got.protocol != want {
 			t.Errorf("TLS 1.2 with %q: got %+v, want %s", offered, got, want)

@@ -7,17 +7,20 @@ import (
 	"time"
 )
 
-// reserver is implemented by an argument of RecvMsg that bounds the memory of requests. Its methods
-// wait until a request of that size may be read or decoded.
+// reserver is implemented by an argument of RecvMsg that bounds the memory of requests.
 type reserver interface {
+	// ReserveBacklog allows n bytes to be read before ReserveBytes, or refuses at once.
+	ReserveBacklog(n int) (release func(), err error)
+	// These wait until a request of that size may be read or decoded.
 	ReserveBytes(n int) error
 	ReserveElements(n int) error
 }
 
 type unlimited struct{}
 
-func (unlimited) ReserveBytes(int) error    { return nil }
-func (unlimited) ReserveElements(int) error { return nil }
+func (unlimited) ReserveBacklog(int) (func(), error) { return func() {}, nil }
+func (unlimited) ReserveBytes(int) error             { return nil }
+func (unlimited) ReserveElements(int) error          { return nil }
 
 // probeLength is how much of a body of unknown length is read before it is assumed to be large.
 const probeLength = 64 << 10
@@ -39,12 +42,41 @@ func (s *exchange) readBody(maxLength int64, memory reserver) ([]byte, error) {
 		}
 		length = maxLength
 	}
+	if s.r.ProtoMajor == 2 && length > probeLength {
+		return s.readBeforeWaiting(body, start, memory)
+	}
 	if err := memory.ReserveBytes(int(length)); err != nil {
 		return nil, err
 	}
 	content := bytes.NewBuffer(append(make([]byte, 0, length+bytes.MinRead), start...))
 	_, err := content.ReadFrom(body)
 	return content.Bytes(), err
+}
+
+// readBeforeWaiting appends a large HTTP/2 body to content, and only then waits for its turn. Unread, it
+// would use up the connection's window, and so block the requests that it waits for.
+func (s *exchange) readBeforeWaiting(body io.Reader, content []byte, memory reserver) ([]byte, error) {
+	for {
+		step := s.r.ContentLength
+		if step < 0 {
+			step = int64(len(content))
+		}
+		release, err := memory.ReserveBacklog(int(step))
+		if err != nil {
+			return nil, err
+		}
+		defer release()
+		grown := make([]byte, 0, len(content)+int(step)+bytes.MinRead)
+		buffer := bytes.NewBuffer(append(grown, content...))
+		n, err := buffer.ReadFrom(io.LimitReader(body, step+1)) // one more, to find the end
+		if err != nil {
+			return nil, err
+		}
+		content = buffer.Bytes()
+		if n <= step {
+			return content, memory.ReserveBytes(len(content))
+		}
+	}
 }
 
 // extendDeadlines replaces the HTTP server's deadlines, because the call has a timeout of its own.

@@ -40,6 +40,17 @@ func (b *Budget) TryAcquire(key string) (release func(), ok bool) {
 	return func() { b.release(key, 1) }, true
 }
 
+// AcquireNow is Acquire without waiting.
+func (b *Budget) AcquireNow(key string, amount int) (release func(), ok bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.hasRoom(key, 2*amount) {
+		return nil, false
+	}
+	b.add(key, amount)
+	return func() { b.release(key, amount) }, true
+}
+
 // Acquire reserves amount for key, waiting until it can or ctx is done. A reservation is granted
 // only if the same amount remains free afterwards, so large reservations always leave room for
 // smaller ones. The amount must therefore be at most half of the capacity of a key.

@@ -25,6 +25,9 @@ const (
 	// These admit four requests of the maximum length at once, two of them from one principal.
 	nodeRequestBytes      = 5 * call.MaxMessage
 	principalRequestBytes = 3 * call.MaxMessage
+	// These let eleven more wait over HTTP/2, eight of them from one principal.
+	nodeBacklogBytes      = 12 * call.MaxMessage
+	principalBacklogBytes = 9 * call.MaxMessage
 	// These admit one request with the maximum number of elements at a time.
 	nodeRequestElements      = 5 * call.MaxElements / 2
 	principalRequestElements = 2 * call.MaxElements
@@ -35,10 +38,11 @@ const (
 )
 
 // requestMemory bounds the memory of the requests in progress, for gRPC and REST together.
-type requestMemory struct{ bytes, elements *limit.Budget }
+type requestMemory struct{ backlog, bytes, elements *limit.Budget }
 
 func newRequestMemory() *requestMemory {
 	return &requestMemory{
+		backlog:  limit.NewBudget(nodeBacklogBytes, principalBacklogBytes),
 		bytes:    limit.NewBudget(nodeRequestBytes, principalRequestBytes),
 		elements: limit.NewBudget(nodeRequestElements, principalRequestElements),
 	}
@@ -68,6 +72,18 @@ type frame struct {
 	waiting   atomic.Bool // for memory, or gave up waiting
 
 	releaseBytes, releaseElements func()
+}
+
+// ReserveBacklog lets package rest read n bytes before it calls ReserveBytes. It never waits.
+func (f *frame) ReserveBacklog(n int) (release func(), err error) {
+	if f.memory == nil {
+		return func() {}, nil
+	}
+	release, ok := f.memory.backlog.AcquireNow(f.principal, n)
+	if !ok {
+		return nil, errNoRequestMemory()
+	}
+	return release, nil
 }
 
 // ReserveBytes waits until a request of n bytes may be read. Package rest calls it too.
