@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -13,15 +15,59 @@ import (
 	"acquired/proto/fault"
 )
 
-// A drive can hold a file and a folder of one name, but a directory or a mount cannot. So an upload
-// creates no such pair, unless Delete then removes the older of the two.
+// A drive can hold a file and a folder of one name, but a directory or a mount cannot. So when an upload
+// creates such a pair, it renames the older of the two, unless Delete removes it.
 
-func errClash(stored *pb.DriveFile) error {
-	kind := "file"
-	if stored.Folder {
-		kind = "folder"
+// displace notes that a stored file or folder must give up its name to an entry, and reports whether to
+// upload that. A link that leads out of the directory holds no data, so it displaces none.
+func (w *walk) displace(stored *pb.DriveFile, e entry) bool {
+	if stored.Folder && e.isLink() && w.leadsOut(e) {
+		w.warn(e.source, "this symbolic link was not stored, because the folder "+stored.Path+" has its name: use --follow-links, or remove that folder")
+		return false
 	}
-	return fault.Exists.New("the %s %s has this name: remove it, or upload the directory above it with --delete", kind, stored.Path)
+	w.displaced[stored.Path] = stored
+	return true
+}
+
+// renameDisplaced runs after the uploads. If a rename is refused, both keep the name.
+func (r *run) renameDisplaced(ctx context.Context) error {
+	for _, from := range slices.Sorted(maps.Keys(r.displaced)) {
+		at := path.Clean(from)
+		to, err := r.findOldName(ctx, at)
+		if err != nil {
+			return err
+		}
+		if r.DryRun {
+			r.warn(from, "a file and a folder would have this name, so the stored one would be renamed to "+path.Base(to))
+			continue
+		}
+		successor, err := r.statKind(ctx, at, !r.displaced[from].Folder)
+		if err != nil {
+			return err
+		}
+		if successor == nil { // it was skipped
+			continue
+		}
+		move := &pb.FileStep{Step: &pb.FileStep_Move{Move: &pb.MoveFile{From: from, To: to}}}
+		if _, err := r.api.Op(ctx, &pb.DriveOpRequest{Steps: []*pb.FileStep{move}}); err != nil {
+			r.warn(from, "a file and a folder have this name, and the older one could not be renamed: "+err.Error())
+			continue
+		}
+		r.warn(from, "a file and a folder had this name, so the older one was renamed to "+path.Base(to))
+	}
+	return ctx.Err()
+}
+
+// findOldName returns the first free path of AT.old1, AT.old2 and so on.
+func (r *run) findOldName(ctx context.Context, at string) (string, error) {
+	for n := 1; ; n++ {
+		candidate := fmt.Sprint(at, ".old", n)
+		file, fileErr := r.statKind(ctx, candidate, false)
+		folder, folderErr := r.statKind(ctx, candidate, true)
+		if file == nil && folder == nil {
+			return candidate, cmp.Or(fileErr, folderErr)
+		}
+	}
 }
 
 // statKind returns the folder or the file at a path, or nil. It leaves refusals to the upload.

@@ -1,25 +1,31 @@
 package treesync
 
-import (
-	"errors"
-	"testing"
-
-	"acquired/proto/fault"
-)
+import "testing"
 
 func TestRootsDoNotShareANameWithTheOtherKind(t *testing.T) {
 	onSite(t, func(s *site) {
-		top := s.directory("file", "folder/a")
-		s.put(top, run7, Config{})
-		before := s.list(run7)
-		roots := []Root{{top + "/folder", run7 + "/file"}, {top + "/file", run7 + "/folder"}, {top + "/file", run7 + "/file/below/a"}}
-		for _, root := range roots {
-			if _, err := Run(s.t.Context(), s.api, Config{Roots: []Root{root}, Transfer: s.options}); !errors.Is(err, fault.Exists) {
-				s.t.Errorf("%v: got %v, want the name to be taken", root, err)
+		top := s.directory("above", "file", "file.old1/a", "folder/a")
+		rootsIn := func(at string) []Root {
+			s.put(top, at, Config{})
+			return []Root{{top + "/folder", at + "/file"}, {top + "/file", at + "/folder"}, {top + "/file", at + "/above/below/a"}}
+		}
+		put := func(roots ...Root) {
+			for _, dry := range []bool{true, false} {
+				result := must(Run(s.t.Context(), s.api, Config{Roots: roots, DryRun: dry, Transfer: s.options}))
+				equal(s.t, "skipped", result.Skipped, nil)
+				equal(s.t, "warnings", len(result.Warnings), len(roots))
 			}
 		}
-		together := must(Run(s.t.Context(), s.api, Config{Roots: roots, Transfer: s.options}))
-		equal(s.t, "skipped", len(together.Skipped), len(roots))
-		equal(s.t, "the drive", s.list(run7), before)
+		for _, root := range rootsIn(run7 + "/single") {
+			put(root)
+		}
+		put(rootsIn(run7 + "/together")...)
+		want := []string{
+			"above.old1", "above/", "above/below/", "above/below/a",
+			"file.old1/", "file.old1/a", "file.old2", "file/", "file/a",
+			"folder", "folder.old1/", "folder.old1/a",
+		}
+		equal(s.t, "one by one", s.list(run7+"/single").paths(), want)
+		equal(s.t, "together", s.list(run7+"/together").paths(), want)
 	})
 }

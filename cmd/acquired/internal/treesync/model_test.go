@@ -151,7 +151,8 @@ func (h *history) applyPut(top string, config Config) (want expected) {
 			want.Skipped, protected = append(want.Skipped, p), append(protected, key)
 			continue
 		}
-		if n.Kind == "link" && h.stored[key].Kind == "file" && !isBelowAny(realPath(top+"/"+p), []string{realPath(top)}) {
+		leadsOut := n.Kind == "link" && !isBelowAny(realPath(top+"/"+p), []string{realPath(top)})
+		if leadsOut && h.stored[key].Kind == "file" {
 			want.Skipped, protected, refused = append(want.Skipped, p), append(protected, key), append(refused, key)
 			continue
 		}
@@ -163,8 +164,17 @@ func (h *history) applyPut(top string, config Config) (want expected) {
 			return strings.HasPrefix(stored, key+"/") && (!deletes || isExcluded(stored))
 		}
 		if slices.ContainsFunc(h.stored.paths(), staysInTheWay) {
-			want.Skipped, protected = append(want.Skipped, p), append(protected, key)
-			continue
+			switch {
+			case config.Delete && !deletes:
+				want.Skipped = append(want.Skipped, p)
+				continue
+			case leadsOut:
+				continue
+			case n.Kind == "directory":
+				defer h.renameOld(key, "")
+			default:
+				defer h.renameOld(key, "/")
+			}
 		}
 		if n.Kind == "directory" {
 			key += "/"
@@ -201,6 +211,20 @@ func (h *history) applyPut(top string, config Config) (want expected) {
 		}
 	}
 	return want
+}
+
+// renameOld renames a stored file, or with a slash a folder.
+func (h *history) renameOld(name, slash string) {
+	to := name + ".old1"
+	for n := 2; h.stored[to].Kind != "" || h.stored[to+"/"].Kind != ""; n++ {
+		to = fmt.Sprint(name, ".old", n)
+	}
+	for _, p := range h.stored.paths() {
+		if rest, ok := strings.CutPrefix(p, name+slash); ok && (slash != "" || rest == "") {
+			h.stored[to+slash+rest] = h.stored[p]
+			delete(h.stored, p)
+		}
+	}
 }
 
 // hashed returns the tree as a listing shows it, with hashes instead of contents.

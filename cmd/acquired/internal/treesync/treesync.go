@@ -70,7 +70,7 @@ type Note struct {
 
 // Run uploads the roots. It goes on after what it must skip, unless that is the only root.
 func Run(ctx context.Context, api pb.DriveClient, config Config) (Result, error) {
-	r := &run{Config: config, api: api, parents: make(map[string]parentFolder)}
+	r := &run{Config: config, api: api, parents: make(map[string]parentFolder), displaced: make(map[string]*pb.DriveFile)}
 	r.Transfer.Skip = r.skipUpload
 	var err error
 	if r.DryRun {
@@ -81,6 +81,9 @@ func Run(ctx context.Context, api pb.DriveClient, config Config) (Result, error)
 	}
 	if err == nil {
 		err = r.deleteExtras(ctx)
+	}
+	if err == nil {
+		err = r.renameDisplaced(ctx)
 	}
 	slices.SortStableFunc(r.result.Skipped, func(a, b Note) int { return cmp.Compare(a.Path, b.Path) })
 	return r.result, err
@@ -94,6 +97,8 @@ type run struct {
 	upload func(u drive.Upload, local entry, stored *pb.DriveFile) error
 	// extras are the files and folders to delete.
 	extras []*pb.DriveFile
+	// displaced are the files and folders to rename, by their paths.
+	displaced map[string]*pb.DriveFile
 	// parents are the folders of the roots, by their paths.
 	parents map[string]parentFolder
 

@@ -110,7 +110,8 @@ func TestLinksOutOfTheTree(t *testing.T) {
 
 		check(os.Symlink(outside+"/secret", top+"/raw"))
 		s.put(top, run7+"/nightly", Config{FollowLinks: true})
-		equal(s.t, "a link over the bytes that it led to", pathsOf(s.put(top, run7+"/nightly", Config{}).Skipped, top), []string{"out", "raw"})
+		equal(s.t, "a link over the bytes that it led to", pathsOf(s.put(top, run7+"/nightly", Config{}).Skipped, top), []string{"raw"})
+		equal(s.t, "the folder that a link led to", s.list(run7+"/nightly").paths(), []string{"a", "in", "loop", "out/", "out/secret", "raw"})
 		equal(s.t, "those bytes", s.list(run7 + "/nightly")["raw"].Kind, "file")
 	})
 }

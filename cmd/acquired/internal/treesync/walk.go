@@ -38,12 +38,6 @@ func (r *run) walkRoot(ctx context.Context, root Root) error {
 			return err
 		}
 	}
-	switch other, err := r.findRootClash(ctx, e, root.Path); {
-	case err != nil:
-		return err
-	case other != nil:
-		return r.skip(root.Source, errClash(other))
-	}
 	if target, err := os.Readlink(root.Source); err == nil && !r.FollowLinks && !e.isLink() {
 		r.warn(root.Source, "this symbolic link was followed to "+target+", because it is the only source")
 	}
@@ -54,6 +48,12 @@ func (r *run) walkRoot(ctx context.Context, root Root) error {
 			return err
 		}
 		w.realRoot = realPath(root.Source)
+	}
+	switch other, err := r.findRootClash(ctx, e, root.Path); {
+	case err != nil:
+		return err
+	case other != nil && !w.displace(other, e):
+		return nil
 	}
 	if err := w.visitUnlisted(ctx, e, root.Path); err != nil {
 		return err
@@ -163,8 +163,10 @@ func (w *walk) visit(ctx context.Context, e entry, siblings []entry, at string, 
 		switch other, err := w.findClash(ctx, e, siblings, at, remote, prefix); {
 		case err != nil:
 			return err
-		case other != nil:
-			return w.skipUpload(drive.Upload{Source: e.source, Path: at}, errClash(other))
+		case other != nil && w.Delete && accountsFor(siblings, other): // the next run would delete it under a new name
+			return w.skipUpload(drive.Upload{Source: e.source, Path: at}, fault.Exists.New("%s has this name, and is kept for a skipped file", other.Path))
+		case other != nil && !w.displace(other, e):
+			return nil
 		}
 	}
 	// Before format 4, a name may have been stored in another Unicode form, which the listing has elsewhere.
