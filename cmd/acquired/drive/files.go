@@ -146,13 +146,20 @@ func mvCommand(g *cli.Globals) *cobra.Command {
 
 var sourcesAndDestination = cli.Arguments(2, maxBatch+1, "1 to 1000 sources and a destination")
 
+func isFileAndFolder(ctx context.Context, c *client.Client, at string) bool {
+	file, fileErr := c.Drive.Stat(ctx, &pb.StatFileRequest{Path: at})
+	folder, folderErr := c.Drive.Stat(ctx, &pb.StatFileRequest{Path: at + "/"})
+	return fileErr == nil && folderErr == nil && !file.Folder && folder.Folder
+}
+
 func restoreCommand(g *cli.Globals) *cobra.Command {
 	var version, id, to string
-	cmd := write(g, &cobra.Command{
+	var cmd *cobra.Command
+	cmd = write(g, &cobra.Command{
 		Use: "restore PATH", Short: "Bring back a removed file or folder, or an older version", Args: cli.Arguments(1, 1, "PATH"),
 		Example: `  acquired drive restore /drive/physics/run7/plots
   acquired drive restore /drive/physics/run7/a.csv --version 81234.2`,
-	}, func(_, once context.Context, c *client.Client, args []string) (cli.Shape, error) {
+	}, func(ctx, once context.Context, c *client.Client, args []string) (cli.Shape, error) {
 		if version != "" {
 			res, err := op(once, c, &pb.FileStep{Step: &pb.FileStep_Revert{Revert: &pb.StatFileRequest{Path: args[0], Version: version}}})
 			return cli.Say(answer(res), "Version %s of %s is current again", version, some(args)), err
@@ -160,6 +167,9 @@ func restoreCommand(g *cli.Globals) *cobra.Command {
 		res, err := op(once, c, &pb.FileStep{Step: &pb.FileStep_Restore{Restore: &pb.RestoreFile{Path: args[0], Id: id, To: norm.NFC.String(to)}}})
 		if errors.Is(err, fault.Exists) {
 			err = cli.WithHint(err, "restore it under another name with --to PATH")
+		}
+		if at := path.Clean(cmp.Or(to, args[0])); err == nil && isFileAndFolder(ctx, c, at) {
+			cmd.PrintErrf("warning: %s is now both a file and a folder, which downloads and jobs cannot use: rename one with \"acquired drive mv\"\n", cli.Printable(at))
 		}
 		return cli.Say(answer(res), "Restored %s", cli.Printable(cmp.Or(to, id, args[0]))), err
 	})

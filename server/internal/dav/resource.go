@@ -109,7 +109,7 @@ func (res *resource) mustExist() error {
 
 func (res *resource) mustHaveParent() error {
 	if !res.hasParent {
-		return fault.Conflict.New("the folder %s does not exist", parentOf(res.path))
+		return fault.Conflict.New("the folder %s does not exist: create it, after removing any file of that name", parentOf(res.path))
 	}
 	return nil
 }
