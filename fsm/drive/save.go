@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"acquired/fsm/command"
+	"acquired/fsm/kv"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -18,6 +19,8 @@ const MountFormat = 5
 const (
 	// maxDraftVersions allows for clients that create a file empty, and flush it several times.
 	maxDraftVersions = 8
+	// maxDraftCopies is how many versions with a draft's content are examined, oldest first.
+	maxDraftCopies = 8
 	// maxSaveFolder is how many entries of a removed folder are searched for old files.
 	maxSaveFolder = 8
 )
@@ -68,7 +71,7 @@ func (e *edit) mountedPut(req *pb.PutFile) (command.ID, error) {
 	}
 	v, ok := vacanciesByName.Find(e.tx, file.key())
 	began := u.expires - uploadLifetime
-	if !ok || began > v.until {
+	if !ok || !e.is(v.by) || began > v.until {
 		return id, nil
 	}
 	v.until += e.now - max(began, v.at)
@@ -85,6 +88,10 @@ func (e *edit) mountedTransfer(step *pb.FileStep, req *pb.MoveFile) (command.ID,
 	}
 	target, _ := e.itemAt(req.To)
 	isBackup := isBackupName(target.name)
+	if v, ok := vacanciesByName.Find(e.tx, target.key()); ok && v.file == target.id { // the editor has undone its rename
+		v.end(e.tx)
+		return id, nil
+	}
 	if step.GetMove() != nil && (target.id == source.id || isBackup) {
 		endVacanciesOf(e.tx, source.id)
 		e.vacate(source.key(), chainOf(e.tx, mustItem(e.tx, source.id)))
@@ -109,16 +116,20 @@ func (e *edit) mountedRemove(text string) (command.ID, error) {
 	}
 	if removed.folder { // macOS saves through a temporary folder
 		for _, child := range first(children(e.tx, removed.id, ""), maxSaveFolder) {
-			if _, err := e.finishSave(child.id); err != nil {
+			if _, err := e.finishSave(child.id, entry); err != nil {
 				return none, err
 			}
 		}
 		return entry, nil
 	}
-	if finished, err := e.finishSave(removed.id); finished || err != nil {
+	if finished, err := e.finishSave(removed.id, entry); finished || err != nil {
 		return none, err
 	}
-	e.vacate(removed.key(), chainOf(e.tx, mustItem(e.tx, removed.id)))
+	// A name that a file had only on its way to the trash is temporary. The next file there must not get its links.
+	justRenamed := len(vacanciesOf(e.tx, removed.id)) > 0
+	if !justRenamed || !isShared(e.tx, removed.id) {
+		e.vacate(removed.key(), chainOf(e.tx, mustItem(e.tx, removed.id)))
+	}
 	return entry, nil
 }
 
@@ -147,8 +158,9 @@ func (e *edit) fill(v *vacancy) error {
 }
 
 // finishSave is called when a file has gone to the trash. It reports whether that was the last step of a save.
-func (e *edit) finishSave(file command.ID) (finished bool, err error) {
+func (e *edit) finishSave(file, entry command.ID) (finished bool, err error) {
 	for _, v := range vacanciesOf(e.tx, file) {
+		v.entry = entry
 		old, ok := e.oldFile(&v)
 		if !ok {
 			v.end(e.tx)
@@ -162,6 +174,7 @@ func (e *edit) finishSave(file command.ID) (finished bool, err error) {
 		if draft, ok := e.findDraft(&v, old); ok {
 			return true, e.join(old.detach(e.tx), draft)
 		}
+		vacancies.Put(e.tx.Tx, v)
 	}
 	return false, nil
 }
@@ -183,8 +196,13 @@ func (e *edit) findDraft(v *vacancy, old chain) (draft item, ok bool) {
 	return draft, e.isDraftVersion(&draft.current, v)
 }
 
+// isDraftVersion reports whether the caller has just written this content, or it is the old file's own, as
+// when an editor puts its backup back. A copy is as old as its original.
 func (e *edit) isDraftVersion(content *version, v *vacancy) bool {
-	return e.is(content.by) && content.created >= v.at-saveWindow
+	copies := first(versionsByObject.Scan(e.tx, kv.Uint64Key(content.object), nil, false), maxDraftCopies)
+	isOwn := func(c version) bool { return c.file == v.file }
+	isUnrelated := func(c version) bool { return !e.is(c.by) || c.created < v.at-saveWindow }
+	return slices.ContainsFunc(copies, isOwn) || !slices.ContainsFunc(append(copies, *content), isUnrelated)
 }
 
 // swapForCopy detaches a file, and leaves a copy of its current version in its place.

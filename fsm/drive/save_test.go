@@ -49,6 +49,7 @@ func TestWhatEndsASave(t *testing.T) {
 		"the old file is shared":    func(w *world) { share(w, aside) },
 		"the new file is shared":    func(w *world) { share(w, file) },
 		"the old file is rewritten": func(w *world) { w.put(w.rosa, aside, "other") },
+		"a backup is restored":      func(w *world) { w.Restore(w.Save()) },
 	} {
 		w := newWorld(t)
 		w.put(w.rosa, file, "old")
@@ -57,6 +58,57 @@ func TestWhatEndsASave(t *testing.T) {
 		w.want(name, onMount(w.rosa, rm(aside)), "")
 		equal(t, name+": versions", len(w.versions(file)), 1)
 	}
+}
+
+func TestWhichFileGetsTheOldLink(t *testing.T) {
+	w := newWorld(t)
+	mounted := func(steps ...*pb.FileStep) { w.want("on the mount", onMount(w.rosa, steps...), "") }
+	for i, c := range []struct {
+		name string
+		// vacate returns the path of the next file.
+		vacate   func(file, aside string) string
+		versions int
+	}{
+		{"a backup", func(file, _ string) string {
+			mounted(mv(file, file+"~"))
+			return file
+		}, 2},
+		{"renamed and removed", func(file, aside string) string {
+			mounted(mv(file, aside), rm(aside))
+			return file
+		}, 2},
+		{"renamed back and removed", func(file, aside string) string {
+			mounted(mv(file, aside), mv(aside, file), rm(file))
+			return file
+		}, 2},
+		{"the backup is put back", func(file, _ string) string {
+			w.pass(day)
+			mounted(mv(file, file+"~"), w.putStep(file, "half"), rm(file), mv(file+"~", file))
+			return file
+		}, 4},
+		{"the temporary name is used again", func(file, aside string) string {
+			mounted(mv(file, aside), rm(aside))
+			return aside
+		}, 1},
+		{"renamed, and removed without the mount", func(file, aside string) string {
+			mounted(mv(file, aside))
+			w.want("remove", do(w.rosa, rm(aside)), "")
+			return file
+		}, 1},
+		{"restored, and removed without the mount", func(file, _ string) string {
+			mounted(rm(file))
+			w.want("remove", do(w.rosa, restore(file, ""), rm(file)), "")
+			return file
+		}, 1},
+	} {
+		file := fmt.Sprint(run7, "/doc", i)
+		w.put(w.rosa, file, "public")
+		fsmtest.Must(w.mia, drive.Share, &pb.CreateShareRequest{Path: file, Link: true})
+		next := c.vacate(file, file+".tmp")
+		mounted(w.putStep(next, "new"))
+		equal(t, c.name+": versions", len(w.versions(next)), c.versions)
+	}
+	w.pass(day)
 }
 
 // TestMountsShowWhatPlainStepsShow runs the same random steps in two drives, of which one is mounted.

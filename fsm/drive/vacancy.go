@@ -26,13 +26,15 @@ type vacancy struct {
 	path          string
 	by            tree.Ref
 	at, until     int64
+	// entry is the entry of the trash into which the mount has put the old file, if any.
+	entry command.ID
 	// saved is set when the old file has its name again. file is then the copy that stays as a backup.
 	saved bool
 }
 
 func (v *vacancy) fields(f kv.Fields) kv.Fields {
 	f = f.With(v.id.Fields, v.name.parent.Fields, v.file.Fields, v.version.Fields).Text(&v.name.name, &v.path)
-	return f.With(v.by.Fields).Int(&v.at, &v.until).Bool(&v.saved)
+	return f.With(v.by.Fields, v.entry.Fields).Int(&v.at, &v.until).Bool(&v.saved)
 }
 
 var (
@@ -46,11 +48,19 @@ func (e *edit) vacate(name itemKey, old chain) vacancy {
 	endVacancyAt(e.tx, name)
 	v := vacancy{
 		id: e.tx.NewID(), name: name, file: old.last().id, version: old.last().current.id, path: old.relative(),
-		by: e.author(), at: e.now, until: e.now + saveWindow,
+		by: e.author(), at: e.now, until: e.now + saveWindow, entry: old.trashEntry(),
 	}
 	vacancies.Insert(e.tx.Tx, v)
 	reschedule(e.tx, vacancyDue, v.id, 0, v.at+vacancyLifetime)
 	return v
+}
+
+// trashEntry returns the entry of the trash that holds the last item, or none.
+func (c chain) trashEntry() command.ID {
+	if len(c) < 2 {
+		return none
+	}
+	return c[1].removal.id
 }
 
 func (v *vacancy) end(tx *command.Tx) {
@@ -81,10 +91,7 @@ func (e *edit) oldFile(v *vacancy) (old chain, ok bool) {
 		return nil, false
 	}
 	old = chainOf(e.tx, file)
-	if _, ok := old.driveOf(e.tx); !ok || old.relative() != v.path {
-		return nil, false
-	}
-	if old.inTrash() && !e.is(old[1].removal.by) {
+	if _, ok := old.driveOf(e.tx); !ok || old.relative() != v.path || old.trashEntry() != v.entry {
 		return nil, false
 	}
 	for s := range sharesByTarget.Scan(e.tx, file.id, nil, false) {

@@ -54,6 +54,21 @@ func deepFolders(prefix string, n int) *pb.DriveOpRequest {
 	return &pb.DriveOpRequest{Steps: each(numbered(run7+prefix, n), func(p string) *pb.FileStep { return mkdir(p + strings.Repeat("/a", 62)) })}
 }
 
+// saveRequests saves a copy of source as an editor on a mount does, with a backup.
+func saveRequests(w *world, source, folder string) {
+	file, backup := folder+"/s", folder+"/s~"
+	prepare(w, member, drive.Op, &pb.DriveOpRequest{Steps: []*pb.FileStep{{Step: &pb.FileStep_Copy{Copy: &pb.MoveFile{From: source, To: file}}}}})
+	save := []*pb.FileStep{
+		{Step: &pb.FileStep_Move{Move: &pb.MoveFile{From: file, To: backup}}},
+		{Step: &pb.FileStep_Copy{Copy: &pb.MoveFile{From: backup, To: file}}},
+		{Step: &pb.FileStep_Remove{Remove: backup}},
+	}
+	fits(w, "a save in the deepest folder", member, drive.Op, &pb.DriveOpRequest{Mounted: true, Steps: save})
+	extreme(w, "the most saves in the deepest folder", drive.Op, &pb.DriveOpRequest{
+		Mounted: true, Steps: times(w.most(drive.MaxBatch), func(i int) *pb.FileStep { return save[i%len(save)] }),
+	})
+}
+
 func driveRequests(w *world) {
 	w.createDrive()
 	n := w.most(drive.MaxBatch)
@@ -99,6 +114,7 @@ func driveRequests(w *world) {
 	fits(w, "the most uploads", cluster, drive.Opened, &statev1.UploadsOpenedRequest{Uploads: opened})
 	fits(w, "the most uploads", member, drive.Abandon, &pb.AbandonUploadsRequest{Ids: ids})
 	simple(w, member, drive.RecordRead, &statev1.FileReadRequest{File: &pb.StatFileRequest{Path: usual(0)}})
+	saveRequests(w, usual(0), deep)
 	shareRequests(w, deep)
 
 	fits(w, "remove the most files", member, drive.Op, steps(func(i int) *pb.FileStep { return &pb.FileStep{Step: &pb.FileStep_Remove{Remove: usual(i)}} }))

@@ -38,9 +38,12 @@ var replacements = []string{
 	"DELETE doc; mia; PUT doc",
 	"DELETE doc; mia; PUT other; rosa; MOVE other doc",
 	"rm doc; PUT doc",
+	"MOVE doc previous; rm previous; PUT doc",
+	"MOVE doc previous; DELETE previous; PUT previous; wait; MOVE previous doc",
 	"MOVE doc previous; PUT doc; wait; DELETE previous",
 	"MOVE doc previous; PUT doc; mia; DELETE previous",
 	"PUT other; wait; DELETE doc; MOVE other doc",
+	"PUT other; wait; COPY other new; DELETE doc; MOVE new doc",
 	"PUT other; wait; DELETE doc; COPY other doc",
 	"PUT other; wait; MOVE doc previous; COPY other doc; DELETE previous",
 }

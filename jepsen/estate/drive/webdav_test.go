@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -346,6 +347,9 @@ func TestManagerBreaksALock(t *testing.T) {
 		mia.do("UNLOCK", file, "", 409, "Lock-Token", "<another>")
 		mia.do("UNLOCK", file, "", 204, "Lock-Token", "<"+token+">")
 		rosa.do("PUT", file, "too late", 412, "If", held)
+		lines := must(s.Operator().Ledger.Audit(s.t.Context(), &pb.AuditRequest{Principal: "/user/mia"})).Lines
+		isBreak := func(line *pb.AuditLine) bool { return line.What == "break the lock on "+run7+"/a.docx" }
+		equal(s.t, "the audit log has it", slices.ContainsFunc(lines, isBreak), true)
 
 		mia.lock(file, 200)
 		equal(s.t, "a member sees the token", strings.Contains(rosa.do("PROPFIND", file, "", 207, "Depth", "0").body, "opaquelocktoken"), false)
