@@ -62,7 +62,7 @@ func TestUpgrade(t *testing.T) {
 	u.work("after-the-upgrade")
 
 	t.Log("the month closes")
-	u.advanceTo(u.month(3).Add(3*24*time.Hour + 12*time.Hour))
+	u.advanceAllTo(u.month(3).Add(3*24*time.Hour + 12*time.Hour))
 	u.login("rosa")
 	u.guest = u.loginAtProvider("ana")
 	closed := u.awaitMonthlyFile(2)
@@ -135,6 +135,18 @@ func (u *upgrade) advanceTo(at time.Time) {
 	u.services.set(u.ahead)
 	u.clock.Set(u.ahead)
 	u.awaitLogTime(at)
+}
+
+// advanceAllTo also waits for the followers. Until one has accepted the jump, it refuses new tokens.
+func (u *upgrade) advanceAllTo(at time.Time) {
+	logSizes := make(map[string]int)
+	for _, id := range u.nodes {
+		logSizes[id] = u.cluster.Node(id).LogSize()
+	}
+	u.advanceTo(at)
+	for _, id := range u.nodes {
+		u.cluster.Node(id).WaitLog(logSizes[id], "the clock of this node is right again", patience)
+	}
 }
 
 // awaitLogTime waits until the cluster dates its writes at or after a time.
