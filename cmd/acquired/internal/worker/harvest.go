@@ -36,9 +36,6 @@ func (s *sharedDirectory) beginRun(t *work.Task) error {
 	var present fileSet
 	err := asUser(s.user, func() (err error) {
 		present, _ = surveyOutput(s.output) // harvest reports it
-		if t.Run == 1 {                     // it would be that of another job
-			s.resume.remove(s.user)
-		}
 		if s.isClaimed && s.resume != "" {
 			if s.record, err = s.resume.begin(t, s.user, present); err == nil {
 				return nil

@@ -145,12 +145,6 @@ func (d resumeDirectory) endRun(user *syscall.Credential, output string) {
 	}
 }
 
-func (d resumeDirectory) remove(user *syscall.Credential) {
-	if d.isOwnedBy(user) {
-		_ = removeTree(string(d)) // what is left harms nothing, and its user can remove it
-	}
-}
-
 // forgetRuns removes the resume directory of a job that has succeeded. Results that were rescued too late stay.
 func (w *workspace) forgetRuns() {
 	if l, err := loadJSON[links](w.links()); err == nil && l.Resume != "" {
