@@ -106,11 +106,13 @@ func (r *request) fields(f kv.Fields) kv.Fields {
 		return f
 	}
 	f = kv.List(f.Uint(&r.decider.Born), &r.vouchers, identity.MaxActors, (*tree.Ref).Fields)
-	if f = r.targets.fields(f); f.End(r.twin == 0 && len(r.comments) == 0 && r.amendment == amendment{} && fitsFormat4) {
+	f = r.targets.fields(f)
+	if f.End(r.twin == 0 && len(r.comments) == 0 && r.amendment == amendment{} && fitsFormat4) {
 		return f
 	}
 	f = kv.List(f.Uint(&r.twin), &r.comments, 2*maxComments, (*comment).fields)
-	if f = f.Text(&r.amendment.amount).Int(&r.amendment.end); f.End(fitsFormat4) {
+	f = f.Text(&r.amendment.amount).Int(&r.amendment.end)
+	if f.End(fitsFormat4) {
 		return f
 	}
 	return f.With(r.project.Fields).Bool(&r.archived).Text(&r.renewal.amount).Int(&r.renewal.end)

@@ -2018,7 +2018,7 @@ class LockFile:
     owner: str = ""
     """A description of the holder, of up to 256 bytes."""
     force: bool = False
-    """In an unlock, breaks the lock whoever holds it, and is refused if there is none. The token is then
+    """In an unlock, breaks the lock whoever holds it, and fails if nothing is locked. The token is then
     optional. Requires Admin on the drive, unless the lock is the caller's.
     """
 

@@ -15,7 +15,7 @@ import (
 // maxCandidates is how many users the refusal of an ambiguous name lists.
 const maxCandidates = 20
 
-// find returns the id in an alias, or that of the one present or former user with a name.
+// find returns the id in an alias, or the id of the only present or former user with this name.
 func (c *census) find(name string) (id uint64, err error) {
 	if digits, ok := strings.CutPrefix(name, personal.AliasPrefix); ok {
 		if id, err := strconv.ParseUint(digits, 10, 64); err == nil {

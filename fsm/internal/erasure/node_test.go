@@ -31,7 +31,7 @@ import (
 
 const console = "http://localhost:7404"
 
-// TestNothingIsLeftOnANode gives the state of the other tests to a node, and searches its pages and backups.
+// TestNothingIsLeftOnANode loads the state of the other tests into a node, and searches its pages and backups.
 func TestNothingIsLeftOnANode(t *testing.T) {
 	c, u := newCentre(t), newQuilla()
 	c.useEverything(u)

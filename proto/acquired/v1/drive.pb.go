@@ -2036,7 +2036,7 @@ type LockFile struct {
 	Recursive bool `protobuf:"varint,4,opt,name=recursive,proto3" json:"recursive,omitempty"`
 	// A description of the holder, of up to 256 bytes.
 	Owner string `protobuf:"bytes,5,opt,name=owner,proto3" json:"owner,omitempty"`
-	// In an unlock, breaks the lock whoever holds it, and is refused if there is none. The token is then
+	// In an unlock, breaks the lock whoever holds it, and fails if nothing is locked. The token is then
 	// optional. Requires Admin on the drive, unless the lock is the caller's.
 	Force         bool `protobuf:"varint,6,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields

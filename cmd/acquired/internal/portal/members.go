@@ -147,7 +147,7 @@ func DecidesMembers(annotations []*pb.Annotation) bool {
 	return slices.ContainsFunc(annotations, func(a *pb.Annotation) bool { return a.Tag == membersTag })
 }
 
-// planMarks gives membersTag to the projects that lack it, in one step of the plan.
+// planMarks adds membersTag to the projects that lack it, in one step of the plan.
 func (p *planner) planMarks(ctx context.Context, projects []*project) error {
 	var changes []*pb.Change
 	for _, of := range projects {

@@ -51,7 +51,7 @@ func (r Run) FileName(pattern string) string {
 		if !ok {
 			return cmp.Or(texts[letter], found)
 		}
-		width, _ := strconv.Atoi(found[1 : len(found)-1])
+		width, _ := strconv.Atoi(found[1 : len(found)-1]) // 0 without digits, and the maximum if too large
 		return strings.Repeat("0", max(min(width, maxWidth)-len(number), 0)) + number
 	})
 }

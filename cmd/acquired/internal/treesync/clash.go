@@ -160,7 +160,7 @@ func (r *run) describeParent(ctx context.Context, at string) (parentFolder, erro
 	return parent, err
 }
 
-// listFolders gives up when asking about each root would take fewer calls.
+// listFolders stops early if asking about each root would take fewer calls.
 func (r *run) listFolders(ctx context.Context, folder *pb.DriveFile) (parentFolder, error) {
 	parent := parentFolder{folders: make(map[string]bool)}
 	req := &pb.ListFilesRequest{Path: folder.Path, Limit: 1000}

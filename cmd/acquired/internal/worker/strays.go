@@ -118,7 +118,7 @@ func (s *strays) atOrBelow(name string) []string {
 	return s.names[first:end]
 }
 
-// keep gives a stray a second name, because several links may lead to it. If that fails, the job's log
+// keep adds a second name for a stray, because several links may lead to it. If that fails, the job's log
 // names it with the others.
 func (s *strays) keep(name, as string) {
 	from, to := filepath.Join(s.scratch, name), filepath.Join(s.scratch, as)
