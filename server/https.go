@@ -61,7 +61,7 @@ const (
 	// maxHTTPSStreams is the limit on requests in progress on one HTTP/2 connection.
 	maxHTTPSStreams = 60
 	// An HTTP/2 upload sends one stream window per round trip. The connection's window bounds the unread bytes
-	// of any client, logged in or not. Two streams can use it up, so a handler must not wait for another
+	// of any client, logged in or not. Two streams can use it up, so only one handler may wait for another
 	// request before it has read its own body.
 	httpsStreamWindow     = 2 << 20
 	httpsConnectionWindow = 3 << 20
@@ -169,6 +169,7 @@ func (n *Node) startHTTPS(ctx context.Context) error {
 		Handler: proxies.Handler(n.requireCurrent(separateFiles(files, mux))), ErrorLog: httpLog(n.log), MaxHeaderBytes: maxHTTPSHeader,
 		// ReadTimeout also covers the TLS handshake, which is slow when many clients connect at once.
 		ReadTimeout: httpsReadTimeout, WriteTimeout: httpsWriteTimeout, IdleTimeout: time.Minute,
+		ConnContext: limit.WithWaiterSlot,
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: maxHTTPSStreams, WriteByteTimeout: httpsWriteTimeout, MaxReadFrameSize: 16 << 10,
 			MaxReceiveBufferPerStream: httpsStreamWindow, MaxReceiveBufferPerConnection: httpsConnectionWindow,

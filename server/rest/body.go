@@ -5,6 +5,8 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"acquired/server/internal/limit"
 )
 
 // reserver is implemented by an argument of RecvMsg that bounds the memory of requests.
@@ -43,7 +45,12 @@ func (s *exchange) readBody(maxLength int64, memory reserver) ([]byte, error) {
 		length = maxLength
 	}
 	if s.r.ProtoMajor == 2 && length > probeLength {
-		return s.readBeforeWaiting(body, start, memory)
+		// One unread request cannot use up the connection's window.
+		release, mayWait := limit.TryWaiterSlot(s.r.Context())
+		if !mayWait {
+			return s.readBeforeWaiting(body, start, memory)
+		}
+		defer release()
 	}
 	if err := memory.ReserveBytes(int(length)); err != nil {
 		return nil, err

@@ -116,3 +116,28 @@ func TestHTTP2CallsDoNotBlockEachOther(t *testing.T) {
 		calls.Wait()
 	})
 }
+
+// Together these calls exceed the backlog, but each has a connection on which it can wait.
+func TestHTTP2CallsOnTheirOwnConnectionsWait(t *testing.T) {
+	onFolder(t, 1, func(s *site) {
+		rosa, body := s.davUser("/user/rosa"), "{}"+strings.Repeat(" ", 14*mebibyte)
+		var connections []http.RoundTripper
+		for range 10 {
+			s.useFarHTTP2()
+			connections = append(connections, s.transport)
+		}
+		var calls sync.WaitGroup
+		for i, connection := range connections {
+			req := must(http.NewRequest("POST", "https://node1:7404/v1/identity/whoami", strings.NewReader(body)))
+			req.Header = http.Header{"Authorization": {rosa.authorization}, "Content-Type": {"application/json"}}
+			calls.Go(func() {
+				res := must(connection.RoundTrip(req))
+				defer res.Body.Close()
+				if res.StatusCode != http.StatusOK {
+					s.t.Errorf("call %d: %s %s", i, res.Status, must(io.ReadAll(res.Body)))
+				}
+			})
+		}
+		calls.Wait()
+	})
+}
