@@ -27,34 +27,39 @@ import (
 	"acquired/cmd/acquired/usage"
 )
 
-// nounBuilders build the commands of the first level, by their names.
-var nounBuilders = map[string]func(*cli.Globals) *cobra.Command{
-	"acl":        access.ACLCommand,
-	"agent":      agentNoun,
-	"allocation": allocation.Command,
-	"audit":      auditNoun,
-	"bench":      bench.Command,
-	"budget":     project.BudgetCommand,
-	"claim":      claim.Command,
-	"cluster":    cluster.Command,
-	"context":    cli.ContextCommand,
-	"drive":      driveNoun,
-	"identity":   access.IdentityCommand,
-	"job":        job.Command,
-	"ledger":     ledgerNoun,
-	"notify":     notify.Command,
-	"price":      usage.PriceCommand,
-	"project":    project.Command,
-	"quota":      claim.QuotaCommand,
-	"request":    request.Command,
-	"resource":   claim.ResourceCommand,
-	"service":    service.Command,
-	"slurm":      slurm.Command,
-	"usage":      usage.Command,
-	"user":       user.Command,
-	"user-limit": userlimit.Command,
-	"version":    cli.VersionCommand,
-	"worker":     job.WorkerCommand,
+// nounBuilders returns the builders of the commands of the first level, by their names.
+func nounBuilders() map[string]func(*cli.Globals) *cobra.Command {
+	return map[string]func(*cli.Globals) *cobra.Command{
+		"acl":        access.ACLCommand,
+		"agent":      agentNoun,
+		"allocation": allocation.Command,
+		"audit":      auditNoun,
+		"bench":      bench.Command,
+		"budget":     project.BudgetCommand,
+		"claim":      claim.Command,
+		"cluster":    cluster.Command,
+		"context":    cli.ContextCommand,
+		"drive":      driveNoun,
+		"identity":   access.IdentityCommand,
+		"job":        job.Command,
+		"ledger":     ledgerNoun,
+		"login":      access.LoginCommand,
+		"logout":     access.LogoutCommand,
+		"notify":     notify.Command,
+		"price":      usage.PriceCommand,
+		"project":    project.Command,
+		"quota":      claim.QuotaCommand,
+		"request":    request.Command,
+		"resource":   claim.ResourceCommand,
+		"service":    service.Command,
+		"slurm":      slurm.Command,
+		"usage":      usage.Command,
+		"user":       user.Command,
+		"user-limit": userlimit.Command,
+		"version":    cli.VersionCommand,
+		"whoami":     access.WhoamiCommand,
+		"worker":     job.WorkerCommand,
+	}
 }
 
 func agentNoun(*cli.Globals) *cobra.Command { return cluster.AgentCommand() }
@@ -73,8 +78,9 @@ func ledgerNoun(g *cli.Globals) *cobra.Command {
 
 // nouns builds all commands of the first level.
 func nouns(g *cli.Globals) (all []*cobra.Command) {
-	for _, name := range slices.Sorted(maps.Keys(nounBuilders)) {
-		all = append(all, nounBuilders[name](g))
+	builders := nounBuilders()
+	for _, name := range slices.Sorted(maps.Keys(builders)) {
+		all = append(all, builders[name](g))
 	}
 	return all
 }
@@ -83,10 +89,11 @@ func nouns(g *cli.Globals) (all []*cobra.Command) {
 // Building all nouns would be a third of the program's start. Help, completion and the suggestions
 // for an unknown word need them all, and so does "request make", whose arguments are another command.
 func nounsFor(g *cli.Globals, args []string) []*cobra.Command {
-	if len(args) == 0 || args[0] == "request" || nounBuilders[args[0]] == nil {
+	builders := nounBuilders()
+	if len(args) == 0 || args[0] == "request" || builders[args[0]] == nil {
 		return nouns(g)
 	}
-	noun := nounBuilders[args[0]](g)
+	noun := builders[args[0]](g)
 	verb := noun
 	for _, word := range args[1:] {
 		next := slices.IndexFunc(verb.Commands(), func(c *cobra.Command) bool { return c.Name() == word })

@@ -12,7 +12,7 @@ import (
 )
 
 func TestNounsAreListedByTheirNames(t *testing.T) {
-	for name, build := range nounBuilders {
+	for name, build := range nounBuilders() {
 		if got := build(cli.DefaultGlobals()).Name(); got != name {
 			t.Errorf("the noun %s is listed as %s", got, name)
 		}
@@ -20,7 +20,7 @@ func TestNounsAreListedByTheirNames(t *testing.T) {
 }
 
 func TestOnlyTheNeededNounsAreBuilt(t *testing.T) {
-	all := len(nounBuilders)
+	all := len(nounBuilders())
 	for line, want := range map[string]int{
 		"version":                             1,
 		"ledger balance /account/a":           1,

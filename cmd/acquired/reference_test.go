@@ -15,6 +15,7 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/clitest"
+	"acquired/cmd/acquired/internal/help"
 )
 
 // TestHelp compares the command reference with the help of every command. With -update, it
@@ -30,7 +31,9 @@ func TestHelp(t *testing.T) {
 	g := cli.DefaultGlobals()
 	root := cli.Root(g, nouns(g)...)
 	wantGolden(t, filepath.Join(dir, "README.md"), fmt.Sprintf(
-		"# Command reference\n\n%s Each command has a page in this directory.\n\n```text\n%s\n\nGlobal flags:\n%s```\n",
+		"# Command reference\n\n%s Each command has a page in this directory.\n\n"+
+			"`--help` lists the everyday commands, and `--help --all` adds the rest. These pages have them all, and their synonyms.\n\n"+
+			"```text\n%s\n\nGlobal flags:\n%s```\n",
 		source, root.Long, root.PersistentFlags().FlagUsages()))
 	for _, noun := range root.Commands() {
 		if noun.Name() == "completion" {
@@ -45,13 +48,26 @@ func TestHelp(t *testing.T) {
 
 // writeHelp writes the sections of a command and its subcommands.
 func writeHelp(b *strings.Builder, cmd *cobra.Command) {
-	if cmd.Hidden {
-		return
-	}
 	if cmd.Parent().HasParent() {
 		fmt.Fprintf(b, "\n## %s\n", strings.TrimPrefix(cmd.CommandPath(), "acquired "))
 	}
+	if preferred := help.PreferredName(cmd); preferred != "" {
+		noun, _, hasVerb := strings.Cut(preferred, " ")
+		link := noun + ".md"
+		if hasVerb {
+			link += "#" + strings.ReplaceAll(preferred, " ", "-")
+		}
+		fmt.Fprintf(b, "\nA synonym of [`%s`](%s).\n", preferred, link)
+		for _, verb := range cmd.Commands() {
+			fmt.Fprintf(b, "\n- `%s`: %s.\n", verb.UseLine(), verb.Short)
+		}
+		return
+	}
 	fmt.Fprintf(b, "\n%s.\n", cmd.Short)
+	for _, alias := range cmd.Aliases {
+		fmt.Fprintf(b, "`%s %s` is a synonym.\n", cmd.Parent().CommandPath(), alias)
+	}
+	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) { flag.Hidden = false })
 	flags := cmd.LocalFlags().FlagUsages()
 	if !cmd.HasSubCommands() || cmp.Or(cmd.Long, cmd.Example, flags) != "" {
 		fmt.Fprintf(b, "\n```text\n%s\n", cmd.UseLine())

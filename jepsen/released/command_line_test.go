@@ -23,6 +23,9 @@ var (
 func (c commandLine) discover(t *testing.T, program, command string) {
 	t.Helper()
 	help, err := runOffline(program, command+" --help")
+	if err == nil && strings.Contains(help, " --help --all") { // older releases list everything, and refuse --all
+		help, err = runOffline(program, command+" --help --all")
+	}
 	if err != nil {
 		t.Fatalf("%s --help: %v: %s", command, err, help)
 	}

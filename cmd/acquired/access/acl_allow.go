@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -19,8 +20,9 @@ func aclAllowCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	var flags clauseFlags
 	cmd := &cobra.Command{
-		Use:   "allow PATH --op OPERATION --to ROLE[,ROLE...]",
-		Short: "Give a role a permission, without taking any from others",
+		Use:         "allow PATH --op OPERATION --to ROLE[,ROLE...]",
+		Short:       "Give a role a permission, without taking any from others",
+		Annotations: help.Everyday(),
 		Long: `allow adds the role to the path's access rules for the operation, or creates a rule if none applies.
 Nobody loses access, and nobody else gains any. It requires cluster format 5.
 

@@ -10,6 +10,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/past"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -57,8 +58,9 @@ func aclCheckCommand(g *cli.Globals) *cobra.Command {
 	var principal, batch string
 	var when *past.Flags
 	cmd := &cobra.Command{
-		Use:   "check OPERATION PATH",
-		Short: "Check whether an operation on a path is allowed",
+		Use:         "check OPERATION PATH",
+		Short:       "Check whether an operation on a path is allowed",
+		Annotations: help.Everyday(),
 		Long: `check exits with status 1 if the operation is denied, or if the path does not exist or is hidden
 from the principal.
 

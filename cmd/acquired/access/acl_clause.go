@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -98,8 +99,9 @@ func aclClauseCommand(g *cli.Globals) *cobra.Command {
 	var flags clauseFlags
 	var force bool
 	cmd := &cobra.Command{
-		Use:   "clause PATH --op OPERATION --to ROLE[,ROLE...]",
-		Short: "Add an access rule (clause) that requires roles for an operation",
+		Use:         "clause PATH --op OPERATION --to ROLE[,ROLE...]",
+		Short:       "Add an access rule (clause) that requires roles for an operation",
+		Annotations: help.Everyday(),
 		Long: `clause adds an access rule to a path, unless it already has the same one. To meet the rule, a caller
 needs one role from each --to. The rule also applies below the path, unless it is --local. An
 operation is allowed if at least one rule applies, and the caller meets all that apply. A further

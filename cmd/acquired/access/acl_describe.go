@@ -14,9 +14,10 @@ import (
 )
 
 var describe = cli.Verb{
-	Method: pb.Acl_Describe_FullMethodName,
-	Use:    "describe PATH",
-	Short:  "Show the roles, clauses and annotations of a path, and what it inherits",
+	Method:   pb.Acl_Describe_FullMethodName,
+	Use:      "describe PATH",
+	Short:    "Show the roles, clauses and annotations of a path, and what it inherits",
+	Everyday: true,
 	Long: `describe shows a path's current and future roles, access rules (clauses) and other annotations, and
 the clauses that it inherits. The name after "#" identifies an annotation for acl rm.
 

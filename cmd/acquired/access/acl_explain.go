@@ -9,6 +9,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/past"
 	pb "acquired/proto/acquired/v1"
 )
@@ -115,8 +116,9 @@ func aclExplainCommand(g *cli.Globals) *cobra.Command {
 	var principal string
 	var when *past.Flags
 	cmd := &cobra.Command{
-		Use:   "explain OPERATION PATH",
-		Short: "Explain why an operation on a path is allowed or refused",
+		Use:         "explain OPERATION PATH",
+		Short:       "Explain why an operation on a path is allowed or refused",
+		Annotations: help.Everyday(),
 		Long: `explain shows every clause from the root to the path, whether the principal meets it, and which
 roles are held or missing. It exits with status 0 even if access is denied, so use acl check in
 scripts. With --at, which may be "now", it also says who wrote each clause and who granted each role.`,

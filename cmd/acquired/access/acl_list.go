@@ -10,6 +10,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -125,8 +126,9 @@ func aclListCommand(g *cli.Globals) *cobra.Command {
 	var recursive, long bool
 	var limit limitFlag
 	cmd := &cobra.Command{
-		Use:   "ls [PATH]",
-		Short: "List the nodes below a path (default: the root)",
+		Use:         "ls [PATH]",
+		Short:       "List the nodes below a path (default: the root)",
+		Annotations: help.Everyday(),
 		Long: `ls lists the nodes below a path that you may View. Directories end with "/", and
 accounts and roles are marked.`,
 		Example: "  acquired acl ls /user -r",

@@ -14,6 +14,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/access/universe"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/fsm/acl"
 	"acquired/fsm/identity"
 	"acquired/fsm/path"
@@ -194,8 +195,9 @@ func aclLoadCommand(g *cli.Globals) *cobra.Command {
 	var flags universeFlags
 	var dryRun, demo, force, yes bool
 	cmd := &cobra.Command{
-		Use:   "load FILE",
-		Short: "Load nodes, roles and clauses from a file",
+		Use:         "load FILE",
+		Short:       "Load nodes, roles and clauses from a file",
+		Annotations: help.Everyday(),
 		Long: `load creates the nodes, roles, clauses and annotations in a file; see docs/reference/access-file.md. It fails
 if a node already exists, unless you give --merge or --replace. Use --dry-run to preview the changes.
 

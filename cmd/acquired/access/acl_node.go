@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 
 	"acquired/cmd/acquired/cli"
@@ -23,6 +24,7 @@ func aclCreateCommand(g *cli.Globals) *cobra.Command {
 	cmd := createCommand(g, false)
 	cmd.Use = "create PATH"
 	cmd.Short = "Create a leaf node, such as a role or a data set"
+	cmd.Annotations = help.Everyday()
 	cmd.Example = "  acquired acl create /role/physics/member --parents"
 	return cmd
 }

@@ -9,6 +9,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -31,8 +32,9 @@ func grantCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	var times timesFlag
 	cmd := &cobra.Command{
-		Short: "Grant a role to a principal, or to a directory of principals",
-		Args:  cli.Arguments(2, 2, "ROLE PRINCIPAL"),
+		Short:       "Grant a role to a principal, or to a directory of principals",
+		Annotations: help.Everyday(),
+		Args:        cli.Arguments(2, 2, "ROLE PRINCIPAL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			start, end, err := times.parse(time.Now())
 			if err != nil {
@@ -58,8 +60,9 @@ func revokeCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	var force bool
 	cmd := &cobra.Command{
-		Short: "Revoke a role from a principal, or from a directory of principals",
-		Args:  cli.Arguments(2, 2, "ROLE PRINCIPAL"),
+		Short:       "Revoke a role from a principal, or from a directory of principals",
+		Annotations: help.Everyday(),
+		Args:        cli.Arguments(2, 2, "ROLE PRINCIPAL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			role, err := cli.ParsePath(args[0])
 			if err != nil {

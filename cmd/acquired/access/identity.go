@@ -14,6 +14,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/emptyflag"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -31,7 +32,7 @@ func IdentityCommand(g *cli.Globals) *cobra.Command {
 		enablePrincipal.Command(g),
 		emptyflag.Allow(setContact.Command(g), "email", "display-name"),
 		showContact.Command(g),
-		whoami.Command(g),
+		help.Synonym(whoami.Command(g), "whoami"),
 		identityApplyRoleCommand(g),
 		identityDropRoleCommand(g),
 		identitySSHKeyCommand(g),
@@ -58,8 +59,9 @@ func identityCreateCommand(g *cli.Globals) *cobra.Command {
 	var keyFile string
 	var parents, withProject bool
 	cmd := &cobra.Command{
-		Use:   "create PATH",
-		Short: "Create a user or workload, with its roles and ssh keys",
+		Use:         "create PATH",
+		Short:       "Create a user or workload, with its roles and ssh keys",
+		Annotations: help.Everyday(),
 		Example: `  acquired identity create /user/alice --role /role/physics/member --ssh-key alice.pub
   acquired identity create /user/bo --with-project`,
 		Args: cli.Arguments(1, 1, "PATH"),
@@ -114,22 +116,23 @@ func identityApplyRoleCommand(g *cli.Globals) *cobra.Command {
 	cmd := grantCommand(g)
 	cmd.Use = "apply-role ROLE PRINCIPAL"
 	cmd.Example = "  acquired identity apply-role /role/physics/member /user/alice --end +8h"
-	return cmd
+	return help.Synonym(cmd, "acl grant")
 }
 
 func identityDropRoleCommand(g *cli.Globals) *cobra.Command {
 	cmd := revokeCommand(g)
 	cmd.Use = "drop-role ROLE PRINCIPAL"
 	cmd.Example = "  acquired identity drop-role /role/physics/member /user/alice"
-	return cmd
+	return help.Synonym(cmd, "acl revoke")
 }
 
 var whoami = cli.Verb{
-	Method:  pb.Identity_Whoami_FullMethodName,
-	Use:     "whoami",
-	Short:   "Show your identity, login method and roles",
-	Example: "  acquired identity whoami --context alice",
-	Print:   printCaller,
+	Method:   pb.Identity_Whoami_FullMethodName,
+	Use:      "whoami",
+	Short:    "Show your identity, login method and roles",
+	Everyday: true,
+	Example:  "  acquired whoami\n  acquired whoami --context alice",
+	Print:    printCaller,
 }
 
 func printCaller(w io.Writer, answer proto.Message) {

@@ -22,9 +22,10 @@ import (
 )
 
 var createAccessKeyVerb = cli.Verb{
-	Method: pb.Identity_CreateAccessKey_FullMethodName,
-	Use:    "create [PRINCIPAL]",
-	Short:  "Create an access key and show its secret",
+	Method:   pb.Identity_CreateAccessKey_FullMethodName,
+	Use:      "create [PRINCIPAL]",
+	Short:    "Create an access key and show its secret",
+	Everyday: true,
 	Long: `create makes a key for you, or for PRINCIPAL, and shows the secret only once. If you lose it,
 create a new key.
 
@@ -52,20 +53,22 @@ ssh or single sign-on login from the last 10 minutes.`,
 }
 
 var listAccessKeysVerb = cli.Verb{
-	Method:  pb.Identity_AccessKeys_FullMethodName,
-	Use:     "list [PRINCIPAL]",
-	Short:   "List your access keys, or those of a principal",
-	Example: "  acquired identity access-key list /user/alice",
+	Method:   pb.Identity_AccessKeys_FullMethodName,
+	Use:      "list [PRINCIPAL]",
+	Short:    "List your access keys, or those of a principal",
+	Everyday: true,
+	Example:  "  acquired identity access-key list /user/alice",
 }
 
 var accessKeyVerbs = []cli.Verb{
 	{
-		Method:  pb.Identity_RemoveAccessKey_FullMethodName,
-		Use:     "rm PRINCIPAL ID",
-		Short:   "Remove an access key, with immediate effect",
-		Says:    "Removed access key {id} from {principal}",
-		Example: "  acquired identity access-key rm /user/alice 4F4PGYNV6HLERRNCCF7I",
-		Hint:    cli.HintList("acquired identity access-key list PRINCIPAL"),
+		Method:   pb.Identity_RemoveAccessKey_FullMethodName,
+		Use:      "rm PRINCIPAL ID",
+		Short:    "Remove an access key, with immediate effect",
+		Everyday: true,
+		Says:     "Removed access key {id} from {principal}",
+		Example:  "  acquired identity access-key rm /user/alice 4F4PGYNV6HLERRNCCF7I",
+		Hint:     cli.HintList("acquired identity access-key list PRINCIPAL"),
 	},
 	{
 		Method:  pb.Identity_SignatureVersions_FullMethodName,

@@ -10,6 +10,7 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/proto/fault"
 	"acquired/server/pki"
 )
@@ -30,8 +31,9 @@ func identityCertificateCommand(g *cli.Globals) *cobra.Command {
 	var files, contextPath string
 	var operator bool
 	cmd := &cobra.Command{
-		Use:   "certificate PRINCIPAL",
-		Short: "Create a client certificate, signed with the cluster's CA key",
+		Use:         "certificate PRINCIPAL",
+		Short:       "Create a client certificate, signed with the cluster's CA key",
+		Annotations: help.Everyday(),
 		Long: `certificate creates a key and a one-year certificate for PRINCIPAL, and writes them to a context
 file. It works offline, and requires the directory from cluster init, including ca.key.
 

@@ -38,7 +38,11 @@ func (t issuedToken) Table(w io.Writer) {
 
 // destination is where a new credential goes: to standard output, to a new file,
 // or to a named context.
-type destination struct{ file, name string }
+type destination struct {
+	file, name string
+	// switcher, if set, saves the credential as the current context unless file is set.
+	switcher *contextSwitcher
+}
 
 func (d *destination) register(flags *pflag.FlagSet) {
 	flags.StringVar(&d.file, "context-file", "", "write a context with the credential to this new file")
@@ -78,6 +82,10 @@ func (d *destination) keep(at cli.ContextFile, credential *pb.Credential) (cli.S
 	with := at.Stranger()
 	with.Token = credential.Token
 	switch {
+	case d.switcher != nil && d.file == "":
+		name, err := d.switcher.save(d.name, with)
+		issued.Context = name
+		return issued, err
 	case d.name != "":
 		issued.Context = d.name
 		contexts, err := cli.OpenContexts()

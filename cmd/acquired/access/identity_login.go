@@ -18,6 +18,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/user"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -27,13 +28,11 @@ import (
 const maxAgentKeys = 16
 
 func identityLoginCommand(g *cli.Globals) *cobra.Command {
-	var keyFile, code string
-	var web, password bool
-	var to destination
-	lifetime := lifetimeFlag{longest: 12 * time.Hour}
+	var options loginOptions
 	cmd := &cobra.Command{
-		Use:   "login PRINCIPAL | --web [URL]",
-		Short: "Log in with an ssh key, a password or a browser",
+		Use:         "login PRINCIPAL | --web [URL]",
+		Short:       "Get a token for a script, or save a login under a name",
+		Annotations: help.Everyday(),
 		Long: `login prints a credential, or saves it in a context. There are three ways to log in:
 
   ssh key     The default. login tries the keys in your ssh agent, or the one in --key.
@@ -51,63 +50,78 @@ URL of the console it needs no context, and saves a new one named after the cons
   acquired identity login --web --save me
   acquired identity login --web https://acquired.example.org`,
 		Args: cli.Arguments(0, 1, "PRINCIPAL, or --web"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if !web && len(args) == 0 || web && len(args) == 1 && strings.HasPrefix(args[0], "/") || web && (password || keyFile != "" || cmd.Flags().Changed("lifetime")) {
-				return cli.Usage("login takes either PRINCIPAL, with --key and --lifetime, or --web")
-			}
-			if password && keyFile != "" || !password && code != "" {
-				return cli.Usage("--password cannot be combined with --key, and --code requires --password")
-			}
-			if err := to.check(); err != nil {
-				return err
-			}
-			if web && len(args) == 1 {
-				return loginAtConsole(g, cmd, to, args[0])
-			}
-			if web {
-				return keepLogin(g, cmd, to, func(c *client.Client, _ string) (*pb.Credential, error) {
-					return loginElsewhere(cmd.Context(), cmd.ErrOrStderr(), c)
-				})
-			}
-			principal, err := cli.ParsePath(args[0])
-			if err != nil && password && strings.ContainsAny(args[0], `@\`) { // a directory's name with its domain
-				principal, err = args[0], nil
-				if !strings.HasPrefix(principal, "/") {
-					principal = "/user/" + principal
-				}
-			}
-			if err != nil {
-				return err
-			}
-			var seconds int64 // 0 leaves it to the node
-			if cmd.Flags().Changed("lifetime") {
-				if seconds, err = lifetime.seconds(); err != nil {
-					return err
-				}
-			}
-			if password {
-				req := &pb.LoginPasswordRequest{Principal: principal, Code: code, LifetimeSeconds: int64(lifetime.d / time.Second)}
-				return keepLogin(g, cmd, to, func(c *client.Client, _ string) (*pb.Credential, error) {
-					return loginWithPassword(cmd, c, req)
-				})
-			}
-			signers, done, err := openSigners(cmd, keyFile)
-			if err != nil {
-				return err
-			}
-			defer done()
-			return keepLogin(g, cmd, to, func(c *client.Client, cluster string) (*pb.Credential, error) {
-				return login(cmd.Context(), c, cluster, principal, signers, seconds)
-			})
-		},
+		RunE: func(cmd *cobra.Command, args []string) error { return options.run(g, cmd, args) },
 	}
-	cmd.Flags().BoolVar(&web, "web", false, "approve the login in a browser")
-	cmd.Flags().BoolVar(&password, "password", false, "log in with your password")
-	cmd.Flags().StringVar(&code, "code", "", "two-factor code or recovery code, for --password")
-	cmd.Flags().StringVar(&keyFile, "key", "", "private ssh key file, or the public key of one in the ssh agent (default: try all keys in the agent)")
-	cli.DurationVar(cmd.Flags(), &lifetime.d, "lifetime", time.Hour, "how long the credential is valid, up to 12h")
-	to.register(cmd.Flags())
+	options.register(cmd)
 	return cmd
+}
+
+// loginOptions are the flags of "login" and "identity login".
+type loginOptions struct {
+	keyFile, code string
+	web, password bool
+	to            destination
+	lifetime      lifetimeFlag
+}
+
+func (o *loginOptions) register(cmd *cobra.Command) {
+	o.lifetime.longest = 12 * time.Hour
+	cmd.Flags().BoolVar(&o.web, "web", false, "approve the login in a browser")
+	cmd.Flags().BoolVar(&o.password, "password", false, "log in with your password")
+	cmd.Flags().StringVar(&o.code, "code", "", "two-factor code or recovery code, for --password")
+	cmd.Flags().StringVar(&o.keyFile, "key", "", "private ssh key file, or the public key of one in the ssh agent (default: try all keys in the agent)")
+	cli.DurationVar(cmd.Flags(), &o.lifetime.d, "lifetime", time.Hour, "how long the credential is valid, up to 12h")
+	o.to.register(cmd.Flags())
+}
+
+func (o *loginOptions) run(g *cli.Globals, cmd *cobra.Command, args []string) error {
+	if !o.web && len(args) == 0 || o.web && len(args) == 1 && strings.HasPrefix(args[0], "/") || o.web && (o.password || o.keyFile != "" || cmd.Flags().Changed("lifetime")) {
+		return cli.Usage("login takes either PRINCIPAL, with --key and --lifetime, or --web")
+	}
+	if o.password && o.keyFile != "" || !o.password && o.code != "" {
+		return cli.Usage("--password cannot be combined with --key, and --code requires --password")
+	}
+	if err := o.to.check(); err != nil {
+		return err
+	}
+	if o.web && len(args) == 1 {
+		return loginAtConsole(g, cmd, o.to, args[0])
+	}
+	if o.web {
+		return keepLogin(g, cmd, o.to, func(c *client.Client, _ string) (*pb.Credential, error) {
+			return loginElsewhere(cmd.Context(), cmd.ErrOrStderr(), c)
+		})
+	}
+	principal, err := cli.ParsePath(args[0])
+	if err != nil && o.password && strings.ContainsAny(args[0], `@\`) { // a directory's name with its domain
+		principal, err = args[0], nil
+		if !strings.HasPrefix(principal, "/") {
+			principal = "/user/" + principal
+		}
+	}
+	if err != nil {
+		return err
+	}
+	var seconds int64 // 0 leaves it to the node
+	if cmd.Flags().Changed("lifetime") {
+		if seconds, err = o.lifetime.seconds(); err != nil {
+			return err
+		}
+	}
+	if o.password {
+		req := &pb.LoginPasswordRequest{Principal: principal, Code: o.code, LifetimeSeconds: int64(o.lifetime.d / time.Second)}
+		return keepLogin(g, cmd, o.to, func(c *client.Client, _ string) (*pb.Credential, error) {
+			return loginWithPassword(cmd, c, req)
+		})
+	}
+	signers, done, err := openSigners(cmd, o.keyFile)
+	if err != nil {
+		return err
+	}
+	defer done()
+	return keepLogin(g, cmd, o.to, func(c *client.Client, cluster string) (*pb.Credential, error) {
+		return login(cmd.Context(), c, cluster, principal, signers, seconds)
+	})
 }
 
 // keepLogin connects without a credential, logs in, and saves or prints the new credential.

@@ -16,6 +16,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -55,8 +56,9 @@ From then on, add --code to identity login --password.`
 func setPasswordCommand(g *cli.Globals) *cobra.Command {
 	request := cli.RequestFlag{Alone: true}
 	cmd := &cobra.Command{
-		Use:   "set PRINCIPAL",
-		Short: "Set or change a password",
+		Use:         "set PRINCIPAL",
+		Short:       "Set or change a password",
+		Annotations: help.Everyday(),
 		Long: `set prompts for the new password, or reads it from the first line of standard input. To change
 your own password, also give the current one, at the prompt or on the second line.
 

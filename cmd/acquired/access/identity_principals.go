@@ -11,10 +11,11 @@ import (
 )
 
 var listPrincipals = cli.Verb{
-	Method: pb.Identity_Principals_FullMethodName,
-	Use:    "list [DIRECTORY]",
-	Args:   "under",
-	Short:  "List users and workloads",
+	Method:   pb.Identity_Principals_FullMethodName,
+	Use:      "list [DIRECTORY]",
+	Args:     "under",
+	Short:    "List users and workloads",
+	Everyday: true,
 	Long: `list shows the users and workloads that you may View, and whether each is disabled. For
 yourself, and where you have Admin, it also shows the kinds of credentials: password, totp
 (two-factor login), ssh-key and access-key.`,

@@ -13,6 +13,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -56,8 +57,9 @@ func sourcePutCommand(g *cli.Globals) *cobra.Command {
 	c := &pb.SourceConfig{}
 	var f sourceFlags
 	cmd := &cobra.Command{
-		Use:   "put NAME",
-		Short: "Add an identity source, or replace its settings",
+		Use:         "put NAME",
+		Short:       "Add an identity source, or replace its settings",
+		Annotations: help.Everyday(),
 		Long: `put connects an LDAP directory, an OpenID provider or a SAML provider or federation. Its users
 become principals in the directory --into. put contacts the source first, and changes nothing if
 that fails.
@@ -197,11 +199,12 @@ func readPEM(in io.Reader, name string) (string, error) {
 }
 
 var listSources = cli.Verb{
-	Method:  pb.Source_List_FullMethodName,
-	Use:     "list",
-	Short:   "List identity sources and their errors",
-	Long:    "list shows the sources, and the changes that their last syncs skipped. -o json shows all settings.",
-	Example: "  acquired identity source list",
+	Method:   pb.Source_List_FullMethodName,
+	Use:      "list",
+	Short:    "List identity sources and their errors",
+	Everyday: true,
+	Long:     "list shows the sources, and the changes that their last syncs skipped. -o json shows all settings.",
+	Example:  "  acquired identity source list",
 	Print: func(w io.Writer, answer proto.Message) {
 		sources := answer.(*pb.SourcesResponse).Sources
 		cli.Row(w, "NAME", "KIND", "URL", "INTO", "USERS", "STATUS")
@@ -247,9 +250,10 @@ func printChanges(w io.Writer, changes []*pb.SourceChange, count uint32) {
 }
 
 var syncSource = cli.Verb{
-	Method: pb.Source_Sync_FullMethodName,
-	Use:    "sync NAME",
-	Short:  "Sync an LDAP source now",
+	Method:   pb.Source_Sync_FullMethodName,
+	Use:      "sync NAME",
+	Short:    "Sync an LDAP source now",
+	Everyday: true,
 	Long: `sync reads the directory and applies the differences, as the leader does at the source's interval. If the
 search fails, nothing changes. If many users would lose access because entries or groups are missing,
 those losses wait for --force, and the sync counts as failed. Locks, end dates and removed keys always
@@ -278,8 +282,9 @@ apply. --dry-run shows what --force would do.`,
 func sourceTryCommand(g *cli.Globals) *cobra.Command {
 	var withPassword bool
 	cmd := &cobra.Command{
-		Use:   "try NAME [USER]",
-		Short: "Explain why a login through a source works or fails",
+		Use:         "try NAME [USER]",
+		Short:       "Explain why a login through a source works or fails",
+		Annotations: help.Everyday(),
 		Long: `try goes through the steps of a login without changing anything, and exits with status 1 if one fails.
 
 For LDAP it shows the user's entry, groups and principal. For OpenID and SAML it checks the provider,

@@ -14,6 +14,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/sshlogin"
@@ -75,8 +76,9 @@ func identitySSHKeyAddCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	var expires string
 	cmd := &cobra.Command{
-		Use:   "add PRINCIPAL FILE",
-		Short: "Add the public keys in a file to a principal",
+		Use:         "add PRINCIPAL FILE",
+		Short:       "Add the public keys in a file to a principal",
+		Annotations: help.Everyday(),
 		Long: `add lets a principal log in with the public keys in a file. It skips keys that it already has without an
 expiry. To change when a key expires, remove it first.
 
@@ -176,10 +178,11 @@ func hasKey(there []sshKey, line string) bool {
 
 func identitySSHKeyListCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:     "list PRINCIPAL",
-		Short:   "List the ssh keys of a principal",
-		Example: "  acquired identity ssh-key list /user/alice",
-		Args:    cli.Arguments(1, 1, "PRINCIPAL"),
+		Use:         "list PRINCIPAL",
+		Short:       "List the ssh keys of a principal",
+		Annotations: help.Everyday(),
+		Example:     "  acquired identity ssh-key list /user/alice",
+		Args:        cli.Arguments(1, 1, "PRINCIPAL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				keys, err := askSSHKeys(ctx, c, args[0])
@@ -192,8 +195,9 @@ func identitySSHKeyListCommand(g *cli.Globals) *cobra.Command {
 func identitySSHKeyRemoveCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	cmd := &cobra.Command{
-		Use:   "remove PRINCIPAL UNIQUE|FINGERPRINT|FILE",
-		Short: "Remove an ssh key from a principal",
+		Use:         "remove PRINCIPAL UNIQUE|FINGERPRINT|FILE",
+		Short:       "Remove an ssh key from a principal",
+		Annotations: help.Everyday(),
 		Long: `remove deletes an ssh key, given its number or fingerprint from ssh-key list, or a file of public
 keys. Existing logins stay valid until they expire. To revoke them, run identity revoke.`,
 		Example: "  acquired identity ssh-key remove /user/alice 1",

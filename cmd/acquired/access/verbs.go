@@ -48,10 +48,11 @@ expire.`,
 		Hint:    cli.HintList("acquired identity issuer list"),
 	}
 	revokeCredentials = cli.Verb{
-		Method: pb.Identity_Revoke_FullMethodName,
-		Use:    "revoke PRINCIPAL",
-		Short:  "Revoke a principal's logins, access keys and certificates",
-		Says:   "Revoked the credentials of {principal}[ for session {session}]",
+		Method:   pb.Identity_Revoke_FullMethodName,
+		Use:      "revoke PRINCIPAL",
+		Short:    "Revoke a principal's logins, access keys and certificates",
+		Everyday: true,
+		Says:     "Revoked the credentials of {principal}[ for session {session}]",
 		Long: `revoke invalidates every login, access key and certificate issued to the principal so far.
 --session revokes one session, by the id that whoami and inspect show.
 

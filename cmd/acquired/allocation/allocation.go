@@ -23,9 +23,10 @@ const renewsHelp = `the id of the allocation that this one renews, or "none" for
 
 var (
 	grant = cli.Verb{
-		Method: pb.Allocation_Grant_FullMethodName,
-		Use:    "grant PROJECT AMOUNT",
-		Short:  "Grant a project an amount for a period",
+		Method:   pb.Allocation_Grant_FullMethodName,
+		Use:      "grant PROJECT AMOUNT",
+		Short:    "Grant a project an amount for a period",
+		Everyday: true,
 		Long: `grant moves the amount into a new allocation, which pays for the bills and jobs of the project and
 its subprojects until --end. It requires Spend on the account and Admin on the project.`,
 		Example: "  acquired allocation grant physics 500000 --start 2027-01-01 --end 2027-12-31",
@@ -42,10 +43,11 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 		Hint:  cli.HintVisible,
 	}
 	change = cli.Verb{
-		Method: pb.Allocation_Change_FullMethodName,
-		Use:    "change ID",
-		Args:   "allocation",
-		Short:  "Increase, reduce or extend an allocation",
+		Method:   pb.Allocation_Change_FullMethodName,
+		Use:      "change ID",
+		Args:     "allocation",
+		Short:    "Increase, reduce or extend an allocation",
+		Everyday: true,
 		Long: `change requires Spend on the allocation's source. Without it, ask for the change with
 "acquired request make -- allocation change ...".`,
 		Example: "  acquired allocation change 1 --add 100000 --end 2028-03-31",
@@ -58,37 +60,41 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 		Print: printResult("Changed"),
 	}
 	extend = cli.Verb{
-		Method:  pb.Allocation_Change_FullMethodName,
-		Use:     "extend ID",
-		Args:    "allocation",
-		Short:   "Move the end of an allocation to a later day",
-		Long:    "extend works like allocation change, but refuses an --end that is not later than the current one.",
-		Example: "  acquired allocation extend physics --end 2028-03-31",
-		Flags:   map[string]string{"add": "also move this amount from the source to the allocation"},
-		Request: &pb.ChangeAllocationRequest{OnlyExtend: true},
-		Print:   printResult("Extended"),
+		Method:   pb.Allocation_Change_FullMethodName,
+		Use:      "extend ID",
+		Args:     "allocation",
+		Short:    "Move the end of an allocation to a later day",
+		Everyday: true,
+		Long:     "extend works like allocation change, but refuses an --end that is not later than the current one.",
+		Example:  "  acquired allocation extend physics --end 2028-03-31",
+		Flags:    map[string]string{"add": "also move this amount from the source to the allocation"},
+		Request:  &pb.ChangeAllocationRequest{OnlyExtend: true},
+		Print:    printResult("Extended"),
 	}
 	show = cli.Verb{
-		Method:  pb.Allocation_List_FullMethodName,
-		Use:     "show ID",
-		Args:    "allocation",
-		Short:   "Show one allocation",
-		Example: "  acquired allocation show 1",
-		Print:   printList,
+		Method:   pb.Allocation_List_FullMethodName,
+		Use:      "show ID",
+		Args:     "allocation",
+		Short:    "Show one allocation",
+		Everyday: true,
+		Example:  "  acquired allocation show 1",
+		Print:    printList,
 	}
 	cancel = cli.Verb{
-		Method:  pb.Allocation_Cancel_FullMethodName,
-		Use:     "cancel ID",
-		Args:    "allocation",
-		Short:   "End an allocation now, and return the remainder",
-		Long:    "cancel returns the remainder to the source, and money that was carried over to the allocation it came\nfrom. It still pays for the usage until now, and for jobs that have reserved money. Later usage stays\ndue, unless other funds cover it.",
-		Example: "  acquired allocation cancel 1",
-		Print:   printResult("Cancelled"),
+		Method:   pb.Allocation_Cancel_FullMethodName,
+		Use:      "cancel ID",
+		Args:     "allocation",
+		Short:    "End an allocation now, and return the remainder",
+		Everyday: true,
+		Long:     "cancel returns the remainder to the source, and money that was carried over to the allocation it came\nfrom. It still pays for the usage until now, and for jobs that have reserved money. Later usage stays\ndue, unless other funds cover it.",
+		Example:  "  acquired allocation cancel 1",
+		Print:    printResult("Cancelled"),
 	}
 	list = cli.Verb{
-		Method: pb.Allocation_List_FullMethodName,
-		Use:    "list [PROJECT]",
-		Short:  "Show what was granted, used and reserved, and what is left",
+		Method:   pb.Allocation_List_FullMethodName,
+		Use:      "list [PROJECT]",
+		Short:    "Show what was granted, used and reserved, and what is left",
+		Everyday: true,
 		Long: `list shows a project's allocations, or those of the nearest project above it that has any. RUNS OUT
 is the day on which an allocation is used up at the rate of the last weeks. JSON has more fields.`,
 		Example: "  acquired allocation list /project/physics",

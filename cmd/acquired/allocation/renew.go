@@ -16,10 +16,11 @@ import (
 )
 
 var renew = cli.Verb{
-	Method: pb.Allocation_Renew_FullMethodName,
-	Use:    "renew ID",
-	Args:   "allocation",
-	Short:  "Renew an allocation for another period",
+	Method:   pb.Allocation_Renew_FullMethodName,
+	Use:      "renew ID",
+	Args:     "allocation",
+	Short:    "Renew an allocation for another period",
+	Everyday: true,
 	Long: `renew grants a new allocation from the same source, for the same resources. By default it has the
 same amount, and lasts a year longer. It is refused if the allocation already has a renewal.
 Without Spend on the source, ask for it with "acquired request make -- allocation renew ...".`,

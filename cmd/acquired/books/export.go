@@ -16,6 +16,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/books/journal"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/fsm/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -40,8 +41,9 @@ type exportFlags struct {
 func ExportCommand(g *cli.Globals) *cobra.Command {
 	flags := exportFlags{format: journal.JSONLines}
 	cmd := &cobra.Command{
-		Use:   "export",
-		Short: "Export the journal as JSON lines, CSV or hledger",
+		Use:         "export",
+		Short:       "Export the journal as JSON lines, CSV or hledger",
+		Annotations: help.Everyday(),
 		Long: `export writes the journal's entries to standard output or a new file, in one of three formats:
 
   jsonl    One entry per line, each preceded by the assets and accounts that it needs. The file ends

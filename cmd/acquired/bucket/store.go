@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -20,11 +21,12 @@ func storeCommand(g *cli.Globals) *cobra.Command {
 }
 
 var storeVerbs = []cli.Verb{{
-	Method:  pb.Bucket_Stores_FullMethodName,
-	Use:     "list",
-	Short:   "List the stores",
-	Example: "  acquired drive store list",
-	Print:   printStores,
+	Method:   pb.Bucket_Stores_FullMethodName,
+	Use:      "list",
+	Short:    "List the stores",
+	Everyday: true,
+	Example:  "  acquired drive store list",
+	Print:    printStores,
 }, {
 	Method:  pb.Bucket_RemoveStore_FullMethodName,
 	Use:     "rm NAME",
@@ -53,8 +55,9 @@ func putCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.PutStoreRequest{Store: s}
 	var put putFlags
 	cmd := &cobra.Command{
-		Use:   "put NAME",
-		Short: "Test a store and register it, or replace its settings",
+		Use:         "put NAME",
+		Short:       "Test a store and register it, or replace its settings",
+		Annotations: help.Everyday(),
 		Long: `put registers a folder or an S3 service, after testing it from the leader. It replaces all settings
 of an existing store, so repeat those that you want to keep. It requires Admin on /resource/storage.
 

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -21,13 +22,18 @@ import (
 // Command is "claim".
 func Command(g *cli.Globals) *cobra.Command {
 	noun := cli.Noun("claim", "Claim resources against quotas",
-		placeCommand(g), changeCommand(g), keepCommand(g), releaseCommand(g), roomCommand(g), putResourceCommand(g), limitCommand(g))
+		placeCommand(g), changeCommand(g), keepCommand(g), releaseCommand(g), roomCommand(g))
 	listClaims, _ := withUnits(g, list, &pb.ClaimsRequest{}, (*units).printClaims)
 	listResources, _ := withUnits(g, resources, &pb.ResourcesRequest{}, (*units).printResources)
 	listFitting, _ := withUnits(g, fitting, &pb.FittingRequest{}, (*units).printFitting)
-	noun.AddCommand(listClaims, listResources, listFitting, listQuotasCommand(g))
-	noun.AddCommand(cli.Commands(g, verbs)...)
-	cli.Hide(noun, "limit", "limits", "put-resource", "resources", "remove-resource")
+	noun.AddCommand(listClaims, listFitting, verifyClaims.Command(g))
+	noun.AddCommand(
+		help.Synonym(limitCommand(g), "quota set"),
+		help.Synonym(listQuotasCommand(g), "quota list"),
+		help.Synonym(putResourceCommand(g), "resource create"),
+		help.Synonym(listResources, "resource list"),
+		help.Synonym(removeResource.Command(g), "resource rm"),
+	)
 	return noun
 }
 

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -32,11 +30,7 @@ func ResourceCommand(g *cli.Globals) *cobra.Command {
 	list, _ := withUnits(g, resources, &pb.ResourcesRequest{}, (*units).printResources)
 	return cli.Noun("resource", "Manage what projects can use: clusters, storage, machines", create,
 		cli.Rename(list, "claim resources", "resource list"),
-		cli.Rename(verbNamed("remove-resource").Command(g), "claim remove-resource", "resource rm"))
-}
-
-func verbNamed(name string) cli.Verb {
-	return verbs[slices.IndexFunc(verbs, func(v cli.Verb) bool { return strings.HasPrefix(v.Use, name+" ") })]
+		cli.Rename(removeResource.Command(g), "claim remove-resource", "resource rm"))
 }
 
 // setQuotaCommand also accepts --total as an argument.
@@ -118,14 +112,15 @@ func quotaWarning(ctx context.Context, g *cli.Globals, name string, small []stri
 
 func removeQuotaCommand(g *cli.Globals) *cobra.Command {
 	return cli.Verb{
-		Method:  pb.Claim_SetLimit_FullMethodName,
-		Use:     "rm PROJECT RESOURCE",
-		Short:   "Remove a project's total quota for a resource",
-		Long:    `rm is "quota set --total none". Quotas of parent projects and resources still apply.`,
-		Says:    "Removed the total quota for {resource} in {project}[ for {principal}]",
-		Example: "  acquired quota rm physics storage",
-		Flags:   map[string]string{"for=principal": "remove only this member's quota"},
-		Request: &pb.SetLimitRequest{Total: "none"},
-		Hint:    cli.HintVisible,
+		Method:   pb.Claim_SetLimit_FullMethodName,
+		Use:      "rm PROJECT RESOURCE",
+		Short:    "Remove a project's total quota for a resource",
+		Everyday: true,
+		Long:     `rm is "quota set --total none". Quotas of parent projects and resources still apply.`,
+		Says:     "Removed the total quota for {resource} in {project}[ for {principal}]",
+		Example:  "  acquired quota rm physics storage",
+		Flags:    map[string]string{"for=principal": "remove only this member's quota"},
+		Request:  &pb.SetLimitRequest{Total: "none"},
+		Hint:     cli.HintVisible,
 	}.Command(g)
 }

@@ -26,12 +26,13 @@ type quotaRow struct {
 func listQuotasCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.LimitsRequest{}
 	verb := cli.Verb{
-		Method:  pb.Claim_Limits_FullMethodName,
-		Use:     "limits [PROJECT]",
-		Short:   "List the quotas of a project or resource, with current use",
-		Example: "  acquired claim limits /project/physics",
-		Flags:   map[string]string{"resource": "only quotas for this resource"},
-		Hint:    cli.HintVisible,
+		Method:   pb.Claim_Limits_FullMethodName,
+		Use:      "limits [PROJECT]",
+		Short:    "List the quotas of a project or resource, with current use",
+		Everyday: true,
+		Example:  "  acquired claim limits /project/physics",
+		Flags:    map[string]string{"resource": "only quotas for this resource"},
+		Hint:     cli.HintVisible,
 	}
 	cmd, _ := withUnits(g, verb, req, func(u *units, w io.Writer, answer proto.Message) {
 		list := answer.(*pb.LimitsResponse)

@@ -105,9 +105,10 @@ ports or addresses: each unit belongs to one claim at a time.`,
 )
 
 var limit = cli.Verb{
-	Method: pb.Claim_SetLimit_FullMethodName,
-	Use:    "limit PROJECT RESOURCE",
-	Short:  "Set a project's quotas for a resource",
+	Method:   pb.Claim_SetLimit_FullMethodName,
+	Use:      "limit PROJECT RESOURCE",
+	Short:    "Set a project's quotas for a resource",
+	Everyday: true,
 	Long: `limit sets quotas for a project and a resource. Each is a quantity, "unlimited" or "none". A
 quota covers subprojects and subresources too, and /project means all projects together. A missing
 resource is created, unless the quota has a unit.
@@ -160,14 +161,16 @@ var resources = cli.Verb{
 	Hint:    cli.HintVisible,
 }
 
-var verbs = []cli.Verb{{
+var removeResource = cli.Verb{
 	Method:  pb.Claim_RemoveResource_FullMethodName,
 	Use:     "remove-resource PATH",
 	Short:   "Remove an unclaimed resource and its quotas",
 	Says:    "Removed resource {path}",
 	Example: "  acquired claim remove-resource /resource/instance/m1.large",
 	Hint:    cli.HintVisible,
-}, {
+}
+
+var verifyClaims = cli.Verb{
 	Method: pb.Claim_Verify_FullMethodName,
 	Use:    "verify",
 	Short:  "Check the quota counters against the claims",
@@ -179,7 +182,7 @@ exits with status 1 if it finds a difference.`,
 		}
 		return nil
 	},
-}}
+}
 
 func (u *units) printPlaced(w io.Writer, answer proto.Message) {
 	placed := answer.(*pb.PlaceClaimsResponse)

@@ -51,7 +51,7 @@ func (g *Globals) Dial(ctx context.Context, c ContextFile) (*client.Client, erro
 		return g.DialAs(ctx, c.Stranger(), name)
 	}
 	if credentialOf(c) == "none" {
-		return nil, WithHint(Usage("context: it has neither a certificate nor a token"), "acquired identity login PRINCIPAL --save NAME")
+		return nil, WithHint(Usage("context: it has neither a certificate nor a token"), "to log in: acquired login")
 	}
 	return g.DialAs(ctx, c, "")
 }

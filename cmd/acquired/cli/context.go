@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"acquired/cmd/acquired/internal/help"
 )
 
 // ContextCommand is the noun "context".
@@ -44,9 +46,10 @@ func (l contextList) Table(w io.Writer) {
 
 func contextListCommand(g *Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:   "list",
-		Short: "List the named contexts",
-		Args:  Arguments(0, 0, "no arguments"),
+		Use:         "list",
+		Short:       "List the named contexts",
+		Annotations: help.Everyday(),
+		Args:        Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			contexts, err := OpenContexts()
 			if err != nil {
@@ -79,6 +82,7 @@ func contextUseCommand(g *Globals) *cobra.Command {
 	return &cobra.Command{
 		Use:               "use NAME",
 		Short:             "Choose the current context",
+		Annotations:       help.Everyday(),
 		Example:           `  acquired context use alice`,
 		Args:              Arguments(1, 1, "NAME"),
 		ValidArgsFunction: completeContext,
@@ -142,9 +146,10 @@ func (c shownContext) Table(w io.Writer) {
 
 func contextShowCommand(g *Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:   "show",
-		Short: "Show the context in use, without its secrets",
-		Args:  Arguments(0, 0, "no arguments"),
+		Use:         "show",
+		Short:       "Show the context in use, without its secrets",
+		Annotations: help.Everyday(),
+		Args:        Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			contexts, err := OpenContexts()
 			if err != nil {
@@ -177,10 +182,11 @@ func (s sharedContext) Table(w io.Writer) { Row(w, "Wrote "+s.File+", without yo
 
 func contextShareCommand(g *Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:     "share FILE",
-		Short:   "Write a context file without your credential, for others to log in with",
-		Example: `  acquired context share cluster.context`,
-		Args:    Arguments(1, 1, "FILE"),
+		Use:         "share FILE",
+		Short:       "Write a context file without your credential, for others to log in with",
+		Annotations: help.Everyday(),
+		Example:     `  acquired context share cluster.context`,
+		Args:        Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			contexts, err := OpenContexts()
 			if err != nil {

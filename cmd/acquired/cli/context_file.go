@@ -134,7 +134,8 @@ func (s ContextStore) locate(value string) (name, path string, err error) {
 	name, path, err = s.Locate(value)
 	switch {
 	case errors.Is(err, contextfile.ErrNone):
-		err = WithHint(&UsageError{err}, "start a trial node with acquired agent --dev, or name a running cluster with --context FILE")
+		err = WithHint(&UsageError{err}, "start a trial node with acquired agent --dev, "+
+			"log in to your centre with acquired login https://CONSOLE, or use --context FILE")
 	case err != nil:
 		err = &UsageError{err}
 	}

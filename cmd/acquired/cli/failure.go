@@ -129,7 +129,7 @@ func HintOf(err error) string {
 	case errors.Is(err, fault.Unavailable):
 		return "is an agent running? acquired cluster status"
 	case errors.Is(err, fault.Unauthenticated):
-		return "to log in: acquired identity login PRINCIPAL"
+		return "to log in: acquired login"
 	case errors.Is(err, fault.Internal):
 		return "see the node's log for details"
 	}

@@ -10,6 +10,7 @@ import (
 // groupByReader sorts the nouns of --help under those who use them.
 func groupByReader(root *cobra.Command) {
 	for _, group := range []struct{ title, nouns string }{
+		{"For everyone:", "context login logout whoami"},
 		{"For researchers and project managers:", "allocation drive job project request slurm usage"},
 		{"For administrators:", "budget identity notify price quota resource user user-limit"},
 		{"For auditors and accountants:", "acl audit ledger"},
@@ -37,6 +38,8 @@ func Rename(cmd *cobra.Command, from, to string) *cobra.Command {
 }
 
 // Hide leaves verbs out of a noun's help, once they have a better name. They keep working.
+//
+// Deprecated: acquired's own commands are marked as synonyms, which the reference also lists.
 func Hide(noun *cobra.Command, verbs ...string) {
 	for _, verb := range noun.Commands() {
 		verb.Hidden = verb.Hidden || slices.Contains(verbs, verb.Name())

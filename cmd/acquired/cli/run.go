@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"acquired/cmd/acquired/internal/help"
 	"acquired/proto/fault"
 )
 
@@ -18,6 +19,7 @@ func Run(ctx context.Context, nouns func(g *Globals) []*cobra.Command, args []st
 	g := DefaultGlobals()
 	g.errOut = errOut
 	root := Root(g, nouns(g)...)
+	help.Install(root, args)
 	root.SetArgs(args)
 	root.SetIn(in)
 	root.SetOut(out)
@@ -25,6 +27,9 @@ func Run(ctx context.Context, nouns func(g *Globals) []*cobra.Command, args []st
 	// What is wrong before the command begins, the words are at fault.
 	begun := false
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+		if err := help.RefuseAll(cmd); err != nil {
+			return HintHelp(cmd, err)
+		}
 		ExpandShortNames(cmd, args)
 		fingerprintRelativeTimes(cmd, args)
 		err := refuseEmptyFlag(cmd)
@@ -70,7 +75,7 @@ It is both the server and its command line.
 Common tasks:
 
   try a sample centre     acquired agent --dev --sample
-  log in                  acquired identity login
+  log in                  acquired login
   see what is left        acquired allocation list
   create a project        acquired project create
   give it core-hours      acquired allocation grant

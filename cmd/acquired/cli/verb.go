@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"acquired/client"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/proto/api"
 )
 
@@ -27,6 +28,8 @@ type Verb struct {
 	// Use is the usage line. The argument PATH fills the field path; [PATH] may be left
 	// out. A flag in this line is required.
 	Use, Short, Long, Example string
+	// Everyday lists the command in --help. Otherwise only --help --all lists it.
+	Everyday bool
 	// Args lists the fields that the arguments fill, if they have other names.
 	Args string
 	// Flags has the help of each flag. --if-version fills if_version, and --until fills
@@ -148,14 +151,17 @@ func (v Verb) Fill(message protoreflect.Message, do func(cmd *cobra.Command) err
 		Use: v.Use, Short: v.Short, Long: v.Long, Example: v.Example,
 		Args: Arguments(least, len(arguments), nameArguments(arguments, least)),
 	}
+	if v.Everyday {
+		cmd.Annotations = help.Everyday()
+	}
 	fields := make(map[string]protoreflect.FieldDescriptor)
-	for flag, help := range v.Flags {
+	for flag, usage := range v.Flags {
 		name, field, ok := strings.Cut(flag, "=")
 		if !ok {
 			field = strings.ReplaceAll(name, "-", "_")
 		}
 		fields[name] = fieldOf(message, field)
-		registerField(cmd.Flags(), name, help, fields[name])
+		registerField(cmd.Flags(), name, usage, fields[name])
 	}
 	for _, word := range strings.Fields(v.Use) {
 		if name, ok := strings.CutPrefix(word, "--"); ok {
@@ -207,20 +213,20 @@ func nameArguments(names []string, least int) string {
 	return strings.Join(names[:least], " ") + ", or " + all
 }
 
-func registerField(flags *pflag.FlagSet, name, help string, field protoreflect.FieldDescriptor) {
+func registerField(flags *pflag.FlagSet, name, usage string, field protoreflect.FieldDescriptor) {
 	switch kind := field.Kind(); {
 	case field.IsList() && kind == protoreflect.StringKind:
-		flags.StringArray(name, nil, help)
+		flags.StringArray(name, nil, usage)
 	case field.IsList():
 		panic(fmt.Sprintf("--%s: a flag cannot fill the list %s", name, field.FullName()))
 	case kind == protoreflect.BoolKind:
-		flags.Bool(name, false, help)
+		flags.Bool(name, false, usage)
 	case kind == protoreflect.Uint32Kind:
-		flags.Uint32(name, 0, help)
+		flags.Uint32(name, 0, usage)
 	case kind == protoreflect.Uint64Kind:
-		flags.Uint64(name, 0, help)
+		flags.Uint64(name, 0, usage)
 	case kind == protoreflect.StringKind, strings.HasSuffix(string(field.Name()), nanosSuffix):
-		flags.String(name, "", help)
+		flags.String(name, "", usage)
 	default:
 		panic(fmt.Sprintf("--%s: a flag cannot fill %s", name, field.FullName()))
 	}

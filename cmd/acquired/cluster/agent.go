@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/proto/fault"
 	"acquired/server"
 	"acquired/server/password"
@@ -34,8 +35,9 @@ func AgentCommand() *cobra.Command {
 	var dev bool
 	var flags devFlags
 	cmd := &cobra.Command{
-		Use:   "agent --config FILE | --dev [--sample]",
-		Short: "Run a node",
+		Use:         "agent --config FILE | --dev [--sample]",
+		Short:       "Run a node",
+		Annotations: help.Everyday(),
 		Example: `  acquired agent --dev --sample
   acquired agent --config demo/node1/agent.yaml`,
 		Long: `agent runs a node until SIGINT or SIGTERM, then hands over leadership and exits. A second signal

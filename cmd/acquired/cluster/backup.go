@@ -18,6 +18,7 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster/backup"
+	"acquired/cmd/acquired/internal/help"
 )
 
 type backupFlags struct {
@@ -30,8 +31,9 @@ type backupFlags struct {
 func backupCommand(g *cli.Globals) *cobra.Command {
 	var f backupFlags
 	cmd := &cobra.Command{
-		Use:   "backup DESTINATION",
-		Short: "Back up the cluster to a directory or S3 bucket, once or on a schedule",
+		Use:         "backup DESTINATION",
+		Short:       "Back up the cluster to a directory or S3 bucket, once or on a schedule",
+		Annotations: help.Everyday(),
 		Long: `backup saves a verified snapshot in a directory or in s3://BUCKET/PREFIX, and deletes the cluster's
 older backups there according to --keep and --keep-daily. With --every it runs until interrupted.
 It requires Backup or Admin on /.

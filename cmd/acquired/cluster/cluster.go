@@ -14,6 +14,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -131,11 +132,12 @@ func (s Status) Table(w io.Writer) {
 
 func statusCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:     "status",
-		Short:   "Show the leader, and each node's health and lag",
-		Example: `  acquired cluster status`,
-		Long:    "status shows the cluster as seen by the node that responds. It works without a leader.",
-		Args:    cli.Arguments(0, 0, "no arguments"),
+		Use:         "status",
+		Short:       "Show the leader, and each node's health and lag",
+		Annotations: help.Everyday(),
+		Example:     `  acquired cluster status`,
+		Long:        "status shows the cluster as seen by the node that responds. It works without a leader.",
+		Args:        cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				s, err := c.Cluster.Status(ctx, &pb.StatusRequest{})
@@ -191,10 +193,11 @@ func (l leftNode) Table(w io.Writer) { fmt.Fprintf(w, "%s left the cluster\n", l
 
 func leaveCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:     "leave ID",
-		Short:   "Remove a running node from the cluster and stop it",
-		Example: `  acquired cluster leave node3`,
-		Args:    cli.Arguments(1, 1, "ID"),
+		Use:         "leave ID",
+		Short:       "Remove a running node from the cluster and stop it",
+		Annotations: help.Everyday(),
+		Example:     `  acquired cluster leave node3`,
+		Args:        cli.Arguments(1, 1, "ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				_, err := c.Cluster.Leave(ctx, &pb.LeaveRequest{Id: args[0]})

@@ -14,6 +14,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -120,8 +121,9 @@ func (n examinedNode) isStandby() bool { return n.Suffrage == "standby" }
 
 func doctorCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:   "doctor",
-		Short: "Diagnose problems with the nodes, and suggest fixes",
+		Use:         "doctor",
+		Short:       "Diagnose problems with the nodes, and suggest fixes",
+		Annotations: help.Everyday(),
 		Long: `doctor checks each node's clock, certificate, disk, release, keys, state and connections to the other
 nodes. It also names whatever is paused or read-only after a restore. It exits with status 1 if it finds
 a problem.

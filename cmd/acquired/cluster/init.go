@@ -11,6 +11,7 @@ import (
 
 	"acquired/cmd/acquired/access/universe"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/server/pki"
 )
 
@@ -169,8 +170,9 @@ func initCommand(g *cli.Globals) *cobra.Command {
 	var hosts string
 	plan := clusterPlan{nodes: 3, basePort: defaultBasePort, log: logConfig{Level: "info", Format: "text"}}
 	cmd := &cobra.Command{
-		Use:   "init DIR",
-		Short: "Create the certificates, keys and configurations of a new cluster",
+		Use:         "init DIR",
+		Short:       "Create the certificates, keys and configurations of a new cluster",
+		Annotations: help.Everyday(),
 		Long: `init creates these files in DIR, which must be new or empty:
 
   ca/                 the cluster's certificate authority

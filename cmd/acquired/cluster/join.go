@@ -15,6 +15,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -62,8 +63,9 @@ func (j joinedNode) Table(w io.Writer) {
 func joinCommand(g *cli.Globals) *cobra.Command {
 	var flags joinFlags
 	cmd := &cobra.Command{
-		Use:   "join ID",
-		Short: "Add a node, or readmit a removed one",
+		Use:         "join ID",
+		Short:       "Add a node, or readmit a removed one",
+		Annotations: help.Everyday(),
 		Long: `join creates a new node's certificate, keys and configuration in DIR, the directory from cluster init.
 If the node was removed earlier and the cluster is reachable, join also readmits it. Without --files,
 it only readmits the node.

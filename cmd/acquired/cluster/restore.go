@@ -15,6 +15,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -23,9 +24,10 @@ func snapshotRestoreCommand(g *cli.Globals) *cobra.Command {
 	var yes, drill, force bool
 	var secrets backupSecrets
 	cmd := &cobra.Command{
-		Use:     "restore FILE",
-		Short:   "Replace the state of the whole cluster with a snapshot",
-		Example: `  acquired cluster snapshot restore backup.tar`,
+		Use:         "restore FILE",
+		Short:       "Replace the state of the whole cluster with a snapshot",
+		Annotations: help.Everyday(),
+		Example:     `  acquired cluster snapshot restore backup.tar`,
 		Long: `restore verifies a snapshot and then replaces the state of the whole cluster with it. Everything
 written since the snapshot is lost. The cluster keeps its members, keys and revocations, and users log
 in as before. It lists what it dropped. Work that cannot be undone, such as running jobs that may have

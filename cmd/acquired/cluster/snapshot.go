@@ -14,6 +14,7 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster/backup"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/archive"
@@ -100,10 +101,11 @@ func inspectOpen(file *os.File, identity identityFlag) (snapshot, error) {
 func snapshotInspectCommand(g *cli.Globals) *cobra.Command {
 	var identity identityFlag
 	cmd := &cobra.Command{
-		Use:     "inspect FILE",
-		Short:   "Verify a snapshot and show its details (offline)",
-		Example: `  acquired cluster snapshot inspect backup.tar`,
-		Args:    cli.Arguments(1, 1, "FILE"),
+		Use:         "inspect FILE",
+		Short:       "Verify a snapshot and show its details (offline)",
+		Annotations: help.Everyday(),
+		Example:     `  acquired cluster snapshot inspect backup.tar`,
+		Args:        cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := inspectSnapshot(args[0], identity)
 			if err != nil {
@@ -118,11 +120,12 @@ func snapshotInspectCommand(g *cli.Globals) *cobra.Command {
 
 func snapshotSaveCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:     "save FILE",
-		Short:   "Back up the cluster's state to a new file",
-		Example: `  acquired cluster snapshot save backup.tar`,
-		Long:    "save writes FILE.partial-N, verifies it and renames it to FILE, so FILE is always a complete snapshot.\nFILE - is the standard output, which is complete only if save exits with 0.",
-		Args:    cli.Arguments(1, 1, "FILE"),
+		Use:         "save FILE",
+		Short:       "Back up the cluster's state to a new file",
+		Annotations: help.Everyday(),
+		Example:     `  acquired cluster snapshot save backup.tar`,
+		Long:        "save writes FILE.partial-N, verifies it and renames it to FILE, so FILE is always a complete snapshot.\nFILE - is the standard output, which is complete only if save exits with 0.",
+		Args:        cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "-" && cli.IsTerminal(cmd.OutOrStdout()) {
 				return cli.Usage("the standard output is a terminal: redirect it, or name a file")

@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -20,8 +21,9 @@ import (
 func upgradeCommand(g *cli.Globals) *cobra.Command {
 	var check bool
 	cmd := &cobra.Command{
-		Use:   "upgrade",
-		Short: "Enable the features of a new release, once all nodes run it",
+		Use:         "upgrade",
+		Short:       "Enable the features of a new release, once all nodes run it",
+		Annotations: help.Everyday(),
 		Long: `upgrade raises the format of the cluster, which enables the features of a new release.
 It fails, and names the nodes, if any node is down or runs an older release. After the
 upgrade, older releases cannot run in the cluster.

@@ -38,6 +38,7 @@ its path, such as /drive/physics/run7/a.csv, or through a share, such as share:8
 var driveVerbs = []cli.Verb{
 	{
 		Method: pb.Drive_Drives_FullMethodName, Use: "list [PATH]", Short: "List the drives that you can see",
+		Everyday: true,
 		Print: func(w io.Writer, answer proto.Message) {
 			res := answer.(*pb.DrivesResponse)
 			cli.Row(w, "DRIVE", "TIER", "FILES", "USED")
@@ -195,6 +196,7 @@ func createCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.CreateDriveRequest{}
 	return withSettings(cli.Verb{
 		Method: pb.Drive_Create_FullMethodName, Use: "create PATH", Short: "Create a drive", Says: "Created drive {path}",
+		Everyday: true,
 		Long: `Creates the drive /drive/PROJECT/NAME. The members of the project can read, write and share its
 files; its managers also administer it and create public links.
 

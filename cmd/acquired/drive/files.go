@@ -14,6 +14,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/textfile"
@@ -34,8 +35,9 @@ func lsCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.ListFilesRequest{}
 	cmd := cli.Verb{
 		Method: pb.Drive_List_FullMethodName, Use: "ls PATH", Short: "List a folder",
-		Long: "Lists the files and folders at PATH. The size of a folder is that of all files below it.\nDrives inside a drive are listed by acquired drive list.",
-		Hint: cli.HintList("acquired drive list shows your drives"),
+		Everyday: true,
+		Long:     "Lists the files and folders at PATH. The size of a folder is that of all files below it.\nDrives inside a drive are listed by acquired drive list.",
+		Hint:     cli.HintList("acquired drive list shows your drives"),
 		Print: func(w io.Writer, answer proto.Message) {
 			res := answer.(*pb.ListFilesResponse)
 			cli.Row(w, "NAME", "SIZE", "MODIFIED", "VERSION", "TIER")
@@ -107,6 +109,7 @@ func mkdirCommand(g *cli.Globals) *cobra.Command {
 func rmCommand(g *cli.Globals) *cobra.Command {
 	return write(g, &cobra.Command{
 		Use: "rm PATH...", Short: "Move files and folders to the trash", Args: cli.Arguments(1, maxBatch, "1 to 1000 paths"),
+		Annotations: help.Everyday(),
 	}, func(_, once context.Context, c *client.Client, paths []string) (cli.Shape, error) {
 		res, err := op(once, c, cli.Described(paths, func(p string) *pb.FileStep { return &pb.FileStep{Step: &pb.FileStep_Remove{Remove: p}} })...)
 		return cli.Say(answer(res), "Moved %s to the trash; acquired drive restore undoes this", some(paths)), err
@@ -157,6 +160,7 @@ func restoreCommand(g *cli.Globals) *cobra.Command {
 	var cmd *cobra.Command
 	cmd = write(g, &cobra.Command{
 		Use: "restore PATH", Short: "Bring back a removed file or folder, or an older version", Args: cli.Arguments(1, 1, "PATH"),
+		Annotations: help.Everyday(),
 		Example: `  acquired drive restore /drive/physics/run7/plots
   acquired drive restore /drive/physics/run7/a.csv --version 81234.2`,
 	}, func(ctx, once context.Context, c *client.Client, args []string) (cli.Shape, error) {

@@ -12,6 +12,7 @@ import (
 	"acquired/client"
 	"acquired/client/drive"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -25,6 +26,7 @@ func getCommand(g *cli.Globals) *cobra.Command {
 	f := getFlags{Download: drive.Download{Symlinks: true, InnerDrives: true}}
 	cmd := &cobra.Command{
 		Use: "get PATH [LOCAL]", Short: "Download a file or folder", Args: cli.Arguments(1, 2, "PATH, or PATH LOCAL"),
+		Annotations: help.Everyday(),
 		Long: `Downloads a file, a folder, or a version such as 81234.2 into the directory LOCAL, and verifies
 checksums. As with rsync, a folder with a trailing slash stands for its contents, and a file takes
 LOCAL as its name unless that is a directory or ends with a slash. The default is the current

@@ -17,6 +17,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/treesync"
 	"acquired/proto/fault"
 )
@@ -30,6 +31,7 @@ func putCommand(g *cli.Globals) *cobra.Command {
 	var f putFlags
 	cmd := &cobra.Command{
 		Use: "put LOCAL... PATH", Short: "Upload files and directories", Args: cli.Arguments(2, math.MaxInt, "LOCAL... PATH"),
+		Annotations: help.Everyday(),
 		Long: `Uploads files and directories into the folder PATH. As with rsync, a directory with a trailing
 slash stands for its contents, and a single file takes PATH as its name unless that is a folder
 or ends with a slash. LOCAL - is the standard input, which is buffered in a temporary file.

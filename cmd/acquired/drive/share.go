@@ -78,7 +78,8 @@ func shareCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.CreateShareRequest{}
 	return permissionFlags(cli.Verb{
 		Method: pb.Drive_Share_FullMethodName, Use: "share PATH --with WHO", Short: "Share a file or folder with users or groups",
-		Example: "  acquired drive share /drive/physics/run7/a.csv --with /user/bo --expires +30d",
+		Everyday: true,
+		Example:  "  acquired drive share /drive/physics/run7/a.csv --with /user/bo --expires +30d",
 		Flags: map[string]string{
 			"with": "a principal, a directory of principals, or a role; can be repeated", "version": versionHelp, "expires": expiresHelp,
 		},
@@ -104,9 +105,10 @@ func linkCommand(g *cli.Globals) *cobra.Command {
 	var id cli.RequestFlag
 	cmd := cli.Verb{
 		Use: "link PATH", Short: "Create a public link to a file or folder, and print its URL",
-		Long:    "Anybody who has the URL can use the link, without an account. It requires Publish on the drive.",
-		Example: "  acquired drive link /drive/physics/run7/plot.png --expires +30d",
-		Flags:   map[string]string{"version": versionHelp, "expires": expiresHelp},
+		Everyday: true,
+		Long:     "Anybody who has the URL can use the link, without an account. It requires Publish on the drive.",
+		Example:  "  acquired drive link /drive/physics/run7/plot.png --expires +30d",
+		Flags:    map[string]string{"version": versionHelp, "expires": expiresHelp},
 	}.Fill(req.ProtoReflect(), func(cmd *cobra.Command) error {
 		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 			share, err := c.Drive.Share(client.WithRequestID(ctx, id.Resolve()), req)

@@ -20,6 +20,7 @@ import (
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/billchange"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -153,13 +154,14 @@ var verbs = []cli.Verb{{
 	Flags:   map[string]string{"weight": "1 to 1000; 0 removes the project's own share"},
 	Hint:    cli.HintVisible,
 }, {
-	Method:  pb.Job_Queues_FullMethodName,
-	Use:     "queues [PATH]",
-	Args:    "under",
-	Short:   "List queues with their job counts",
-	Long:    `queues lists the queues at and below a path. Counts require Read on the queue; otherwise they are "-".`,
-	Example: "  acquired job queues",
-	Print:   printQueues,
+	Method:   pb.Job_Queues_FullMethodName,
+	Use:      "queues [PATH]",
+	Args:     "under",
+	Short:    "List queues with their job counts",
+	Everyday: true,
+	Long:     `queues lists the queues at and below a path. Counts require Read on the queue; otherwise they are "-".`,
+	Example:  "  acquired job queues",
+	Print:    printQueues,
 }, {
 	Method: pb.Job_Refund_FullMethodName,
 	Use:    "refund ID [AMOUNT] --reason TEXT",
@@ -175,10 +177,11 @@ Without an amount, it returns all that has not been refunded yet. It requires Ad
 }}
 
 var listVerb = cli.Verb{
-	Method:  pb.Job_List_FullMethodName,
-	Use:     "list",
-	Short:   "List jobs, newest first: your own, or those that a flag selects",
-	Example: "  acquired job list --queue /queue/short --state ready",
+	Method:   pb.Job_List_FullMethodName,
+	Use:      "list",
+	Short:    "List jobs, newest first: your own, or those that a flag selects",
+	Everyday: true,
+	Example:  "  acquired job list --queue /queue/short --state ready",
 	Flags: map[string]string{
 		"queue": "jobs of this queue", "state": "only those that are waiting, ready, running or ended", "project": "jobs for this project",
 		"payer": "jobs that this account pays for", "tag": "your jobs with this tag, as KEY=VALUE", "name": "your job with this name",
@@ -224,9 +227,10 @@ func listCommand(g *cli.Globals) *cobra.Command {
 
 func showCommand(g *cli.Globals) *cobra.Command {
 	return oneJobCommand(g, &cobra.Command{
-		Use:     "show ID",
-		Short:   "Show a job's state, cost and last output",
-		Example: "  acquired job show 81234.2",
+		Use:         "show ID",
+		Short:       "Show a job's state, cost and last output",
+		Annotations: help.Everyday(),
+		Example:     "  acquired job show 81234.2",
 	}, func(ctx context.Context, c *client.Client, id string) (cli.Shape, error) {
 		j, err := c.Job.Show(ctx, &pb.ShowJobRequest{Id: id})
 		return cli.Answer{Message: j.ProtoReflect(), Print: printJob}, err
@@ -235,9 +239,10 @@ func showCommand(g *cli.Globals) *cobra.Command {
 
 func whyCommand(g *cli.Globals) *cobra.Command {
 	return oneJobCommand(g, &cobra.Command{
-		Use:     "why ID",
-		Short:   "Explain why a job is waiting or has failed",
-		Example: "  acquired job why 81234.2",
+		Use:         "why ID",
+		Short:       "Explain why a job is waiting or has failed",
+		Annotations: help.Everyday(),
+		Example:     "  acquired job why 81234.2",
 	}, func(ctx context.Context, c *client.Client, id string) (cli.Shape, error) {
 		why, err := c.Job.Why(ctx, &pb.WhyJobRequest{Id: id})
 		printReason := func(w io.Writer, _ proto.Message) { fmt.Fprintf(w, "%s: %s\n", why.State, why.Text) }

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/worker"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -28,8 +29,9 @@ func (l jobLogs) Table(w io.Writer) { printOutput(w, l.Stdout, l.Stderr) }
 func logsCommand(g *cli.Globals) *cobra.Command {
 	var follow bool
 	cmd := &cobra.Command{
-		Use:   "logs ID",
-		Short: "Print the end of a job's output",
+		Use:         "logs ID",
+		Short:       "Print the end of a job's output",
+		Annotations: help.Everyday(),
 		Long: `logs prints the last 2 KiB of the standard output and of the standard error of the job's latest
 finished run. "[...]" marks omitted text. With --chdir, --out or a worker's --logs, the complete output
 is in a file, which "job show" names. ID can also be the name of one of your jobs.`,

@@ -10,6 +10,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -206,8 +207,9 @@ func selectingCommand(g *cli.Globals, cmd *cobra.Command, outcomeHelp string,
 
 func cancelCommand(g *cli.Globals) *cobra.Command {
 	return selectingCommand(g, &cobra.Command{
-		Use:   "cancel",
-		Short: "Cancel jobs, arrays or tasks",
+		Use:         "cancel",
+		Short:       "Cancel jobs, arrays or tasks",
+		Annotations: help.Everyday(),
 		Long: `cancel ends queued jobs at once. A running job is stopped by its worker and charged for the time
 it ran. You can also cancel jobs that are paid from an account you may spend from.`,
 		Example: "  acquired job cancel 81234.2\n  acquired job cancel --tag study=pilot",

@@ -17,6 +17,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/proto/fault"
 
 	"acquired/cmd/acquired/internal/datehelp"
@@ -262,6 +263,7 @@ func submitCommand(g *cli.Globals) *cobra.Command {
 		return statusOf(ended)
 	})
 	cmd.Short = "Submit a job to a queue"
+	cmd.Annotations = help.Everyday()
 	cmd.Long = `submit queues a job and reserves the most that one run can cost: its size for the whole of --time.
 When the job finishes, it is charged for the time it ran and the rest is released.
 

@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -18,10 +19,11 @@ import (
 func waitCommand(g *cli.Globals) *cobra.Command {
 	var s selection
 	cmd := &cobra.Command{
-		Use:     "wait",
-		Short:   "Wait until jobs have finished",
-		Long:    "wait lists the jobs, given by id or name, when all have finished. It exits with 0 if all succeeded, and\notherwise with the status of the first that did not.",
-		Example: "  acquired job wait 81234.2 sweep\n  acquired job wait --tag study=pilot",
+		Use:         "wait",
+		Short:       "Wait until jobs have finished",
+		Annotations: help.Everyday(),
+		Long:        "wait lists the jobs, given by id or name, when all have finished. It exits with 0 if all succeeded, and\notherwise with the status of the first that did not.",
+		Example:     "  acquired job wait 81234.2 sweep\n  acquired job wait --tag study=pilot",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := s.check(args); err != nil {
 				return err

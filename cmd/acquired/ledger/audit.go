@@ -70,7 +70,8 @@ func withDetails(what, details string) string {
 func AuditCommand(g *cli.Globals) *cobra.Command {
 	request := &pb.AuditRequest{All: true}
 	cmd := auditCommand(g, request, cli.Verb{
-		Short: "Show the audit log",
+		Short:    "Show the audit log",
+		Everyday: true,
 		Long: `audit lists who changed permissions or settings, with the values before and after, and who moved money.
 It includes refused attempts, and starts with the oldest line. An auditor sees all lines. Others see
 the changes of paths on which they have Read or Admin, and money as in ledger audit.

@@ -11,6 +11,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster/backup"
 	"acquired/cmd/acquired/internal/auditcopy"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/proto/fault"
 )
 
@@ -36,8 +37,9 @@ func auditVerifyCommand(g *cli.Globals) *cobra.Command {
 	var flags backup.DestinationFlags
 	var firstLine uint64
 	cmd := &cobra.Command{
-		Use:   "verify DIR",
-		Short: "Verify your copy of the audit log, or the log with its archive",
+		Use:         "verify DIR",
+		Short:       "Verify your copy of the audit log, or the log with its archive",
+		Annotations: help.Everyday(),
 		Long: `verify exits with status 1 if a line was changed, dropped or reordered.
 
 Given a file or directory with the output of audit -f, it works offline. It checks the hash chain,

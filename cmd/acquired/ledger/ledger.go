@@ -56,10 +56,11 @@ func Command(g *cli.Globals, more ...*cobra.Command) *cobra.Command {
 func openAccountCommand(g *cli.Globals) *cobra.Command {
 	account := &pb.OpenAccountRequest{}
 	cmd := cli.Verb{
-		Method: pb.Ledger_OpenAccount_FullMethodName,
-		Use:    "open-account PATH --asset CODE",
-		Short:  "Open an account",
-		Says:   "Opened account {path} in {asset}",
+		Method:   pb.Ledger_OpenAccount_FullMethodName,
+		Use:      "open-account PATH --asset CODE",
+		Short:    "Open an account",
+		Everyday: true,
+		Says:     "Opened account {path} in {asset}",
 		Long: `open-account opens an empty account. Amounts are in the unit of the asset.
 
   normal     stays until it is closed

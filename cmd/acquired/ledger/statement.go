@@ -145,8 +145,9 @@ func statementCommand(g *cli.Globals) *cobra.Command {
 	var all bool
 	request := &pb.StatementRequest{}
 	cmd := cli.Verb{
-		Use:   "statement PATH",
-		Short: "List the entries of an account",
+		Use:      "statement PATH",
+		Short:    "List the entries of an account",
+		Everyday: true,
 		Long: `statement lists the entries of an account in order of time, between its balance before
 the first entry (opening) and after the last one (closing).
 

@@ -16,6 +16,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -83,8 +84,9 @@ func transferCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	var flags transferFlags
 	cmd := &cobra.Command{
-		Use:   "transfer FROM TO AMOUNT",
-		Short: "Move an amount from one account to another",
+		Use:         "transfer FROM TO AMOUNT",
+		Short:       "Move an amount from one account to another",
+		Annotations: help.Everyday(),
 		Long: `transfer moves an amount, in the unit of the asset. With --share, omit TO: the shares name the recipients.
 
 A transfer's id is a permanent idempotency key: retrying the same transfer does not repeat it, and a

@@ -8,12 +8,13 @@ import (
 
 // verbs are commands that make one call.
 var verbs = []cli.Verb{{
-	Method:  pb.Ledger_CreateAsset_FullMethodName,
-	Use:     "create-asset CODE --scale N",
-	Short:   "Create an asset, such as a currency or core hours",
-	Says:    "Created asset {code}",
-	Example: "  acquired ledger create-asset USD --scale 2",
-	Flags:   map[string]string{"scale": "digits after the decimal point, 0 to 18; it can never change"},
+	Method:   pb.Ledger_CreateAsset_FullMethodName,
+	Use:      "create-asset CODE --scale N",
+	Short:    "Create an asset, such as a currency or core hours",
+	Everyday: true,
+	Says:     "Created asset {code}",
+	Example:  "  acquired ledger create-asset USD --scale 2",
+	Flags:    map[string]string{"scale": "digits after the decimal point, 0 to 18; it can never change"},
 }, {
 	Method:  pb.Ledger_ChangeAccount_FullMethodName,
 	Use:     "freeze PATH",
@@ -40,11 +41,12 @@ var verbs = []cli.Verb{{
 	Example: "  acquired ledger close /account/physics/alice",
 	Hint:    hintAccount,
 }, {
-	Method:  pb.Ledger_Accounts_FullMethodName,
-	Use:     "accounts [PATH]",
-	Args:    "under",
-	Short:   "List the accounts at and below a path that you may Read",
-	Example: "  acquired ledger accounts /account/physics",
+	Method:   pb.Ledger_Accounts_FullMethodName,
+	Use:      "accounts [PATH]",
+	Args:     "under",
+	Short:    "List the accounts at and below a path that you may Read",
+	Everyday: true,
+	Example:  "  acquired ledger accounts /account/physics",
 	Shows: "account=path asset state balance.balance pending_debits=balance.debits_pending " +
 		"pending_credits=balance.credits_pending balance.available",
 	Hint: cli.HintVisible,
@@ -69,9 +71,10 @@ asset differ from its credits.`,
 
 // balance and rollUp are of a time, which asOf checks.
 var balance = cli.Verb{
-	Method: pb.Ledger_Balance_FullMethodName,
-	Use:    "balance PATH",
-	Short:  "Show the balance of an account",
+	Method:   pb.Ledger_Balance_FullMethodName,
+	Use:      "balance PATH",
+	Short:    "Show the balance of an account",
+	Everyday: true,
 	Long: `balance shows the balance, the holds and the available amount of an account.
 
 With --at it shows the account that was at PATH at that time, by log time. Ephemeral

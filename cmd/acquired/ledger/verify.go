@@ -13,6 +13,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -68,8 +69,9 @@ func (v verifiedLedger) verify() error {
 
 func verifyCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:   "verify [NODE]",
-		Short: "Check a node's balances against its journal",
+		Use:         "verify [NODE]",
+		Short:       "Check a node's balances against its journal",
+		Annotations: help.Everyday(),
 		Long: `verify makes a node recompute every balance, hold, document and sum from its journal, and
 compare them with its tables. It lists what was compared, and exits with status 1 if
 something differs. NODE is the address of a node, or its id if you may Read /. The default

@@ -24,10 +24,11 @@ var hintStatus = cli.HintList("acquired notify status")
 func putMailCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.PutMailServerRequest{}
 	cmd := cli.Verb{
-		Method: pb.Notify_PutMailServer_FullMethodName,
-		Use:    "put-mail HOST:PORT --from ADDRESS",
-		Args:   "address",
-		Short:  "Set the SMTP server that sends mail",
+		Method:   pb.Notify_PutMailServer_FullMethodName,
+		Use:      "put-mail HOST:PORT --from ADDRESS",
+		Args:     "address",
+		Short:    "Set the SMTP server that sends mail",
+		Everyday: true,
 		Long: `put-mail replaces all settings of the mail server, and keeps its queued messages. Only operators
 may do this. Principals get mail once they have an address: see identity set-contact.`,
 		Example: `  acquired notify put-mail smtp.example.org:587 --from "Research Computing <hpc@example.org>"`,
@@ -99,19 +100,21 @@ var verbs = []cli.Verb{
 		Example: "  acquired notify centre",
 	},
 	{
-		Method:  pb.Notify_SendTest_FullMethodName,
-		Use:     "test NAME",
-		Short:   "Send a test message now, and show the error if that fails",
-		Example: "  acquired notify test mail --to ada@example.org\n  acquired notify test tickets",
-		Flags:   map[string]string{"to": "for mail: an e-mail address, or the path of a principal"},
-		Says:    "Destination {name} accepted the test message {id}",
+		Method:   pb.Notify_SendTest_FullMethodName,
+		Use:      "test NAME",
+		Short:    "Send a test message now, and show the error if that fails",
+		Everyday: true,
+		Example:  "  acquired notify test mail --to ada@example.org\n  acquired notify test tickets",
+		Flags:    map[string]string{"to": "for mail: an e-mail address, or the path of a principal"},
+		Says:     "Destination {name} accepted the test message {id}",
 	},
 	{
-		Method:  pb.Notify_Destinations_FullMethodName,
-		Use:     "status",
-		Short:   "List the mail server and the webhooks, with their backlog and errors",
-		Example: "  acquired notify status",
-		Shows:   "name address pending failed delivered dropped error",
+		Method:   pb.Notify_Destinations_FullMethodName,
+		Use:      "status",
+		Short:    "List the mail server and the webhooks, with their backlog and errors",
+		Everyday: true,
+		Example:  "  acquired notify status",
+		Shows:    "name address pending failed delivered dropped error",
 	},
 	{
 		Method:  pb.Notify_Messages_FullMethodName,

@@ -11,11 +11,12 @@ import (
 )
 
 var archiveVerb = cli.Verb{
-	Method:  pb.Project_Change_FullMethodName,
-	Request: &pb.ChangeProjectRequest{Archived: new(true)},
-	Use:     "archive PATH",
-	Short:   "End a project, and keep its members, funds and history",
-	Says:    "Archived project {path}. To undo that, run: acquired project unarchive {path}",
+	Method:   pb.Project_Change_FullMethodName,
+	Request:  &pb.ChangeProjectRequest{Archived: new(true)},
+	Use:      "archive PATH",
+	Short:    "End a project, and keep its members, funds and history",
+	Everyday: true,
+	Says:     "Archived project {path}. To undo that, run: acquired project unarchive {path}",
 	Long: `archive ends a project and its subprojects: they get no new jobs, claims, purchases, uploads, members
 or allocations. Running jobs finish, and they and stored data are still billed. Statements and files stay
 readable. It requires Admin on the project, and "project unarchive" undoes it.`,

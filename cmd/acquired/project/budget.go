@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -19,6 +20,7 @@ import (
 func BudgetCommand(g *cli.Globals) *cobra.Command {
 	list := cli.Rename(listPayers.Command(g), "project payer list", "budget list")
 	list.Short, list.Aliases = "List the budgets and payers of a project and its parent projects", []string{"show"}
+	list.Annotations = help.Everyday()
 	return cli.Noun("budget", "Limit how much money a project can spend in a month", setBudgetCommand(g), list)
 }
 
@@ -26,10 +28,11 @@ func setBudgetCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.SetPayerRequest{}
 	var cmd *cobra.Command
 	cmd = cli.Verb{
-		Method: pb.Project_SetPayer_FullMethodName,
-		Use:    "set PROJECT AMOUNT",
-		Args:   "project most",
-		Short:  "Set a project's monthly budget",
+		Method:   pb.Project_SetPayer_FullMethodName,
+		Use:      "set PROJECT AMOUNT",
+		Args:     "project most",
+		Short:    "Set a project's monthly budget",
+		Everyday: true,
 		Long: `set limits what the project's payer pays in a month. AMOUNT can be "unlimited". The first budget
 requires --account. Later, the accounts, shares, resources and end stay as they are unless you name
 others. If the project has several payers at once, --resource chooses one, and the others stay.

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/pool"
 	"acquired/cmd/acquired/internal/portal"
 	"acquired/proto/fault"
@@ -18,8 +19,9 @@ func importCommand(g *cli.Globals) *cobra.Command {
 	var config portal.Config
 	var dryRun bool
 	cmd := &cobra.Command{
-		Use:   "import",
-		Short: "Load projects, members and allocations from CSV files",
+		Use:         "import",
+		Short:       "Load projects, members and allocations from CSV files",
+		Annotations: help.Everyday(),
 		Long: `import checks every row first, and changes nothing if one has an error. It adds what is missing, and
 lists the other differences. With --update it applies those too: it changes or archives projects, removes
 members, and changes or cancels allocations. You can repeat it at any time. Columns go by their headings:

@@ -34,17 +34,19 @@ const sourceWarning = "[. Source {granted_by} will add the member again: remove 
 	"[. Source {mapped_by} will add the member again if they are in a group that it maps to the project]"
 
 var memberVerbs = []cli.Verb{{
-	Method:  pb.Project_RemoveMember_FullMethodName,
-	Use:     "rm PROJECT PRINCIPAL",
-	Short:   "Remove a member from a project, or leave it",
-	Says:    "Removed {principal} from {project}" + sourceWarning,
-	Long:    "rm removes a member and all their roles in the project. Any member except the manager may leave.",
-	Example: "  acquired project member rm /project/physics /user/bo",
-	Hint:    cli.HintVisible,
+	Method:   pb.Project_RemoveMember_FullMethodName,
+	Use:      "rm PROJECT PRINCIPAL",
+	Short:    "Remove a member from a project, or leave it",
+	Everyday: true,
+	Says:     "Removed {principal} from {project}" + sourceWarning,
+	Long:     "rm removes a member and all their roles in the project. Any member except the manager may leave.",
+	Example:  "  acquired project member rm /project/physics /user/bo",
+	Hint:     cli.HintVisible,
 }, {
 	Method:       pb.Project_Members_FullMethodName,
 	Use:          "list PROJECT",
 	Short:        "List the members of a project and their roles in it",
+	Everyday:     true,
 	Example:      "  acquired project member list /project/physics",
 	Print:        printMembers,
 	WholeSeconds: true,

@@ -15,6 +15,7 @@ import (
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/endflag"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -35,8 +36,9 @@ type adding struct {
 func addMemberCommand(g *cli.Globals) *cobra.Command {
 	a := &adding{}
 	cmd := &cobra.Command{
-		Use:   "add PROJECT [PERSON...]",
-		Short: "Add members to a project, or invite them",
+		Use:         "add PROJECT [PERSON...]",
+		Short:       "Add members to a project, or invite them",
+		Annotations: help.Everyday(),
 		Long: `add adds people by login, e-mail address, full name or path. If any name is unknown or ambiguous,
 it lists the candidates and adds nobody.
 

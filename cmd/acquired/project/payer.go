@@ -13,6 +13,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/endflag"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -63,8 +64,10 @@ with the earlier payer until you run "acquired usage reassign".`,
 )
 
 func payerCommand(g *cli.Globals) *cobra.Command {
-	return cli.Noun("payer", "Manage the accounts that pay for projects, and monthly budgets",
-		setPayerCommand(g), endPayerCommand(g), listPayers.Command(g))
+	noun := cli.Noun("payer", "Manage the accounts that pay for projects, and monthly budgets",
+		setPayerCommand(g), endPayerCommand(g), help.Synonym(listPayers.Command(g), "budget list"))
+	noun.Long = noun.Short + `. To list them, use "acquired budget list".`
+	return noun
 }
 
 func setPayerCommand(g *cli.Globals) *cobra.Command {

@@ -52,10 +52,11 @@ func createCommand(g *cli.Globals) *cobra.Command {
 }
 
 var create = cli.Verb{
-	Method: pb.Project_Create_FullMethodName,
-	Use:    "create PATH --manager PRINCIPAL",
-	Short:  "Create a project",
-	Says:   "Created project {path}" + ownEndNote,
+	Method:   pb.Project_Create_FullMethodName,
+	Use:      "create PATH --manager PRINCIPAL",
+	Short:    "Create a project",
+	Everyday: true,
+	Says:     "Created project {path}" + ownEndNote,
 	Long: `create creates a project with a manager and members. It requires Write on the parent path. A project
 cannot be renamed.`,
 	Example: `  acquired project create /project/physics --manager /user/ada
@@ -72,11 +73,12 @@ cannot be renamed.`,
 }
 
 var change = cli.Verb{
-	Method: pb.Project_Change_FullMethodName,
-	Use:    "change PATH",
-	Short:  "Change the manager, title, description, department or other fields of a project",
-	Says:   "Updated project {path}",
-	Long:   "change updates only the settings that you give. A new manager becomes a member, and the old one stays one.\nAn empty value clears a field: --department '', or --field NAME=.",
+	Method:   pb.Project_Change_FullMethodName,
+	Use:      "change PATH",
+	Short:    "Change the manager, title, description, department or other fields of a project",
+	Everyday: true,
+	Says:     "Updated project {path}",
+	Long:     "change updates only the settings that you give. A new manager becomes a member, and the old one stays one.\nAn empty value clears a field: --department '', or --field NAME=.",
 	Example: `  acquired project change /project/physics --manager /user/bo
   acquired project change /project/physics --title 'Physics of the sun'
   acquired project change /project/physics --department Physics --award 'DFG 4711'`,
@@ -97,13 +99,14 @@ func warnOfDisabled(ctx context.Context, c *client.Client, request, _ proto.Mess
 }
 
 var verbs = []cli.Verb{{
-	Method:  pb.Project_Projects_FullMethodName,
-	Use:     "list [PATH]",
-	Args:    "under",
-	Short:   "List the projects that you may View, at and below a path",
-	Example: "  acquired project list --member /user/bo",
-	Flags:   map[string]string{"member": "only projects of which this principal is a member"},
-	Print:   printProjects,
+	Method:   pb.Project_Projects_FullMethodName,
+	Use:      "list [PATH]",
+	Args:     "under",
+	Short:    "List the projects that you may View, at and below a path",
+	Everyday: true,
+	Example:  "  acquired project list --member /user/bo",
+	Flags:    map[string]string{"member": "only projects of which this principal is a member"},
+	Print:    printProjects,
 	Warning: func(ctx context.Context, c *client.Client, _, answer proto.Message) string {
 		managers := cli.Described(answer.(*pb.ProjectsResponse).Projects, (*pb.ProjectDescription).GetManager)
 		return person.DisabledAmong(ctx, c.People, managers...)
@@ -111,11 +114,12 @@ var verbs = []cli.Verb{{
 	WholeSeconds: true,
 	Hint:         cli.HintVisible,
 }, {
-	Method:  pb.Project_Describe_FullMethodName,
-	Use:     "show PATH",
-	Short:   "Show a project",
-	Example: "  acquired project show /project/physics",
-	Print:   printProject,
+	Method:   pb.Project_Describe_FullMethodName,
+	Use:      "show PATH",
+	Short:    "Show a project",
+	Everyday: true,
+	Example:  "  acquired project show /project/physics",
+	Print:    printProject,
 	Warning: func(ctx context.Context, c *client.Client, _, answer proto.Message) string {
 		p := answer.(*pb.ProjectDescription)
 		return person.DisabledAmong(ctx, c.People, append([]string{p.Manager}, p.Deputies...)...)

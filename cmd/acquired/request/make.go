@@ -15,10 +15,11 @@ import (
 )
 
 var ask = cli.Verb{
-	Method: pb.Request_Make_FullMethodName,
-	Use:    "make",
-	Short:  "Ask someone with the required permissions to approve a command",
-	Says:   "Created request {id}\nIt expires at {until} unless someone approves it.[\nWarning: {warnings}]",
+	Method:   pb.Request_Make_FullMethodName,
+	Use:      "make",
+	Short:    "Ask someone with the required permissions to approve a command",
+	Everyday: true,
+	Says:     "Created request {id}\nIt expires at {until} unless someone approves it.[\nWarning: {warnings}]",
 	Long: `make stores the command after -- until someone else approves it. The command then runs once, in
 the approver's name and with the approver's permissions. You need no permissions to ask.
 

@@ -94,10 +94,11 @@ func readAmount(ctx context.Context, g *cli.Globals, id, typed string) (string, 
 }
 
 var approve = cli.Verb{
-	Method: pb.Request_Approve_FullMethodName,
-	Use:    "approve ID",
-	Short:  "Approve a request and run its command",
-	Says:   "Approved request {id} and ran its command",
+	Method:   pb.Request_Approve_FullMethodName,
+	Use:      "approve ID",
+	Short:    "Approve a request and run its command",
+	Everyday: true,
+	Says:     "Approved request {id} and ran its command",
 	Long: `approve runs the whole command of the request, in your name and with your permissions. Read it
 first with "request show". If the command is refused, for example for lack of funds, nothing
 changes and the request stays open. The audit log names both you and the asker.
@@ -131,10 +132,11 @@ var policyVerbs = []cli.Verb{{
 }}
 
 var verbs = []cli.Verb{{
-	Method:  pb.Request_Requests_FullMethodName,
-	Use:     "list",
-	Short:   "List your open requests and those that you could approve",
-	Example: "  acquired request list --mine\n  acquired request list --closed --project /project/physics",
+	Method:   pb.Request_Requests_FullMethodName,
+	Use:      "list",
+	Short:    "List your open requests and those that you could approve",
+	Everyday: true,
+	Example:  "  acquired request list --mine\n  acquired request list --closed --project /project/physics",
 	Flags: map[string]string{
 		"mine":    "list only your own requests, including those that have ended",
 		"closed":  "list the past decisions and other closed requests that you may read, the newest first",
@@ -143,11 +145,12 @@ var verbs = []cli.Verb{{
 	Print:        printRequests,
 	WholeSeconds: true,
 }, {
-	Method:  pb.Request_Describe_FullMethodName,
-	Use:     "show ID",
-	Short:   "Show a request and everything that it would change",
-	Example: "  acquired request show 12",
-	Print:   printRequest,
+	Method:   pb.Request_Describe_FullMethodName,
+	Use:      "show ID",
+	Short:    "Show a request and everything that it would change",
+	Everyday: true,
+	Example:  "  acquired request show 12",
+	Print:    printRequest,
 	Warning: func(ctx context.Context, c *client.Client, _, answer proto.Message) string {
 		r := answer.(*pb.AskedCommand)
 		if r.ClosedUnixNanos == 0 { // its state says that it is suspended
@@ -169,18 +172,20 @@ var verbs = []cli.Verb{{
 	Says:    "Sent your answer about request {id}",
 	Example: "  acquired request answer 12 'Yes, since version 4.'",
 }, {
-	Method:  pb.Request_Deny_FullMethodName,
-	Use:     "deny ID",
-	Short:   "Deny a request",
-	Says:    "Denied request {id}",
-	Example: "  acquired request deny 12 --reason 'ask again in June'",
-	Flags:   map[string]string{"reason": "your reason, which the asker sees; at most 1024 bytes"},
+	Method:   pb.Request_Deny_FullMethodName,
+	Use:      "deny ID",
+	Short:    "Deny a request",
+	Everyday: true,
+	Says:     "Denied request {id}",
+	Example:  "  acquired request deny 12 --reason 'ask again in June'",
+	Flags:    map[string]string{"reason": "your reason, which the asker sees; at most 1024 bytes"},
 }, {
-	Method:  pb.Request_Withdraw_FullMethodName,
-	Use:     "withdraw ID",
-	Short:   "Withdraw one of your requests",
-	Says:    "Withdrew request {id}",
-	Example: "  acquired request withdraw 12",
+	Method:   pb.Request_Withdraw_FullMethodName,
+	Use:      "withdraw ID",
+	Short:    "Withdraw one of your requests",
+	Everyday: true,
+	Says:     "Withdrew request {id}",
+	Example:  "  acquired request withdraw 12",
 }}
 
 func printRequests(w io.Writer, answer proto.Message) {

@@ -9,14 +9,16 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/connector"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/proto/fault"
 )
 
 func checkCommand(g *cli.Globals) *cobra.Command {
 	var membersOnly bool
 	cmd := &cobra.Command{
-		Use:   "check",
-		Short: "Check that Slurm is configured for the connector",
+		Use:         "check",
+		Short:       "Check that Slurm is configured for the connector",
+		Annotations: help.Everyday(),
 		Long: `check reads the configuration of the running Slurm, and prints each problem with its fix. It changes
 nothing, and works before acquired is set up. It exits with status 1 if there is an error.
 

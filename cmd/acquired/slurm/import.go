@@ -16,6 +16,7 @@ import (
 	"acquired/cmd/acquired/internal/accountmap"
 	"acquired/cmd/acquired/internal/connector"
 	"acquired/cmd/acquired/internal/endflag"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/portal"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -68,8 +69,9 @@ func newImporter() *importer {
 func importCommand(g *cli.Globals) *cobra.Command {
 	im := newImporter()
 	cmd := &cobra.Command{
-		Use:   "import",
-		Short: "Create projects and members from Slurm's accounts and users",
+		Use:         "import",
+		Short:       "Create projects and members from Slurm's accounts and users",
+		Annotations: help.Everyday(),
 		Long: `import creates a project for each account of the Slurm cluster, nested as the accounts are, and a
 principal for each Unix name that has none yet. It binds each account to its project, which requires
 Admin on the cluster's resource. An account's own coordinators become the manager and deputies of its new

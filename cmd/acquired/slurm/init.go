@@ -12,6 +12,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/connector"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/lazyregexp"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -36,8 +37,9 @@ type setup struct {
 func initCommand(g *cli.Globals) *cobra.Command {
 	var s setup
 	cmd := &cobra.Command{
-		Use:   "init RESOURCE",
-		Short: "Create the resource, accounts and plan for a Slurm cluster",
+		Use:         "init RESOURCE",
+		Short:       "Create the resource, accounts and plan for a Slurm cluster",
+		Annotations: help.Everyday(),
 		Long: `init creates what is missing of: the resource, the asset (with 2 decimals), an account "pool" from
 which to grant allocations, an account "revenue" that jobs pay, and a plan. The plan has one price for
 an hour of one core. Slurm's TRESBillingWeights determine what memory, GPUs and other partitions cost.

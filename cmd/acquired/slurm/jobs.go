@@ -46,9 +46,10 @@ func withSelector(flags map[string]string) map[string]string {
 
 var (
 	listJobs = cli.Verb{
-		Method: pb.Usage_SlurmJobs_FullMethodName,
-		Use:    "jobs [PROJECT]",
-		Short:  "List your waiting, running and finished Slurm jobs, with their cost",
+		Method:   pb.Usage_SlurmJobs_FullMethodName,
+		Use:      "jobs [PROJECT]",
+		Short:    "List your waiting, running and finished Slurm jobs, with their cost",
+		Everyday: true,
 		Long: `jobs lists the jobs in the queue, as of the connector's last round, and then those that have ended,
 newest first. Until a job has ended, COST is the most that it can cost, and TIME is its time limit.
 You see the jobs of the projects that you may Read.`,

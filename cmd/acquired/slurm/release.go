@@ -17,9 +17,10 @@ import (
 )
 
 var release = cli.Verb{
-	Method: pb.Usage_DropAllowances_FullMethodName,
-	Use:    "release RESOURCE [PROJECT]",
-	Short:  "Put back Slurm's settings, and release the money that is reserved",
+	Method:   pb.Usage_DropAllowances_FullMethodName,
+	Use:      "release RESOURCE [PROJECT]",
+	Short:    "Put back Slurm's settings, and release the money that is reserved",
+	Everyday: true,
 	Long: `release retires a connector that you have stopped. It puts back the limits that the connector found,
 unblocks the users that it blocked, and returns the reserved money to the projects. Accounts and users that
 it added stay. Run it where the connector ran, with Admin and Meter on the resource; elsewhere it only

@@ -10,6 +10,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/connector"
 	"acquired/cmd/acquired/internal/datehelp"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/slurm/sacct"
 	"acquired/server/provision"
 )
@@ -28,8 +29,9 @@ func runCommand(g *cli.Globals) *cobra.Command {
 		since  string
 	)
 	cmd := &cobra.Command{
-		Use:   "run RESOURCE",
-		Short: "Run the connector: charge jobs, and manage accounts and limits",
+		Use:         "run RESOURCE",
+		Short:       "Run the connector: charge jobs, and manage accounts and limits",
+		Annotations: help.Everyday(),
 		Long: `run connects the Slurm cluster of this host to a resource, until it is interrupted. In each round it
 charges the jobs that have ended, reserves money for further jobs, and sets it as the limit of each
 paying account. It also creates an account for each project, adds its members, and blocks other users.
@@ -63,6 +65,7 @@ A second connector for the resource stands by until the first has been silent fo
 	flags.StringVar(&since, "since", "", "also charge jobs that ended since this time: "+cli.InstantForm+datehelp.Start+" (default: the first round ever)")
 	flags.BoolVar(&config.Observe, "observe", false, "only charge and report jobs; reserve nothing, and change nothing in Slurm")
 	flags.BoolVar(&config.Observe, "watch-only", false, "the same as --observe")
+	flags.Lookup("watch-only").Hidden = true
 	flags.Var(&cli.Choice[string]{Value: &config.MissingBilling, Allowed: sacct.MissingBillingPolicies}, "missing-billing",
 		"what a job without billing in its AllocTRES costs: zero, or cpus (default: zero, with a warning)")
 	flags.BoolVar(&config.Once, "once", false, "run one round and exit")

@@ -16,16 +16,17 @@ import (
 
 // Command is "slurm".
 func Command(g *cli.Globals) *cobra.Command {
-	return cli.Noun("slurm", "Charge the jobs of a Slurm cluster, and limit them to the projects' funds",
+	return cli.Noun("slurm", "Charge Slurm jobs, and limit them to the projects' funds",
 		slices.Concat(cli.Commands(g, verbs), jobCommands(g), cli.Commands(g, controlVerbs), []*cobra.Command{
 			checkCommand(g), initCommand(g), importCommand(g), planCommand(g), runCommand(g), releaseCommand(g),
 		})...)
 }
 
 var verbs = []cli.Verb{{
-	Method: pb.Usage_Allowances_FullMethodName,
-	Use:    "balance [PROJECT]",
-	Short:  "Show what projects have left for jobs, and which jobs wait for money",
+	Method:   pb.Usage_Allowances_FullMethodName,
+	Use:      "balance [PROJECT]",
+	Short:    "Show what projects have left for jobs, and which jobs wait for money",
+	Everyday: true,
 	Long: `balance shows, for each paying project, what it paid this month, the most that its running jobs can
 cost, and what is left for further jobs. Jobs are as of the connector's last round. ACCOUNT is the name
 for sbatch -A. A row without amounts is a subproject for which the project above it pays.`,

@@ -10,9 +10,10 @@ import (
 func departmentsCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.UsageByDepartmentRequest{}
 	cmd := cli.Verb{
-		Method: pb.Usage_ByDepartment_FullMethodName,
-		Use:    "departments",
-		Short:  "Show the cost of usage by month, department and resource",
+		Method:   pb.Usage_ByDepartment_FullMethodName,
+		Use:      "departments",
+		Short:    "Show the cost of usage by month, department and resource",
+		Everyday: true,
 		Long: `departments adds up the usage of the projects that you may Read, removed ones included. A project
 counts for the department that it has today. Prepaid storage counts as it is used. Unlike usage report, it
 also includes claims that were paid with claim place --pay, in the month of the payment.`,

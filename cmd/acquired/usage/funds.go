@@ -18,9 +18,10 @@ import (
 
 var (
 	credit = cli.Verb{
-		Method: pb.Usage_Credit_FullMethodName,
-		Use:    "credit PROJECT [AMOUNT] --resource RESOURCE --reason TEXT",
-		Short:  "Give back some or all of a month's charges",
+		Method:   pb.Usage_Credit_FullMethodName,
+		Use:      "credit PROJECT [AMOUNT] --resource RESOURCE --reason TEXT",
+		Short:    "Give back some or all of a month's charges",
+		Everyday: true,
 		Long: `credit first cancels what is due, and then refunds the accounts that paid, for bills, jobs and
 prepaid storage. Without an amount, it credits all that the project was charged for the resource in
 the month. It requires Admin on the resource. To refund one job, use "acquired job refund".`,

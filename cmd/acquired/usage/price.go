@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 )
@@ -80,10 +81,11 @@ func (l *priceList) add(plan *pb.UsagePlan) {
 
 func listPricesCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:     "list [RESOURCE]",
-		Short:   "List the present and future prices of all resources, or of one and those below it",
-		Example: "  acquired price list",
-		Args:    cli.Arguments(0, 1, "at most RESOURCE"),
+		Use:         "list [RESOURCE]",
+		Short:       "List the present and future prices of all resources, or of one and those below it",
+		Annotations: help.Everyday(),
+		Example:     "  acquired price list",
+		Args:        cli.Arguments(0, 1, "at most RESOURCE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				list := priceList{Prices: []price{}}

@@ -12,6 +12,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 )
@@ -28,8 +29,9 @@ func setPriceCommand(g *cli.Globals) *cobra.Command {
 	var p priceChange
 	var start string
 	cmd := &cobra.Command{
-		Use:   "set RESOURCE PRICE",
-		Short: "Change one price, or set the first price of a resource",
+		Use:         "set RESOURCE PRICE",
+		Short:       "Change one price, or set the first price of a resource",
+		Annotations: help.Everyday(),
 		Long: `set changes one price from tomorrow (UTC) on, and keeps the plan's other prices. --plan and --metric are
 required only if there are several.
 

@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/statement"
@@ -19,8 +20,9 @@ import (
 
 func rechargesCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "recharges [PROJECT]",
-		Short: "List what each funding account paid for a month's usage, with its cost code",
+		Use:         "recharges [PROJECT]",
+		Short:       "List what each funding account paid for a month's usage, with its cost code",
+		Annotations: help.Everyday(),
 		Long: `With --final, recharges is the monthly file for a finance office: every payment, refund and write-off,
 by project and resource. Once the month has closed, its file never changes. A later correction
 appears in the first open month, with the month of the usage and the reason.

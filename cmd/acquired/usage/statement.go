@@ -12,14 +12,16 @@ import (
 	"acquired/client"
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/statement"
 )
 
 func statementCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "statement PROJECT",
-		Short: "Show a project's charges, payments and balance for one or more months",
+		Use:         "statement PROJECT",
+		Short:       "Show a project's charges, payments and balance for one or more months",
+		Annotations: help.Everyday(),
 		Long: `statement shows the opening balance, the charges by resource and by person (jobs included),
 corrections, payments and the closing balance of a project and its subprojects. The balance is what
 the project owes. It requires Read on the project. The console has the same as a printable page.`,

@@ -14,6 +14,7 @@ import (
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -21,13 +22,12 @@ import (
 func Command(g *cli.Globals) *cobra.Command {
 	noun := cli.Noun("usage", "Report usage, and show statements and bills",
 		submitCommand(g), reportCommand(g), billsCommand(g), retryCommand(g), receiptCommand(g),
-		cli.Noun("plan", "Manage the price plans of a resource",
-			append(cli.Commands(g, planVerbs), putPlanCommand(g), correctPriceCommand(g))...))
+		help.Synonym(cli.Noun("plan", "Manage the price plans of a resource",
+			append(cli.Commands(g, planVerbs), putPlanCommand(g), correctPriceCommand(g))...), "price"))
 	noun.AddCommand(correctionCommands(g)...)
 	noun.AddCommand(fundsCommands(g)...)
 	noun.AddCommand(cli.Commands(g, verbs)...)
 	noun.AddCommand(statementCommand(g), rechargesCommand(g), departmentsCommand(g), exportCommand(g), importCommand(g), importsCommand(g))
-	cli.Hide(noun, "plan")
 	return noun
 }
 

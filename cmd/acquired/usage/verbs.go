@@ -18,9 +18,10 @@ import (
 // Verbs with flags that fill no field, or with several calls.
 var (
 	report = cli.Verb{
-		Method: pb.Usage_Report_FullMethodName,
-		Use:    "report [PROJECT]",
-		Short:  "Summarize usage and its cost",
+		Method:   pb.Usage_Report_FullMethodName,
+		Use:      "report [PROJECT]",
+		Short:    "Summarize usage and its cost",
+		Everyday: true,
 		Long: `report sums the usage of a project and its subprojects, of a resource and those below it, or
 both. --by chooses how rows are grouped. The table rounds amounts down to their asset's scale,
 and shows a smaller one as <0.01. JSON and CSV are exact.`,
@@ -36,10 +37,11 @@ and shows a smaller one as <0.01. JSON and CSV are exact.`,
 		Hint:     cli.HintVisible,
 	}
 	bills = cli.Verb{
-		Method: pb.Usage_Bills_FullMethodName,
-		Use:    "bills [PROJECT]",
-		Short:  "List what projects owe for a month, and what was paid",
-		Long:   "bills lists the bills of a project and its subprojects, one for each plan and asset. JSON includes their lines.",
+		Method:   pb.Usage_Bills_FullMethodName,
+		Use:      "bills [PROJECT]",
+		Short:    "List what projects owe for a month, and what was paid",
+		Everyday: true,
+		Long:     "bills lists the bills of a project and its subprojects, one for each plan and asset. JSON includes their lines.",
 		Flags: map[string]string{
 			"unpaid":  "only bills of which something is due; without --month, those of all months",
 			"overdue": "like --unpaid, without the bills that only wait for their hourly payment",

@@ -10,14 +10,16 @@ import (
 	"acquired/client"
 	"acquired/client/history"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
 
 // ReviewCommand is the verb "acl review".
 func ReviewCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "review PATH",
-		Short: "Review who has which access to a project or below a path, or what changed",
+		Use:         "review PATH",
+		Short:       "Review who has which access to a project or below a path, or what changed",
+		Annotations: help.Everyday(),
 		Long: `review lists each principal with the role that gives it access, since when, who granted it, and its last
 login. It covers the path and each node below it that has clauses of its own. View is left out. Shares, public
 links and lent keys follow; for a project, those of its drives. With --from, it lists the access that was

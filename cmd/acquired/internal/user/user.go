@@ -13,6 +13,7 @@ import (
 	"acquired/client"
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/fsm/notify"
 	pb "acquired/proto/acquired/v1"
 )
@@ -27,57 +28,62 @@ Passwords, keys and workloads are under "acquired identity".`
 }
 
 var verbs = []cli.Verb{{
-	Method:  pb.People_Search_FullMethodName,
-	Use:     "list [TEXT]",
-	Short:   "List users, or search them by name, login or e-mail address",
-	Long:    "list shows the users that have each word of the text, ignoring case and accents. You see the addresses of\nthe people in your projects, and of those whom you administer.",
-	Example: "  acquired user list\n  acquired user list lovelace",
-	Flags:   map[string]string{"disabled": "list only disabled users", "in=under": "only users in this directory, such as /user/uni"},
-	Shows:   "user=path name=display_name email disabled",
-	Hint:    cli.HintVisible,
+	Method:   pb.People_Search_FullMethodName,
+	Use:      "list [TEXT]",
+	Short:    "List users, or search them by name, login or e-mail address",
+	Everyday: true,
+	Long:     "list shows the users that have each word of the text, ignoring case and accents. You see the addresses of\nthe people in your projects, and of those whom you administer.",
+	Example:  "  acquired user list\n  acquired user list lovelace",
+	Flags:    map[string]string{"disabled": "list only disabled users", "in=under": "only users in this directory, such as /user/uni"},
+	Shows:    "user=path name=display_name email disabled",
+	Hint:     cli.HintVisible,
 }, {
-	Method:  pb.Notify_SetContact_FullMethodName,
-	Use:     "change PERSON",
-	Args:    "principal",
-	Short:   "Change a user's full name or e-mail address",
-	Long:    "change requires Admin on the user. You can change your own name without it.",
-	Example: `  acquired user change ada --name "Ada King" --email ada.king@example.org`,
-	Flags:   map[string]string{"name=display_name": "the full name", "email": "where the user's mail is sent"},
-	Says:    "Updated {principal}",
+	Method:   pb.Notify_SetContact_FullMethodName,
+	Use:      "change PERSON",
+	Args:     "principal",
+	Short:    "Change a user's full name or e-mail address",
+	Everyday: true,
+	Long:     "change requires Admin on the user. You can change your own name without it.",
+	Example:  `  acquired user change ada --name "Ada King" --email ada.king@example.org`,
+	Flags:    map[string]string{"name=display_name": "the full name", "email": "where the user's mail is sent"},
+	Says:     "Updated {principal}",
 	Warning: func(ctx context.Context, c *client.Client, request, _ proto.Message) string {
 		contact := request.(*pb.SetContactRequest)
 		return person.AddressWarning(ctx, c.People, contact.Principal, contact.GetEmail())
 	},
 	Hint: cli.HintVisible,
 }, {
-	Method:  pb.Identity_Disable_FullMethodName,
-	Use:     "disable PERSON",
-	Args:    "principal",
-	Short:   "Refuse all logins and keys of a user",
-	Long:    "disable is identity disable. The user keeps their roles, projects and history.",
-	Example: `  acquired user disable ada --reason "left the institute"`,
-	Flags:   map[string]string{"reason": "reason to record in the audit log"},
-	Says:    "Disabled {principal}",
+	Method:   pb.Identity_Disable_FullMethodName,
+	Use:      "disable PERSON",
+	Args:     "principal",
+	Short:    "Refuse all logins and keys of a user",
+	Everyday: true,
+	Long:     "disable is identity disable. The user keeps their roles, projects and history.",
+	Example:  `  acquired user disable ada --reason "left the institute"`,
+	Flags:    map[string]string{"reason": "reason to record in the audit log"},
+	Says:     "Disabled {principal}",
 	Warning: func(ctx context.Context, c *client.Client, request, _ proto.Message) string {
 		return person.ManagerWarning(ctx, c.Project, request.(*pb.DisableRequest).Principal)
 	},
 	Hint: cli.HintVisible,
 }, {
-	Method:  pb.Identity_Enable_FullMethodName,
-	Use:     "enable PERSON",
-	Args:    "principal",
-	Short:   "Undo disable, or lift a lockout",
-	Example: "  acquired user enable ada",
-	Says:    "Enabled {principal}",
-	Hint:    cli.HintVisible,
+	Method:   pb.Identity_Enable_FullMethodName,
+	Use:      "enable PERSON",
+	Args:     "principal",
+	Short:    "Undo disable, or lift a lockout",
+	Everyday: true,
+	Example:  "  acquired user enable ada",
+	Says:     "Enabled {principal}",
+	Hint:     cli.HintVisible,
 }, erasuresVerb}
 
 func showCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:     "show [PERSON]",
-		Short:   "Show a user and their projects (default: you)",
-		Example: "  acquired user show ada@example.org\n  acquired user show 'Ada Lovelace'",
-		Args:    cli.Arguments(0, 1, "at most PERSON"),
+		Use:         "show [PERSON]",
+		Short:       "Show a user and their projects (default: you)",
+		Annotations: help.Everyday(),
+		Example:     "  acquired user show ada@example.org\n  acquired user show 'Ada Lovelace'",
+		Args:        cli.Arguments(0, 1, "at most PERSON"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				if len(args) == 0 {
@@ -139,9 +145,10 @@ func addCommand(g *cli.Globals) *cobra.Command {
 	var u newUser
 	var request cli.RequestFlag
 	cmd := &cobra.Command{
-		Use:     "add LOGIN",
-		Aliases: []string{"create"},
-		Short:   "Add a user",
+		Use:         "add LOGIN",
+		Aliases:     []string{"create"},
+		Short:       "Add a user",
+		Annotations: help.Everyday(),
 		Long: `add creates /user/LOGIN. Users from a directory or a provider need no adding. To let the user log in,
 run identity password set or identity ssh-key add.`,
 		Example: `  acquired user add ada --name "Ada Lovelace" --email ada@example.org --role member`,

@@ -1,0 +1,80 @@
+package access
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"acquired/cmd/acquired/cli"
+	"acquired/proto/fault"
+)
+
+// A contextSwitcher saves a login so that later commands use it.
+type contextSwitcher struct {
+	inUse string // the value of --context
+	notes io.Writer
+}
+
+// save stores a login under a name, makes it current, and returns the name. It chooses one if name is empty.
+func (s *contextSwitcher) save(name string, login cli.ContextFile) (string, error) {
+	contexts, err := cli.OpenContexts()
+	if err != nil {
+		return "", err
+	}
+	previous, err := contexts.Current()
+	if err != nil {
+		return "", err
+	}
+	if name == "" {
+		if name, err = s.chooseName(contexts, login); err != nil {
+			return "", err
+		}
+	}
+	if err := contexts.Save(name, login); err != nil {
+		return "", err
+	}
+	if err := contexts.SetCurrent(name); err != nil {
+		return "", err
+	}
+	if override := os.Getenv("ACQUIRED_CONTEXT"); override != "" && override != name {
+		fmt.Fprintf(s.notes, "warning: ACQUIRED_CONTEXT selects another context. To use this login: export ACQUIRED_CONTEXT=%s\n", name)
+	} else if previous != "" && previous != name {
+		fmt.Fprintf(s.notes, "The current context is now %s. To switch back: acquired context use %s\n", name, previous)
+	}
+	return name, nil
+}
+
+// chooseName returns a name under which the login replaces nothing but an earlier login of the same user.
+func (s *contextSwitcher) chooseName(contexts cli.ContextStore, login cli.ContextFile) (string, error) {
+	inUse, _, _ := contexts.Locate(s.inUse) // empty for a file, and before the first login
+	subject := tokenSubject(login.Token)
+	user := path.Base(subject)
+	for _, name := range []string{inUse, user, user + "-" + login.Cluster, login.Cluster} {
+		if cli.CheckContextName(name) != nil {
+			continue
+		}
+		if !contexts.Exists(name) {
+			return name, nil
+		}
+		old, err := cli.ReadContextFile(contexts.Path(name))
+		if err != nil || old.Cluster != login.Cluster || old.Certificate != "" {
+			continue
+		}
+		if old.Token == "" || subject != "" && tokenSubject(old.Token) == subject {
+			return name, nil
+		}
+	}
+	return "", cli.WithHint(fault.Exists.New("the context %q holds another credential", user), "choose a name with --save NAME")
+}
+
+// tokenSubject returns the principal of a login, even an expired one, or "" for an access key. It verifies nothing.
+func tokenSubject(token string) string {
+	var claims jwt.RegisteredClaims
+	if _, _, err := jwt.NewParser().ParseUnverified(token, &claims); err != nil {
+		return ""
+	}
+	return claims.Subject
+}

@@ -1,0 +1,85 @@
+package help
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/spf13/cobra"
+)
+
+// Install sets up the help of a command tree for one command line.
+func Install(root *cobra.Command, args []string) {
+	root.InitDefaultHelpFlag() // otherwise cobra reads the noun in "--help ledger" as the flag's value
+	all := asksForAll(args)
+	if all {
+		// A command's own --all takes precedence over this one.
+		root.PersistentFlags().Bool("all", false, "")
+		root.PersistentFlags().Lookup("all").Hidden = true
+	}
+	if completesEmptyWord(args) {
+		hideSynonyms(root)
+	}
+	standard := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		hideSynonyms(cmd)
+		if cmd == root && !all {
+			printOverview(root)
+			return
+		}
+		omitted := 0
+		if !all {
+			omitted = hideUncommon(cmd)
+		}
+		standard(cmd, args)
+		printFooter(cmd, omitted)
+	})
+}
+
+// RefuseAll returns an error if a command is about to run with the --all that Install added. That
+// happens when "help" or "--help" turns out to be an argument, or the value of another flag.
+func RefuseAll(cmd *cobra.Command) error {
+	if cmd.Name() != "help" && cmd.Root().PersistentFlags().Changed("all") {
+		return errors.New("unknown flag: --all")
+	}
+	return nil
+}
+
+func asksForAll(args []string) bool {
+	if dash := slices.Index(args, "--"); dash >= 0 {
+		args = args[:dash]
+	}
+	isHelp := func(arg string) bool { return arg == "--help" || arg == "-h" || arg == "help" }
+	return slices.Contains(args, "--all") && slices.ContainsFunc(args, isHelp)
+}
+
+// completesEmptyWord reports whether a shell asks for all choices. Synonyms are completed only once begun.
+func completesEmptyWord(args []string) bool {
+	if len(args) < 2 || args[len(args)-1] != "" {
+		return false
+	}
+	return args[0] == cobra.ShellCompRequestCmd || args[0] == cobra.ShellCompNoDescRequestCmd
+}
+
+func hideSynonyms(parent *cobra.Command) {
+	for _, cmd := range parent.Commands() {
+		if PreferredName(cmd) != "" {
+			cmd.Hidden = true
+		}
+		hideSynonyms(cmd)
+	}
+}
+
+// hideUncommon leaves only a noun's everyday commands, and returns how many it hid. A noun without
+// everyday commands keeps them all, because an empty list would help nobody.
+func hideUncommon(noun *cobra.Command) (hidden int) {
+	if !slices.ContainsFunc(noun.Commands(), IsEveryday) {
+		return 0
+	}
+	for _, cmd := range noun.Commands() {
+		if !cmd.Hidden && !IsEveryday(cmd) {
+			cmd.Hidden = true
+			hidden++
+		}
+	}
+	return hidden
+}

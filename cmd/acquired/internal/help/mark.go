@@ -1,0 +1,37 @@
+// Package help decides which commands --help lists. It lists the everyday commands, --help --all adds
+// the rest, and neither lists synonyms. A command's mark has no effect on how it runs.
+package help
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+)
+
+const (
+	everydayAnnotation = "everyday"
+	synonymAnnotation  = "synonym-of"
+)
+
+// Everyday returns the annotations of a command that --help lists without --all.
+func Everyday() map[string]string { return map[string]string{everydayAnnotation: "true"} }
+
+// IsEveryday reports whether a command, or any command below it, is marked with Everyday.
+func IsEveryday(cmd *cobra.Command) bool {
+	if PreferredName(cmd) != "" {
+		return false
+	}
+	return cmd.Annotations[everydayAnnotation] != "" || slices.ContainsFunc(cmd.Commands(), IsEveryday)
+}
+
+// Synonym marks a command as another name for the preferred one, such as "quota set".
+func Synonym(cmd *cobra.Command, preferred string) *cobra.Command {
+	if cmd.Annotations == nil {
+		cmd.Annotations = make(map[string]string)
+	}
+	cmd.Annotations[synonymAnnotation] = preferred
+	return cmd
+}
+
+// PreferredName returns the command that cmd is a synonym of, or "".
+func PreferredName(cmd *cobra.Command) string { return cmd.Annotations[synonymAnnotation] }
