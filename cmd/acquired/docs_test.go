@@ -450,26 +450,34 @@ var (
 	documentFunction = regexp.MustCompile("`(\\w+)`(?: and `\\w+`)? in `([\\w/]+\\.go)`")
 )
 
-// TestArchitectureNamesWhatIsThere: the files and functions to which docs/architecture.md
-// sends a reader exist, but for those of its examples.
+// TestArchitectureNamesWhatIsThere checks that the files and functions named in docs/architecture.md
+// and docs/contribute exist, except for those that the examples add.
 func TestArchitectureNamesWhatIsThere(t *testing.T) {
 	t.Parallel()
-	document := clitest.ReadFile(t, filepath.Join(repository, "docs/architecture.md"))
+	pages, err := fs.Glob(os.DirFS(repository), "docs/contribute/*.md")
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("docs/contribute has no pages: %v", err)
+	}
 	example := regexp.MustCompile("quota|retire_asset")
-	for _, name := range matches(documentSource, document) {
-		if !example.MatchString(name) && !cli.FileExists(filepath.Join(repository, name)) {
-			t.Errorf("docs/architecture.md names %s, which does not exist", name)
+	functions := 0
+	for _, page := range append(pages, "docs/architecture.md") {
+		document := clitest.ReadFile(t, filepath.Join(repository, page))
+		for _, name := range matches(documentSource, document) {
+			if !example.MatchString(name) && !cli.FileExists(filepath.Join(repository, name)) {
+				t.Errorf("%s names %s, which does not exist", page, name)
+			}
+		}
+		for _, found := range documentFunction.FindAllStringSubmatch(document, -1) {
+			functions++
+			name, file := found[1], found[2]
+			source := clitest.ReadFile(t, filepath.Join(repository, file))
+			if !regexp.MustCompile(`(?m)^(func (\([^)]*\) )?|const |var |\t)` + name + `\b`).MatchString(source) {
+				t.Errorf("%s names %s in %s, where it is not declared", page, name, file)
+			}
 		}
 	}
-	functions := documentFunction.FindAllStringSubmatch(document, -1)
-	if len(functions) == 0 {
-		t.Error("docs/architecture.md names no function with its file")
-	}
-	for _, found := range functions {
-		source := clitest.ReadFile(t, filepath.Join(repository, found[2]))
-		if !regexp.MustCompile(`(?m)^(func (\([^)]*\) )?|const |var |\t)` + found[1] + `\b`).MatchString(source) {
-			t.Errorf("docs/architecture.md names %s in %s, where it is not declared", found[1], found[2])
-		}
+	if functions == 0 {
+		t.Error("no page names a function with its file")
 	}
 }
 
