@@ -15,7 +15,7 @@ import (
 )
 
 // A domain that the program does not have: a count for each path, which ends by itself. It is all that
-// "Adding a domain" in docs/architecture.md asks of the state machine, and says
+// docs/contribute/add-a-domain.md asks of the state machine, and says
 // nothing of retries, rights, replay or snapshots.
 var (
 	countSchema   kv.Schema

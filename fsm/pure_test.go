@@ -240,7 +240,7 @@ var layers = []struct{ of, may, instead string }{
 const domainRule = "domains import one way: tree, identity, acl, ledger, project, claim, usage, and then job or drive; " +
 	"none imports the machine"
 
-const billingRule = "billing imports one way: see its layers in docs/architecture.md"
+const billingRule = "billing imports one way: see its layers in docs/contribute/billing.md"
 
 func TestPackagesImportInOrder(t *testing.T) {
 	t.Parallel()

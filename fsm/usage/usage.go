@@ -1,6 +1,6 @@
 // Package usage is billing: it meters the usage of projects, prices it, and charges their funds.
 //
-// The work is done by the packages below internal/, whose layers docs/architecture.md shows. This
+// The work is done by the packages below internal/, whose layers docs/contribute/billing.md shows. This
 // package has the names that other domains use (api_*.go), and what concerns all layers: expiry, hooks,
 // audit facts, restores and verification.
 //

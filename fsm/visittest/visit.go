@@ -1,5 +1,5 @@
 // Package visittest is a small domain with money, expiry and audit, which only tests add. They
-// show that a domain needs no more than "Adding a domain" in docs/architecture.md says.
+// show that a domain needs no more than docs/contribute/add-a-domain.md says.
 package visittest
 
 import (
