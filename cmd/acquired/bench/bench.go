@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -32,6 +34,8 @@ type flags struct {
 	workload string
 	// client is "go" or "grpc".
 	client string
+	// ordinary makes the calls as a principal whose permissions are checked.
+	ordinary bool
 	// kill is "leader", "follower" or empty.
 	kill string
 	// list is how many transfers a call of the workload "list" makes, and stored how many
@@ -99,6 +103,7 @@ Otherwise bench fails and prints no results.`,
 	cmd.Flags().Var(&cli.Choice[string]{Value: &f.workload, Allowed: workloadNames()}, "workload", "what a call does: transfer, list, hold, read, check, mixed, claim, claims, record, records, sale or workers")
 	cmd.Flags().Var(&cli.Choice[string]{Value: &f.client, Allowed: []string{"go", "grpc"}}, "client", "how calls are sent: go or grpc")
 	cmd.Flags().Var(&cli.Choice[string]{Value: &f.kill, Allowed: []string{"leader", "follower"}}, "kill", "with --nodes 3 or 5 and --client go: kill the leader or a follower after a quarter of the run; CPU and memory are then those of the other nodes")
+	cmd.Flags().BoolVar(&f.ordinary, "ordinary", false, "with --nodes: call as an ordinary principal instead of an operator, so that access rules are evaluated")
 	cmd.Flags().IntVar(&f.list, "list", f.list, "with --workload list: transfers per call")
 	cmd.Flags().IntVar(&f.workers, "workers", f.workers, "with --workload workers: number of workers")
 	cmd.Flags().IntVar(&f.stored, "stored", 0, "number of transfers to store before measuring")
@@ -123,6 +128,10 @@ func (f flags) validate(cmd *cobra.Command) error {
 		return cli.Usage("--workers is for --workload workers")
 	case f.workload == "workers" && !given("nodes"):
 		return cli.Usage("--workload workers needs --nodes: only there can it make certificates for workers")
+	case f.ordinary && !given("nodes"):
+		return cli.Usage("--ordinary needs --nodes, because bench issues the principal's certificate")
+	case f.ordinary && !slices.Contains(ordinaryWorkloads, f.workload):
+		return cli.Usage("--ordinary is for these workloads: %s", strings.Join(ordinaryWorkloads, ", "))
 	case f.kill != "" && f.nodes < 3:
 		return cli.Usage("--kill needs --nodes 3 or 5")
 	case f.kill != "" && f.client == "grpc":
@@ -205,6 +214,13 @@ func (f flags) measure(ctx context.Context, b *books) (r result, err error) {
 	if err != nil {
 		return r, err
 	}
+	if f.ordinary {
+		spender, err := b.callAsSpender(ctx)
+		if err != nil {
+			return r, err
+		}
+		defer spender.Close()
+	}
 	if f.client == "grpc" {
 		plain, err := dialPlain(ctx, b.client, b.as, b.consistency, f.load.callers)
 		if err != nil {
@@ -246,6 +262,12 @@ func (f flags) measure(ctx context.Context, b *books) (r result, err error) {
 	if err := errors.Join(b.crew.failure(), down.end(ctx, b.client)); err != nil {
 		return r, err
 	}
+	if f.ordinary {
+		r.Principal, err = b.caller(ctx)
+		if err != nil {
+			return r, err
+		}
+	}
 	r.Transfers = transfers
 	r.Hash, err = b.verify(ctx, moved+m.moved)
 	if err == nil && f.workload == "sale" {
@@ -260,6 +282,8 @@ type result struct {
 	Client   string `json:"client"`
 	Nodes    int    `json:"nodes"`
 	Callers  int    `json:"callers"`
+	// Principal is who made the calls with --ordinary, as the cluster reports it.
+	Principal string `json:"principal,omitempty"`
 	// Stored is how many transfers --stored made before.
 	Stored int `json:"stored"`
 	// Killed is the role of the node that --kill killed.
@@ -317,6 +341,9 @@ func (f flags) result(m *measured, before, after usage) (result, error) {
 func (r result) Table(w io.Writer) {
 	cli.Row(w, "workload", r.Workload)
 	cli.Row(w, "client", r.Client)
+	if r.Principal != "" {
+		cli.Row(w, "principal", r.Principal)
+	}
 	cli.Row(w, "callers", fmt.Sprint(r.Callers))
 	cli.Row(w, "nodes", fmt.Sprint(r.Nodes))
 	if r.Killed != "" {

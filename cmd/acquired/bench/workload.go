@@ -104,25 +104,10 @@ func (b *books) read(ctx context.Context, caller, n int) (moved uint64, err erro
 // checks makes a program with a role that may spend from the accounts, and asks about it. Where
 // a clause further up is for others, it may not: that takes as long.
 func checks(ctx context.Context, b *books) (call, error) {
-	program, role := b.program(), b.role()
-	annotate := func(path, tag string, a *pb.Annotation) *pb.Change {
-		a.Tag = tag
-		return &pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: path, Annotation: a}}}
-	}
-	clause := func(operation string, sets ...*pb.RoleSet) *pb.Change {
-		of := &pb.Clause{Operation: operation, Sets: sets}
-		return annotate(b.folder, "clause", &pb.Annotation{Content: &pb.Annotation_Clause{Clause: of}})
-	}
-	_, err := b.client.Acl.Change(ctx, &pb.ChangeRequest{Changes: []*pb.Change{
-		{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: role, Parents: true}}},
-		{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: program, Parents: true}}},
-		annotate(program, "applied-role", &pb.Annotation{Content: &pb.Annotation_Role{Role: &pb.RoleName{Path: role}}}),
-		clause("View"), // for everybody
-		clause("Spend", &pb.RoleSet{Roles: []*pb.RoleName{{Path: role}}}),
-	}})
-	if err != nil {
+	if err := b.createSpender(ctx); err != nil {
 		return nil, err
 	}
+	program := b.program()
 	ask := func(ctx context.Context, path string) (bool, error) {
 		res, err := pb.NewAclClient(b.conn).Check(ctx, &pb.CheckRequest{Principal: program, Operation: "Spend", Path: path})
 		return res.GetAllowed(), err
