@@ -8,6 +8,7 @@ import (
 	"net"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -95,7 +96,9 @@ func (c Config) LogValue() slog.Value {
 }
 
 // clusterID is a DNS label, as it is part of the name that nodes prove.
-var clusterID = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+var clusterID = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+})
 
 func (c Config) validate() error {
 	if len(c.Addresses) == 0 {
@@ -106,7 +109,7 @@ func (c Config) validate() error {
 			return err
 		}
 	}
-	if !clusterID.MatchString(c.Cluster) {
+	if !clusterID().MatchString(c.Cluster) {
 		return fault.Invalid.New("cluster id %q is not 1 to 63 of a-z, 0-9 and inner \"-\"", c.Cluster)
 	}
 	if err := c.Read.check(); err != nil {

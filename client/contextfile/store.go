@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 )
 
 // Store is the folder of the user's named contexts.
@@ -36,11 +37,13 @@ func (s Store) Path(name string) string { return filepath.Join(s.Home, "contexts
 // Exists says whether there is a context of that name.
 func (s Store) Exists(name string) bool { _, err := os.Stat(s.Path(name)); return err == nil }
 
-var contextName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}$`)
+var contextName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}$`)
+})
 
 // CheckName refuses what cannot name a context.
 func CheckName(name string) error {
-	if !contextName.MatchString(name) {
+	if !contextName().MatchString(name) {
 		return fmt.Errorf("context name %q is not 1 to 64 of A-Z a-z 0-9 . _ -, not beginning with . or -", name)
 	}
 	return nil

@@ -44,7 +44,8 @@ func TestPackagesInitializeLittle(t *testing.T) {
 	const limit = 4_000_000
 	needProgram(t)
 	version := exec.Command("acquired", "version")
-	version.Env = append(os.Environ(), "GODEBUG=inittrace=1")
+	// A collection, or a move to another thread, would empty the pools and change the sum.
+	version.Env = append(os.Environ(), "GODEBUG=inittrace=1", "GOGC=off", "GOMAXPROCS=1")
 	trace, err := version.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %s", err, trace)

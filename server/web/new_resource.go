@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"google.golang.org/protobuf/proto"
 
@@ -71,7 +72,9 @@ func createResource(v *visit, vs values, req proto.Message) (warnings []string, 
 	return warnings, nil
 }
 
-var validPrice = regexp.MustCompile(`^[0-9]{1,18}(\.[0-9]{1,12})?$`)
+var validPrice = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[0-9]{1,18}(\.[0-9]{1,12})?$`)
+})
 
 // typedMetrics returns the metrics of a new resource's plan.
 func typedMetrics(vs values) (metrics []*pb.UsageMetric, _ error) {
@@ -99,7 +102,7 @@ func typedMetrics(vs values) (metrics []*pb.UsageMetric, _ error) {
 	if err := readPrice(vs, price, per); err != nil {
 		return nil, err
 	}
-	if !validPrice.MatchString(price.Amount) {
+	if !validPrice().MatchString(price.Amount) {
 		return nil, fault.Invalid.New("a price has at most 18 digits before the point, and 12 after it").With("field", "price")
 	}
 	return metrics, nil

@@ -1,16 +1,16 @@
 package bucket
 
 import (
-	"regexp"
 	"strings"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/lazyregexp"
 )
 
 // These match the settings of AWS, rclone, s3cmd, MinIO and Ceph, in INI, shell or JSON syntax.
 var (
-	namedKeyID  = regexp.MustCompile(`(?i)(?:\b|_)access_?key(?:_?id)?["']?\s*[=:]\s*["']?([^\s"',{]+)`)
-	namedSecret = regexp.MustCompile(`(?i)secret_?(?:access_?)?key["']?\s*[=:]\s*["']?([^\s"',{]+)`)
+	namedKeyID  = lazyregexp.New(`(?i)(?:\b|_)access_?key(?:_?id)?["']?\s*[=:]\s*["']?([^\s"',{]+)`)
+	namedSecret = lazyregexp.New(`(?i)secret_?(?:access_?)?key["']?\s*[=:]\s*["']?([^\s"',{]+)`)
 )
 
 // ReadKeyFile reads an S3 access key from a file in any of the usual forms.
@@ -34,8 +34,8 @@ func parseKey(text string) (id, secret string, ok bool) {
 		}
 	}
 	text = strings.TrimSpace(strings.Join(lines, "\n"))
-	if secrets := namedSecret.FindAllStringSubmatch(text, -1); secrets != nil {
-		ids := namedKeyID.FindAllStringSubmatch(namedSecret.ReplaceAllString(text, ""), -1)
+	if secrets := namedSecret().FindAllStringSubmatch(text, -1); secrets != nil {
+		ids := namedKeyID().FindAllStringSubmatch(namedSecret().ReplaceAllString(text, ""), -1)
 		if len(ids) != 1 || len(secrets) != 1 {
 			return "", "", false
 		}

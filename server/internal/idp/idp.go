@@ -21,6 +21,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"acquired/proto/fault"
@@ -82,7 +83,9 @@ func (a Attributes) names() string {
 var (
 	placeholder = regexp.MustCompile(`\{[^{}]+\}`)
 	// pathSegment leaves room for the suffix that tells namesakes apart.
-	pathSegment = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._~@+-]{0,59}$`)
+	pathSegment = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._~@+-]{0,59}$`)
+	})
 )
 
 // expand fills in a template such as "{uid}".

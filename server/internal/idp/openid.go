@@ -235,7 +235,7 @@ func (o *OpenID) User(claims Attributes) (user User, err error) {
 	if o.config.UserName == "" {
 		user.Name = usableName(user.ID, claims.first("preferred_username"), user.Email, claims.first("upn"))
 		isNameless := user.Name == usableName(user.ID)
-		if isNameless && pathSegment.MatchString(user.UnverifiedEmail) {
+		if isNameless && pathSegment().MatchString(user.UnverifiedEmail) {
 			user.UnverifiedName = user.UnverifiedEmail
 		}
 		return user, nil
@@ -254,7 +254,7 @@ func (o *OpenID) User(claims Attributes) (user User, err error) {
 // usableName returns the first candidate that can be a segment of a path, or else a name derived from the id.
 func usableName(id string, candidates ...string) string {
 	for _, name := range candidates {
-		if pathSegment.MatchString(name) {
+		if pathSegment().MatchString(name) {
 			return name
 		}
 	}

@@ -7,17 +7,17 @@ import (
 	"maps"
 	"os/exec"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"acquired/client"
+	"acquired/cmd/acquired/internal/lazyregexp"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
 // A name of digits alone would be taken for a user id.
-var validUser = regexp.MustCompile(`^[0-9]*[A-Za-z_][A-Za-z0-9_.@-]*$`)
+var validUser = lazyregexp.New(`^[0-9]*[A-Za-z_][A-Za-z0-9_.@-]*$`)
 
 // member is a member of a project who has a Unix name.
 type member struct {
@@ -108,7 +108,7 @@ func (r *round) pinNames(ctx context.Context, roster []*pb.RosterProject) error 
 	candidates := make(map[string]bool)
 	for _, p := range roster {
 		for _, m := range r.membersOf(p) {
-			if m.UnixName == "" && validUser.MatchString(path.Base(m.Principal)) && r.names.rivalOf(m.Principal) == nil {
+			if m.UnixName == "" && validUser().MatchString(path.Base(m.Principal)) && r.names.rivalOf(m.Principal) == nil {
 				candidates[m.Principal] = true
 			}
 		}
@@ -156,7 +156,7 @@ func (r *round) nameOf(p *project, m *pb.RosterMember) string {
 	name, rival := path.Base(m.Principal), r.names.rivalOf(m.Principal)
 	remedy := "acquired identity set-unix-name " + m.Principal + " NAME"
 	switch {
-	case !validUser.MatchString(name):
+	case !validUser().MatchString(name):
 		r.layout.problem("%s is not added to Slurm, because %q cannot be a Unix name: run %s", m.Principal, name, remedy)
 	case rival == nil:
 		return name

@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"math"
 	"math/big"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"acquired/cmd/acquired/internal/lazyregexp"
 	"acquired/cmd/acquired/slurm/sacct"
 )
 
@@ -210,8 +210,8 @@ func countTasks(ids string) (tasks, atOnce int64) {
 }
 
 var (
-	controllerTime = regexp.MustCompile(`sdiag output at .*\((\d+)\)`)
-	backlogSize    = regexp.MustCompile(`DBD Agent queue size: *(\d+)`)
+	controllerTime = lazyregexp.New(`sdiag output at .*\((\d+)\)`)
+	backlogSize    = lazyregexp.New(`DBD Agent queue size: *(\d+)`)
 )
 
 // readBacklog returns slurmctld's time, and whether it has messages that slurmdbd has not received.
@@ -220,7 +220,7 @@ func readBacklog(ctx context.Context) (now time.Time, backlog bool, err error) {
 	if err != nil {
 		return now, false, err
 	}
-	clock, size := controllerTime.FindStringSubmatch(output), backlogSize.FindStringSubmatch(output)
+	clock, size := controllerTime().FindStringSubmatch(output), backlogSize().FindStringSubmatch(output)
 	if clock == nil || size == nil {
 		return now, false, errors.New("sdiag printed no time or no DBD Agent queue size")
 	}

@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/lazyregexp"
 )
 
 // toolTimeout limits one run of a Slurm command.
@@ -44,11 +44,11 @@ func runTool(ctx context.Context, name string, args ...string) (string, error) {
 }
 
 // configWarning matches what every command says about harmless lines of slurm.conf, as an error.
-var configWarning = regexp.MustCompile(`(?i)more than once|ignor|obsolete|defunct|deprecated`)
+var configWarning = lazyregexp.New(`(?i)more than once|ignor|obsolete|defunct|deprecated`)
 
 func reportsError(stderr string) bool {
 	for line := range strings.Lines(stderr) {
-		if strings.Contains(line, "error:") && !configWarning.MatchString(line) {
+		if strings.Contains(line, "error:") && !configWarning().MatchString(line) {
 			return true
 		}
 	}

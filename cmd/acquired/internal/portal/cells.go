@@ -3,14 +3,15 @@ package portal
 import (
 	"fmt"
 	"math/big"
-	"regexp"
 	"strings"
+
+	"acquired/cmd/acquired/internal/lazyregexp"
 )
 
 var (
-	numberAndAsset = regexp.MustCompile(`^([0-9][0-9.,' ]{0,60}?) ?([A-Za-z][A-Za-z0-9_-]*)?$`)
-	groupedDigits  = regexp.MustCompile(`^(\d+|[1-9]\d{0,2}( \d{3})+)$`)
-	twoReadings    = regexp.MustCompile(`^[1-9]\d{0,2}[.,]\d{3}$`)
+	numberAndAsset = lazyregexp.New(`^([0-9][0-9.,' ]{0,60}?) ?([A-Za-z][A-Za-z0-9_-]*)?$`)
+	groupedDigits  = lazyregexp.New(`^(\d+|[1-9]\d{0,2}( \d{3})+)$`)
+	twoReadings    = lazyregexp.New(`^[1-9]\d{0,2}[.,]\d{3}$`)
 	plainSpaces    = strings.NewReplacer("\u00a0", " ", "\u202f", " ", "\u2009", " ", "’", "'")
 )
 
@@ -18,14 +19,14 @@ var (
 // is not known.
 func parseAmount(cell, decimal, asset string) (*big.Rat, error) {
 	invalid := fmt.Errorf("%q is not an amount such as 250000.00 or 250000 %s", cell, asset)
-	m := numberAndAsset.FindStringSubmatch(plainSpaces.Replace(cell))
+	m := numberAndAsset().FindStringSubmatch(plainSpaces.Replace(cell))
 	if m == nil || m[2] != "" && !strings.EqualFold(m[2], asset) {
 		return nil, invalid
 	}
 	number := m[1]
 	mark := map[string]string{"point": ".", "comma": ","}[decimal]
 	if last := strings.LastIndexAny(number, ".,"); mark == "" && last >= 0 {
-		if twoReadings.MatchString(number) {
+		if twoReadings().MatchString(number) {
 			return nil, fmt.Errorf("%q can be read in two ways: give --decimal point or comma", cell)
 		}
 		if candidate := number[last : last+1]; strings.Count(number, candidate) == 1 {
@@ -37,7 +38,7 @@ func parseAmount(cell, decimal, asset string) (*big.Rat, error) {
 		whole, fraction, _ = strings.Cut(number, mark)
 	}
 	whole = strings.NewReplacer(".", " ", ",", " ", "'", " ").Replace(whole)
-	if !groupedDigits.MatchString(whole) || fraction == "" || strings.Trim(fraction, "0123456789") != "" {
+	if !groupedDigits().MatchString(whole) || fraction == "" || strings.Trim(fraction, "0123456789") != "" {
 		return nil, invalid
 	}
 	amount, _ := new(big.Rat).SetString(strings.ReplaceAll(whole, " ", "") + "." + fraction)
@@ -45,7 +46,7 @@ func parseAmount(cell, decimal, asset string) (*big.Rat, error) {
 }
 
 // floatNumber is how databases print usage. A spreadsheet's 1.2E+06 has lost digits, and does not match.
-var floatNumber = regexp.MustCompile(`^\d{1,30}(\.\d{1,30})?(e[+-]?\d{1,2})?$`)
+var floatNumber = lazyregexp.New(`^\d{1,30}(\.\d{1,30})?(e[+-]?\d{1,2})?$`)
 
 // usedIn reads the usage of a row, with all its decimals.
 func (p *planner) usedIn(r row, asset string) (*big.Rat, error) {
@@ -55,7 +56,7 @@ func (p *planner) usedIn(r row, asset string) (*big.Rat, error) {
 	}
 	// An export that does not group the digits of its amount means a fraction by 123.456.
 	isFromDatabase := r.isExported() && r.delimiter != ';' && strings.Trim(r.Cells["amount"], "0123456789") == ""
-	if floatNumber.MatchString(cell) && (p.Decimal == "point" || p.Decimal == "" && isFromDatabase) {
+	if floatNumber().MatchString(cell) && (p.Decimal == "point" || p.Decimal == "" && isFromDatabase) {
 		used, _ := new(big.Rat).SetString(cell)
 		return used, nil
 	}

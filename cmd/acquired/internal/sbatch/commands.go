@@ -1,8 +1,12 @@
 package sbatch
 
-import "regexp"
+import (
+	"regexp"
 
-var comment = regexp.MustCompile(`(?m)(^|\s)#.*`)
+	"acquired/cmd/acquired/internal/lazyregexp"
+)
+
+var comment = lazyregexp.New(`(?m)(^|\s)#.*`)
 
 // missingCommands are what scripts expect of a Slurm cluster. The patterns only serve warnings, so they
 // also match within quotes.
@@ -22,7 +26,7 @@ var missingCommands = []struct {
 
 // CommandWarnings returns a warning for each command of a script that is unlikely to work in a job.
 func CommandWarnings(script []byte) (warnings []string) {
-	code := comment.ReplaceAll(script, []byte("$1"))
+	code := comment().ReplaceAll(script, []byte("$1"))
 	for _, command := range missingCommands {
 		if command.call.Match(code) {
 			warnings = append(warnings, command.warning)

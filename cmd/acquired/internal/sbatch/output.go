@@ -2,9 +2,10 @@ package sbatch
 
 import (
 	"cmp"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"acquired/cmd/acquired/internal/lazyregexp"
 )
 
 // The variables of a job that carry --output, --error and --open-mode to its worker. The worker does not
@@ -24,14 +25,14 @@ type OutputOption struct {
 var outputVariables = map[string]string{"output": OutputVariable, "error": ErrorVariable, "open-mode": OpenModeVariable}
 
 // placeholder matches one in a file name, such as %j or %4a.
-var placeholder = regexp.MustCompile(`%\d*[%a-zA-Z]`)
+var placeholder = lazyregexp.New(`%\d*[%a-zA-Z]`)
 
 // WithJobName fills in the %x of a file name, which workers do not know.
 func WithJobName(pattern, name string) string {
 	if strings.Contains(pattern, `\`) { // in Slurm, this turns off all placeholders
 		return strings.NewReplacer(`\\`, `\`, `\`, "", "%", "%%").Replace(pattern)
 	}
-	return placeholder.ReplaceAllStringFunc(pattern, func(found string) string {
+	return placeholder().ReplaceAllStringFunc(pattern, func(found string) string {
 		if strings.HasSuffix(found, "x") {
 			return strings.ReplaceAll(name, "%", "%%")
 		}
@@ -45,7 +46,7 @@ func (r Run) FileName(pattern string) string {
 	host, _, _ := strings.Cut(r.Host, ".")
 	texts := map[byte]string{'%': "%", 'N': host, 'u': r.User, 's': "batch"}
 	numbers := map[byte]string{'j': r.Job, 'J': r.Job, 'A': cmp.Or(r.Array, r.Job), 'a': cmp.Or(r.Task, "0"), 'n': "0", 't': "0"}
-	return placeholder.ReplaceAllStringFunc(pattern, func(found string) string {
+	return placeholder().ReplaceAllStringFunc(pattern, func(found string) string {
 		letter := found[len(found)-1]
 		number, ok := numbers[letter]
 		if !ok {

@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
+
+	"acquired/cmd/acquired/internal/lazyregexp"
 )
 
 // Request is what a script's #SBATCH lines ask for. What they leave open is zero.
@@ -147,7 +148,7 @@ func (r *Request) applyResources(o option) (err error) {
 
 var (
 	conditions = map[string]string{"afterok": "ok", "afterany": "any", "afternotok": "failed"}
-	taskForm   = regexp.MustCompile(`^([\d.]+)_(\d+)$`)
+	taskForm   = lazyregexp.New(`^([\d.]+)_(\d+)$`)
 )
 
 // applyDependency reads a list such as afterok:12.1:prepare,afterany:14.1_3.
@@ -168,7 +169,7 @@ func (r *Request) applyDependency(o option) error {
 			if job == "" {
 				return fmt.Errorf("name a job, as in %s:81234.2", kind)
 			}
-			r.After[when] = append(r.After[when], taskForm.ReplaceAllString(job, "$1:$2"))
+			r.After[when] = append(r.After[when], taskForm().ReplaceAllString(job, "$1:$2"))
 		}
 	}
 	return nil

@@ -2,9 +2,10 @@ package sbatch
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strconv"
+
+	"acquired/cmd/acquired/internal/lazyregexp"
 )
 
 // Run describes a run of a script. Array and Task are empty unless it is a task of an array.
@@ -42,7 +43,7 @@ func HasDirectives(script []byte) bool {
 	return bytes.HasPrefix(script, []byte(marker)) || bytes.Contains(script, []byte("\n"+marker))
 }
 
-var variableName = regexp.MustCompile(`\bSLURM_[A-Z_]+`)
+var variableName = lazyregexp.New(`\bSLURM_[A-Z_]+`)
 
 // MissingVariables returns the variables of Slurm that a script mentions, but its runs do not get.
 func MissingVariables(script []byte, isArray bool) (names []string) {
@@ -51,7 +52,7 @@ func MissingVariables(script []byte, isArray bool) (names []string) {
 		run.Array = "any"
 	}
 	set := Variables(script, run)
-	for _, name := range variableName.FindAllString(string(script), -1) {
+	for _, name := range variableName().FindAllString(string(script), -1) {
 		if _, ok := set[name]; !ok && !slices.Contains(names, name) {
 			names = append(names, name)
 		}

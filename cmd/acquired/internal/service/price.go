@@ -3,10 +3,10 @@ package service
 import (
 	"cmp"
 	"math/big"
-	"regexp"
 	"strings"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/lazyregexp"
 	"acquired/fsm/unit"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
@@ -43,21 +43,21 @@ func (d *definition) parsePlan() error {
 
 var (
 	// unitPattern splits a unit such as "10k tokens" into a number, a multiplier and a name. Each may be missing.
-	unitPattern = regexp.MustCompile(`(?s)^(\d+(?:,\d{3})*)? *(?:(k|K|M|thousand|million|billion)\b)? *(.*)$`)
+	unitPattern = lazyregexp.New(`(?s)^(\d+(?:,\d{3})*)? *(?:(k|K|M|thousand|million|billion)\b)? *(.*)$`)
 	multipliers = map[string]int64{"": 1, "k": 1e3, "K": 1e3, "thousand": 1e3, "M": 1e6, "million": 1e6, "billion": 1e9}
 	// prefixedUnit matches units such as "Mtok" and "GiB".
-	prefixedUnit = regexp.MustCompile(`^[kKMGT]`)
+	prefixedUnit = lazyregexp.New(`^[kKMGT]`)
 )
 
 // measuresPerUnit returns how much of the measure is one unit of a price. The unit says so itself if it is
 // a multiple of the metric, as "million tokens" is. given is the value of --per, or 0.
 func measuresPerUnit(unitName, metric string, given uint64) (uint64, error) {
-	parts := unitPattern.FindStringSubmatch(unitName)
+	parts := unitPattern().FindStringSubmatch(unitName)
 	digits, multiplier, name := parts[1], parts[2], parts[3]
 	count, _ := new(big.Int).SetString(cmp.Or(strings.ReplaceAll(digits, ",", ""), "1"), 10)
 	count.Mul(count, big.NewInt(multipliers[multiplier]))
 	isMetric := strings.EqualFold(strings.TrimSuffix(name, "s"), strings.TrimSuffix(metric, "s"))
-	mayBeMultiple := name != unitName || prefixedUnit.MatchString(name)
+	mayBeMultiple := name != unitName || prefixedUnit().MatchString(name)
 
 	switch {
 	case !isMetric && mayBeMultiple && given == 0:

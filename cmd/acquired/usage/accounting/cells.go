@@ -4,9 +4,10 @@ import (
 	"encoding/csv"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
+
+	"acquired/cmd/acquired/internal/lazyregexp"
 )
 
 // maxReadings is in how many ways the surplus cells of a row are given to its columns of users' text.
@@ -103,7 +104,7 @@ func (t *table) onlyReading(readings [][]string, fields int) Line {
 	return chosen
 }
 
-var slurmJobID = regexp.MustCompile(`^\d[\d_+]*(\[.*|\..*)?$`)
+var slurmJobID = lazyregexp.New(`^\d[\d_+]*(\[.*|\..*)?$`)
 
 // isWhole reports whether a text has all cells of a row, and begins like one.
 func (t *table) isWhole(text string) bool {
@@ -116,7 +117,7 @@ func (t *table) isWhole(text string) bool {
 	}
 	for _, name := range []string{"jobidraw", "jobid"} {
 		if at, ok := t.index[name]; ok && t.isSacct && at < t.textColumns[0] {
-			return slurmJobID.MatchString(strings.TrimSpace(cells[at]))
+			return slurmJobID().MatchString(strings.TrimSpace(cells[at]))
 		}
 	}
 	return true

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"math/big"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -170,12 +169,12 @@ func (m *mapping) parseTime(cell string) (int64, error) {
 
 var (
 	decimal  = lazyregexp.New(`^[-+]?(\d{1,40}\.?\d{0,40}|\.\d{1,40})([eE][-+]?\d{1,2})?$`)
-	duration = regexp.MustCompile(`^(\d+-)?\d+:\d\d:\d\d$`)
+	duration = lazyregexp.New(`^(\d+-)?\d+:\d\d:\d\d$`)
 )
 
 // parseQuantity reads a decimal number, or a duration in seconds.
 func parseQuantity(cell string) (*big.Rat, error) {
-	if duration.MatchString(cell) {
+	if duration().MatchString(cell) {
 		seconds, err := sacct.Seconds(cell)
 		return big.NewRat(seconds, 1), err
 	}

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"acquired/cmd/acquired/internal/lazyregexp"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/usagejson"
 )
@@ -21,20 +21,20 @@ func readPBS(in *lineReader, o Options, handle func(Line) error) error {
 }
 
 var (
-	pbsStart     = regexp.MustCompile(`^[^;\n]*\d:\d\d[^;\n]*;[A-Za-z];[^;\n]*;`)
-	pbsAttribute = regexp.MustCompile(`([^\s=]+)=("[^"]*"|'[^']*'|\S*)`)
+	pbsStart     = lazyregexp.New(`^[^;\n]*\d:\d\d[^;\n]*;[A-Za-z];[^;\n]*;`)
+	pbsAttribute = lazyregexp.New(`([^\s=]+)=("[^"]*"|'[^']*'|\S*)`)
 )
 
 // isWholePBS reports whether a text begins like a record, and does not end in the job's name.
 func isWholePBS(text string) bool {
-	return pbsStart.MatchString(text) && (!strings.Contains(text, "jobname=") || strings.Contains(text, "ctime=") || strings.Contains(text, "resources_used.") ||
+	return pbsStart().MatchString(text) && (!strings.Contains(text, "jobname=") || strings.Contains(text, "ctime=") || strings.Contains(text, "resources_used.") ||
 		strings.Contains(text, " queue=") && !strings.Contains(text, ";E;"))
 }
 
 // withoutJobName removes the job's name, which is written without quotes and can look like attributes.
 // It is followed by the queue, and then by the times.
 func withoutJobName(attributes string) string {
-	for _, at := range pbsAttribute.FindAllStringSubmatchIndex(attributes, -1) {
+	for _, at := range pbsAttribute().FindAllStringSubmatchIndex(attributes, -1) {
 		if attributes[at[2]:at[3]] != "jobname" {
 			continue
 		}
@@ -57,7 +57,7 @@ var pbsKeys = strings.Fields(`user group account project queue start end resourc
 func parsePBSAttributes(text string) (map[string]string, error) {
 	text = withoutJobName(text)
 	attributes := make(map[string]string)
-	for _, found := range pbsAttribute.FindAllStringSubmatch(text, -1) {
+	for _, found := range pbsAttribute().FindAllStringSubmatch(text, -1) {
 		key, value := found[1], strings.Trim(found[2], `"'`)
 		if earlier, ok := attributes[key]; ok && earlier != value && slices.Contains(pbsKeys, key) {
 			return nil, fmt.Errorf("%w: it has two values for %s", errAmbiguous, key)

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"strings"
 	"time"
 
+	"acquired/cmd/acquired/internal/lazyregexp"
 	"acquired/cmd/acquired/slurm/sacct"
 )
 
@@ -35,7 +35,7 @@ const gridEngineColumns = `qname hostname group owner job_name job_number accoun
 	ru_inblock ru_oublock ru_msgsnd ru_msgrcv ru_nsignals ru_nvcsw ru_nivcsw project department granted_pe slots task_number
 	cpu mem io category iow pe_taskid`
 
-var parallelTask = regexp.MustCompile(`^\d+\.[A-Za-z]`)
+var parallelTask = lazyregexp.New(`^\d+\.[A-Za-z]`)
 
 func presetFor(o Options) (p preset, err error) {
 	m := &mapping{source: o.source(), zone: o.Zone, fields: map[string]string{}, measures: map[string]string{}}
@@ -63,7 +63,7 @@ func presetFor(o Options) (p preset, err error) {
 			switch {
 			case r.get("start_time") == "0":
 				return errNotStarted
-			case r.get("submission_time") == "0" || parallelTask.MatchString(r.get("pe_taskid")):
+			case r.get("submission_time") == "0" || parallelTask().MatchString(r.get("pe_taskid")):
 				return Skip{"a task of a parallel job, which is charged with its job", true}
 			}
 			return nil

@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"acquired/cmd/acquired/internal/lazyregexp"
 )
 
 // maxTitleLines is how many lines may precede a header.
@@ -64,12 +65,12 @@ func readTable(in *lineReader, o Options, handle func(Line) error) error {
 	return readRows(in, format, handle)
 }
 
-var dashes = regexp.MustCompile(`-+`)
+var dashes = lazyregexp.New(`-+`)
 
 // readSpans reads the line of dashes below the header of sacct's default output.
 func (t *table) readSpans() {
 	if l := t.in.first(); l != nil && !l.tooLong && t.delimiter == " " && strings.Trim(l.text, "- ") == "" {
-		t.spans = dashes.FindAllStringIndex(l.text, -1)
+		t.spans = dashes().FindAllStringIndex(l.text, -1)
 		t.in.drop(1)
 	}
 }
@@ -130,10 +131,10 @@ func (t *table) setColumns(names []string) (missing string) {
 	return ""
 }
 
-var widthSuffix = regexp.MustCompile(`%-?\d+$`) // as in sacct --format=Account%30
+var widthSuffix = lazyregexp.New(`%-?\d+$`) // as in sacct --format=Account%30
 
 func columnName(cell string) string {
-	return strings.ToLower(widthSuffix.ReplaceAllString(strings.Trim(cell, "\" \t"), ""))
+	return strings.ToLower(widthSuffix().ReplaceAllString(strings.Trim(cell, "\" \t"), ""))
 }
 
 // delimiterFor prefers a delimiter that gives a row the right number of cells, because users' text in
