@@ -12,19 +12,21 @@ import (
 // acquired is measured by its own command, which starts and removes the nodes.
 type acquired struct {
 	settings
-	client string // the value of bench --client
+	flags []string // select the client and the caller
 }
 
-func startAcquired(client string) func(context.Context, settings) (peer, error) {
-	return func(_ context.Context, s settings) (peer, error) { return acquired{s, client}, nil }
+func startAcquired(flags ...string) func(context.Context, settings) (peer, error) {
+	return func(_ context.Context, s settings) (peer, error) { return acquired{s, flags}, nil }
 }
 
 func (acquired) stop() error { return nil }
 
 func (a acquired) rate(ctx context.Context, work string, callers int, duration time.Duration) (float64, error) {
 	workload := map[string]string{"write": "transfer", "read": "read"}[work]
-	output, err := exec.CommandContext(ctx, a.acquired, "bench", "--nodes", "3", "--base-port", fmt.Sprint(a.basePort),
-		"--client", a.client, "--workload", workload, "--callers", fmt.Sprint(callers), "--duration", duration.String(), "-o", "json").Output()
+	bench := exec.CommandContext(ctx, a.acquired, "bench", "--nodes", "3", "--base-port", fmt.Sprint(a.basePort),
+		"--workload", workload, "--callers", fmt.Sprint(callers), "--duration", duration.String(), "-o", "json")
+	bench.Args = append(bench.Args, a.flags...)
+	output, err := bench.Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return 0, fmt.Errorf("%w: %s", err, exit.Stderr)
 	}

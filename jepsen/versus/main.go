@@ -1,6 +1,7 @@
 // Versus measures acquired beside etcd and PostgreSQL: three nodes each, on the same machine, in
 // turn. It prints calls a second, as medians over the rounds. acquired is measured twice: with one
 // plain gRPC call for each request, which is how etcd's client calls, and with its Go client.
+// Both call as an ordinary principal. Plain gRPC is also measured as an operator, who skips the access rules.
 package main
 
 import (
@@ -47,17 +48,18 @@ type contender struct {
 }
 
 var (
-	plainGRPC  = contender{"plain gRPC", startAcquired("grpc")}
-	goClient   = contender{"Go client", startAcquired("go")}
+	plainGRPC  = contender{"plain gRPC", startAcquired("--client=grpc", "--ordinary")}
+	asOperator = contender{"as operator", startAcquired("--client=grpc")}
+	goClient   = contender{"Go client", startAcquired("--client=go", "--ordinary")}
 	etcdSame   = contender{"etcd", startEtcdForTransfers}
 	etcdPut    = contender{"etcd put", startEtcdForPuts}
 	postgreSQL = contender{"PostgreSQL", startPostgres}
 )
 
 // contenders returns those of a work, in the order in which they run. The speed of a machine drifts,
-// so plain gRPC runs between the two that it is compared with.
+// so etcd runs between the two that are compared with it.
 func (s settings) contenders(work string) []contender {
-	all := []contender{etcdSame, plainGRPC}
+	all := []contender{asOperator, etcdSame, plainGRPC}
 	if work == "write" {
 		all = append(all, etcdPut)
 	}
