@@ -30,7 +30,8 @@ With your user name, login tries the keys in your ssh agent, and then asks for y
 requires a context: from an earlier login, or a file from your administrator.
 
 login saves the credential in a context, and makes that context current. It renews the context in
-use, or creates one with your name if that holds a certificate, an access key or someone else's login.
+use if that holds your login, or if you select it with --context and it holds no credential.
+Otherwise it uses a context with your name.
 To print a token for a script instead, use "acquired identity login".`,
 		Example: `  acquired login https://acquired.example.org
   acquired login

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"slices"
 
 	"github.com/golang-jwt/jwt/v5"
 
@@ -52,7 +53,9 @@ func (s *contextSwitcher) chooseName(contexts cli.ContextStore, login cli.Contex
 	inUse, _, _ := contexts.Locate(s.inUse) // empty for a file, and before the first login
 	subject := tokenSubject(login.Token)
 	user := path.Base(subject)
-	for _, name := range []string{inUse, user, user + "-" + login.Cluster, login.Cluster} {
+	ownNames := []string{user, user + "-" + login.Cluster, login.Cluster}
+	isSelected := s.inUse != "" || os.Getenv("ACQUIRED_CONTEXT") != ""
+	for _, name := range append([]string{inUse}, ownNames...) {
 		if cli.CheckContextName(name) != nil {
 			continue
 		}
@@ -63,7 +66,11 @@ func (s *contextSwitcher) chooseName(contexts cli.ContextStore, login cli.Contex
 		if err != nil || old.Cluster != login.Cluster || old.Certificate != "" {
 			continue
 		}
-		if old.Token == "" || subject != "" && tokenSubject(old.Token) == subject {
+		if subject != "" && tokenSubject(old.Token) == subject {
+			return name, nil
+		}
+		// After a logout, the current context may still have the name of another user.
+		if old.Token == "" && (isSelected || slices.Contains(ownNames, name)) {
 			return name, nil
 		}
 	}
