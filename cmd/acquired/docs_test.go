@@ -47,6 +47,8 @@ func TestDocumentScripts(t *testing.T) {
 		RequireUniqueNames:  true,
 		UpdateScripts:       *update,
 		Setup: func(env *testscript.Env) error {
+			// Many scripts report usage, and then expect it in the current day or month.
+			clitest.WaitForRoom()
 			// Each script releases its ports when it ends: together they would use up the range.
 			port := clitest.FreePorts(env.T().(testing.TB), 8)
 			env.Setenv("ACQUIRED_HOME", filepath.Join(env.WorkDir, "home"))

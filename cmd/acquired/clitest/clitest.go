@@ -14,7 +14,7 @@ const Patience = 3 * time.Minute
 // WaitForRoom waits for midnight, UTC, if that is near: a test of what is counted in a
 // day, on real nodes, would find nothing counted after it.
 func WaitForRoom() {
-	const room = 2 * time.Minute
+	const room = 4 * time.Minute
 	now := time.Now()
 	if left := now.Truncate(24 * time.Hour).Add(24 * time.Hour).Sub(now); left < room {
 		<-time.After(left)
