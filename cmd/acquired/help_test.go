@@ -11,12 +11,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/clitest"
 	"acquired/cmd/acquired/internal/help"
 )
 
 var (
 	listedCommand = regexp.MustCompile(`(?m)^  ([a-z][a-z0-9-]*) +[A-Z]`)
 	invocation    = regexp.MustCompile(`(?:^|[\s(/])acquired ([^|;&)]+)`)
+	mainTask      = regexp.MustCompile(`(?m)^\| \[[^]]+\]\((\S+\.md)\) \|`)
 )
 
 func commandTree() *cobra.Command {
@@ -126,6 +128,13 @@ func TestStartingPagesUseEverydayCommands(t *testing.T) {
 	pages, err := filepath.Glob(filepath.Join(repository, "docs/start/*.md"))
 	if err != nil {
 		t.Fatal(err)
+	}
+	tasks := matches(mainTask, clitest.ReadFile(t, filepath.Join(repository, "docs/README.md")))
+	if len(tasks) == 0 {
+		t.Fatal("docs/README.md has no table of tasks")
+	}
+	for _, task := range tasks {
+		pages = append(pages, filepath.Join(repository, "docs", task))
 	}
 	root := commandTree()
 	checked := 0

@@ -11,6 +11,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 )
 
 func aclAnnotateCommand(g *cli.Globals) *cobra.Command {
@@ -19,8 +20,9 @@ func aclAnnotateCommand(g *cli.Globals) *cobra.Command {
 	var unique uint64
 	var version int64
 	cmd := &cobra.Command{
-		Use:   "annotate PATH TAG=TEXT",
-		Short: "Attach a text annotation to a path",
+		Use:         "annotate PATH TAG=TEXT",
+		Short:       "Attach a text annotation to a path",
+		Annotations: help.Everyday(),
 		Long: `annotate attaches TEXT to a path, under a tag of a-z, 0-9 and "-". Use @FILE to read the text from a
 file, or - for standard input.
 

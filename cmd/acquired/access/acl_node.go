@@ -47,8 +47,9 @@ func aclRemoveCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	var recursive, force bool
 	cmd := &cobra.Command{
-		Use:   "rm PATH|PATH#TAG-UNIQUE",
-		Short: "Remove a node, or an annotation of a node",
+		Use:         "rm PATH|PATH#TAG-UNIQUE",
+		Short:       "Remove a node, or an annotation of a node",
+		Annotations: help.Everyday(),
 		Long: `rm removes a node, and with -r its descendants. To remove only an annotation, give PATH#TAG-UNIQUE
 as shown by acl describe.`,
 		Example: `  acquired acl rm /data/physics/old -r

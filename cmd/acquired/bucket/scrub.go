@@ -15,6 +15,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -23,8 +24,9 @@ func scrubCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.ScrubStoreRequest{}
 	var age time.Duration
 	cmd := &cobra.Command{
-		Use:   "scrub [STORE]",
-		Short: "Check that the stores have the content of every file",
+		Use:         "scrub [STORE]",
+		Short:       "Check that the stores have the content of every file",
+		Annotations: help.Everyday(),
 		Long: `scrub compares a store, or all stores, with the records of their files. It marks missing and changed
 objects as damaged, and exits with status 1 if there are any. It also lists unknown objects, which
 acquired never deletes on its own: after a restore, they are the files that are newer than the
@@ -47,8 +49,9 @@ backup. It requires Admin on /resource/storage.`,
 func salvageCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.ScrubStoreRequest{Salvage: true}
 	cmd := &cobra.Command{
-		Use:   "salvage [STORE]",
-		Short: "Recover the files that are newer than a restored backup",
+		Use:         "salvage [STORE]",
+		Short:       "Recover the files that are newer than a restored backup",
+		Annotations: help.Everyday(),
 		Long: `salvage turns unknown objects, and those of uploads that ended unfinished, into versions of files. The
 newest content is the current version, and nothing is overwritten. A file returns to its path only if
 the cluster knows that nobody gains access to it there. The others, and those that were deleted after

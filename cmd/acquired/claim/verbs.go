@@ -83,10 +83,11 @@ one claim may hold.`,
 		Hint: cli.HintVisible,
 	}
 	putResource = cli.Verb{
-		Method: pb.Claim_PutResource_FullMethodName,
-		Use:    "put-resource PATH",
-		Short:  "Create or update a resource",
-		Says:   "Saved resource {path}",
+		Method:   pb.Claim_PutResource_FullMethodName,
+		Use:      "put-resource PATH",
+		Short:    "Create or update a resource",
+		Everyday: true,
+		Says:     "Saved resource {path}",
 		Long: `put-resource creates a resource and any missing parents. For an existing resource, it changes only
 the settings that you give.
 
@@ -153,21 +154,23 @@ var fitting = cli.Verb{
 }
 
 var resources = cli.Verb{
-	Method:  pb.Claim_Resources_FullMethodName,
-	Use:     "resources [PATH]",
-	Args:    "under",
-	Short:   "List the resources at and below a path",
-	Example: "  acquired claim resources /resource/instance",
-	Hint:    cli.HintVisible,
+	Method:   pb.Claim_Resources_FullMethodName,
+	Use:      "resources [PATH]",
+	Args:     "under",
+	Short:    "List the resources at and below a path",
+	Everyday: true,
+	Example:  "  acquired claim resources /resource/instance",
+	Hint:     cli.HintVisible,
 }
 
 var removeResource = cli.Verb{
-	Method:  pb.Claim_RemoveResource_FullMethodName,
-	Use:     "remove-resource PATH",
-	Short:   "Remove an unclaimed resource and its quotas",
-	Says:    "Removed resource {path}",
-	Example: "  acquired claim remove-resource /resource/instance/m1.large",
-	Hint:    cli.HintVisible,
+	Method:   pb.Claim_RemoveResource_FullMethodName,
+	Use:      "remove-resource PATH",
+	Short:    "Remove an unclaimed resource and its quotas",
+	Everyday: true,
+	Says:     "Removed resource {path}",
+	Example:  "  acquired claim remove-resource /resource/instance/m1.large",
+	Hint:     cli.HintVisible,
 }
 
 var verifyClaims = cli.Verb{

@@ -169,9 +169,10 @@ func (m clusterMembers) Table(w io.Writer) {
 
 func membersCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
-		Use:   "members",
-		Short: "List the nodes, and those that were removed",
-		Args:  cli.Arguments(0, 0, "no arguments"),
+		Use:         "members",
+		Short:       "List the nodes, and those that were removed",
+		Annotations: help.Everyday(),
+		Args:        cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				m, err := c.Cluster.Members(ctx, &pb.MembersRequest{})

@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -20,8 +21,9 @@ func resumeCommand(g *cli.Globals) *cobra.Command {
 	var yes, dryRun bool
 	req := &pb.ResumeRequest{}
 	cmd := &cobra.Command{
-		Use:   "resume",
-		Short: "Release the work that waits after a restore, or end a drill",
+		Use:         "resume",
+		Short:       "Release the work that waits after a restore, or end a drill",
+		Annotations: help.Everyday(),
 		Long: `After a restore, work that cannot be undone waits for resume: running jobs that may have ended, sending
 notifications again, cancelling Slurm jobs and deleting stored objects. --dry-run lists it.
 

@@ -12,12 +12,13 @@ import (
 
 // verbs are commands that make one call.
 var verbs = []cli.Verb{{
-	Method: pb.Cluster_Hash_FullMethodName,
-	Use:    "hash",
-	Short:  "Compare the state of all nodes",
-	Long:   "hash compares the state hashes of all nodes at one index. It exits with status 1 if any differ.",
-	Print:  printHashes,
-	Verify: verifyHashes,
+	Method:   pb.Cluster_Hash_FullMethodName,
+	Use:      "hash",
+	Short:    "Compare the state of all nodes",
+	Everyday: true,
+	Long:     "hash compares the state hashes of all nodes at one index. It exits with status 1 if any differ.",
+	Print:    printHashes,
+	Verify:   verifyHashes,
 }}
 
 func printHashes(w io.Writer, answer proto.Message) {

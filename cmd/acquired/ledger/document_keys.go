@@ -10,6 +10,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -17,8 +18,9 @@ import (
 func documentKeysCommand(g *cli.Globals) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
-		Use:   "keys",
-		Short: "List or rotate the public keys that verify documents offline",
+		Use:         "keys",
+		Short:       "List or rotate the public keys that verify documents offline",
+		Annotations: help.Everyday(),
 		Example: `  acquired ledger document keys --save keys
   acquired ledger document verify receipt.note --key keys`,
 		Args: cli.Arguments(0, 0, "no arguments, or rotate"),

@@ -13,6 +13,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/proto/fault"
 )
 
@@ -165,8 +166,9 @@ func (n *noteFlags) document(cmd *cobra.Command, kind, argument string) (*client
 func verifyDocumentCommand(g *cli.Globals, kind string) *cobra.Command {
 	var keys keysFlag
 	cmd := &cobra.Command{
-		Use:   "verify FILE --key KEY",
-		Short: "Verify a signed " + kind + " offline, and print its terms",
+		Use:         "verify FILE --key KEY",
+		Short:       "Verify a signed " + kind + " offline, and print its terms",
+		Annotations: help.Everyday(),
 		Long: fmt.Sprintf(`verify checks that one of the keys signed the %s in FILE and that it is unchanged, and exits with
 status 1 otherwise; "-" is standard input. It works offline, so it cannot show the current state
 of the %[1]s.`, kind),

@@ -16,9 +16,10 @@ const clusterHelp = "Slurm's ClusterName (default: the only cluster)"
 
 // controlVerbs decide what the connector manages.
 var controlVerbs = []cli.Verb{{
-	Method: pb.Usage_SchedulerAccounts_FullMethodName,
-	Use:    "accounts",
-	Short:  "List the Slurm accounts of projects",
+	Method:   pb.Usage_SchedulerAccounts_FullMethodName,
+	Use:      "accounts",
+	Short:    "List the Slurm accounts of projects",
+	Everyday: true,
 	Long: `accounts lists each project's account. MODE is what "slurm enforce" has set for the project itself.
 CONNECTOR is the most that the connector did for any project in its last round: enforce, members (it runs
 with --members-only), observe, or none if the cluster has no connector.`,
@@ -46,9 +47,10 @@ its name and annotations. It requires Admin on the cluster's resource.`,
 	Says:    "{project} has no account on the cluster {cluster}",
 	Hint:    cli.HintVisible,
 }, {
-	Method: pb.Usage_EnforceProject_FullMethodName,
-	Use:    "enforce PROJECT",
-	Short:  "Limit a project's account to its funds and members",
+	Method:   pb.Usage_EnforceProject_FullMethodName,
+	Use:      "enforce PROJECT",
+	Short:    "Limit a project's account to its funds and members",
+	Everyday: true,
 	Long: `enforce lets the connector manage the accounts of a project and its subprojects, wherever they are in
 Slurm's tree. Without it, the connector manages the accounts below its --top, and only charges the others.
 It requires Admin on the cluster's resource, and takes effect in the connector's next round.
@@ -71,9 +73,10 @@ and fair share apply. If it has funds, its jobs are still charged, and can run u
 	Warning: warnOfConnectorMode,
 	Hint:    cli.HintVisible,
 }, {
-	Method: pb.Usage_ConfirmHeld_FullMethodName,
-	Use:    "confirm RESOURCE",
-	Short:  "Let the connector make the changes that it has held back",
+	Method:   pb.Usage_ConfirmHeld_FullMethodName,
+	Use:      "confirm RESOURCE",
+	Short:    "Let the connector make the changes that it has held back",
+	Everyday: true,
 	Long: `confirm approves blocking the users, and cancelling the jobs, that the connector has held back so far.
 See them first with "slurm plan". It requires Admin on the resource. Jobs that a restore holds stay until
 "cluster resume".`,

@@ -12,13 +12,15 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/connector"
+	"acquired/cmd/acquired/internal/help"
 )
 
 func planCommand(g *cli.Globals) *cobra.Command {
 	var config connector.Config
 	cmd := &cobra.Command{
-		Use:   "plan RESOURCE",
-		Short: "Show what a round of the connector would change in Slurm",
+		Use:         "plan RESOURCE",
+		Short:       "Show what a round of the connector would change in Slurm",
+		Annotations: help.Everyday(),
 		Long: `plan reads the projects and Slurm, and prints the changes that "slurm run" would make with the same
 flags. It changes nothing, and can run beside the connector. Limits are estimates, because jobs start and
 end meanwhile. It requires the permissions of "slurm run".`,

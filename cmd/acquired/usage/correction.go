@@ -16,9 +16,10 @@ import (
 
 var (
 	void = cli.Verb{
-		Method: pb.Usage_Void_FullMethodName,
-		Use:    "void RESOURCE --id ID --reason TEXT",
-		Short:  "Void usage records, and refund their charges",
+		Method:   pb.Usage_Void_FullMethodName,
+		Use:      "void RESOURCE --id ID --reason TEXT",
+		Short:    "Void usage records, and refund their charges",
+		Everyday: true,
 		Long: `void recomputes the bills as if the records had never been sent, and refunds what was overpaid.
 If their month is closed, the difference appears on the current month's bill. A corrected record
 may reuse the id. Voiding that one too requires another reason, so repeating a command is safe.`,
@@ -66,11 +67,12 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 		Hint: cli.HintVisible,
 	}
 	writeOff = cli.Verb{
-		Method:  pb.Usage_WriteOff_FullMethodName,
-		Use:     "write-off PROJECT --resource RESOURCE --reason TEXT",
-		Short:   "Cancel the unpaid part of a project's bills",
-		Long:    "write-off collects what the project can pay, and cancels the rest. It requires Admin on the resource.",
-		Example: "  acquired usage write-off /project/physics --resource /resource/vm --month 2027-01 --reason 'the grant has ended'",
+		Method:   pb.Usage_WriteOff_FullMethodName,
+		Use:      "write-off PROJECT --resource RESOURCE --reason TEXT",
+		Short:    "Cancel the unpaid part of a project's bills",
+		Everyday: true,
+		Long:     "write-off collects what the project can pay, and cancels the rest. It requires Admin on the resource.",
+		Example:  "  acquired usage write-off /project/physics --resource /resource/vm --month 2027-01 --reason 'the grant has ended'",
 		Flags: map[string]string{
 			"resource": "the resource of the bills", "plan": "only the bill of this plan", "reason": "why, for the bill, the monthly file and the audit log",
 			"undo": "make the amount that was written off due again",
@@ -89,20 +91,22 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 		Hint: cli.HintVisible,
 	}
 	hold = cli.Verb{
-		Method:  pb.Usage_HoldMonth_FullMethodName,
-		Use:     "hold --until TIME",
-		Short:   "Keep a month open for late records",
-		Long:    "hold keeps a month, and those after it, from closing. A closed month cannot be reopened.",
-		Says:    "Month {month} closes at {closes_unix_nanos}",
-		Example: "  acquired usage hold --month 2027-01 --until 2027-02-15",
-		Flags:   map[string]string{"until": "when the month closes, at most 366 days after its end: " + cli.InstantForm + datehelp.End},
+		Method:   pb.Usage_HoldMonth_FullMethodName,
+		Use:      "hold --until TIME",
+		Short:    "Keep a month open for late records",
+		Everyday: true,
+		Long:     "hold keeps a month, and those after it, from closing. A closed month cannot be reopened.",
+		Says:     "Month {month} closes at {closes_unix_nanos}",
+		Example:  "  acquired usage hold --month 2027-01 --until 2027-02-15",
+		Flags:    map[string]string{"until": "when the month closes, at most 366 days after its end: " + cli.InstantForm + datehelp.End},
 	}
 	release = cli.Verb{
-		Method:  pb.Usage_HoldMonth_FullMethodName,
-		Use:     "release",
-		Short:   "Allow a month that was held open to close",
-		Says:    "Month {month} closes at {closes_unix_nanos}",
-		Example: "  acquired usage release --month 2027-01",
+		Method:   pb.Usage_HoldMonth_FullMethodName,
+		Use:      "release",
+		Short:    "Allow a month that was held open to close",
+		Everyday: true,
+		Says:     "Month {month} closes at {closes_unix_nanos}",
+		Example:  "  acquired usage release --month 2027-01",
 	}
 )
 

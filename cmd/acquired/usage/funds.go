@@ -183,9 +183,10 @@ func withPreview(g *cli.Globals, verb cli.Verb, previewMethod string, req proto.
 func settleCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.SettleUsageRequest{}
 	return cli.Verb{
-		Method: pb.Usage_Settle_FullMethodName,
-		Use:    "settle PROJECT",
-		Short:  "Pay the bills of a project now",
+		Method:   pb.Usage_Settle_FullMethodName,
+		Use:      "settle PROJECT",
+		Short:    "Pay the bills of a project now",
+		Everyday: true,
 		Long: `settle pays what is due, and the refunds that are owed. The cluster does so within an hour after usage is
 counted. A refund stays owed while the revenue account lacks the money, or the account that paid is
 frozen or closed. To pay it to another account, name that with --refund-to.`,

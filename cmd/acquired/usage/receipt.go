@@ -9,6 +9,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
 )
@@ -16,8 +17,9 @@ import (
 func receiptCommand(g *cli.Globals) *cobra.Command {
 	req, asset := &pb.UsageReceiptRequest{}, ""
 	cmd := ledger.ShowDocument(g, "receipt", &cobra.Command{
-		Use:   "receipt [PROJECT]",
-		Short: "Print a signed receipt for a month of a project, or for one sale",
+		Use:         "receipt [PROJECT]",
+		Short:       "Print a signed receipt for a month of a project, or for one sale",
+		Annotations: help.Everyday(),
 		Long: `receipt adds up the project's own bills of the month, and the jobs and prepaid storage that it paid
 in that month, less refunds. It lists each account. After a further payment or refund, it issues a
 new receipt. "acquired ledger document verify FILE --key KEYS" checks one offline.

@@ -14,6 +14,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -29,8 +30,9 @@ func submitCommand(g *cli.Globals) *cobra.Command {
 	var to destination
 	format := ownFormat
 	cmd := &cobra.Command{
-		Use:   "submit FILE",
-		Short: "Report usage from a file with one JSON record per line",
+		Use:         "submit FILE",
+		Short:       "Report usage from a file with one JSON record per line",
+		Annotations: help.Everyday(),
 		Long: `submit counts the records of a file, or of standard input with "-". Each line is one record:
 
   {"id": "e-1", "project": "/project/physics", "resource": "/resource/vm", "plan": "basic",

@@ -51,9 +51,10 @@ and shows a smaller one as <0.01. JSON and CSV are exact.`,
 		Hint:    cli.HintVisible,
 	}
 	retry = cli.Verb{
-		Method: pb.Usage_Retry_FullMethodName,
-		Use:    "retry RESOURCE",
-		Short:  "Retry failed records",
+		Method:   pb.Usage_Retry_FullMethodName,
+		Use:      "retry RESOURCE",
+		Short:    "Retry failed records",
+		Everyday: true,
 		Example: `  acquired usage retry /resource/vm
   acquired usage retry /resource/vm --into-open`,
 		Flags: map[string]string{
@@ -65,9 +66,10 @@ and shows a smaller one as <0.01. JSON and CSV are exact.`,
 )
 
 var verbs = []cli.Verb{{
-	Method: pb.Usage_Records_FullMethodName,
-	Use:    "records",
-	Short:  "List counted or voided records, newest first",
+	Method:   pb.Usage_Records_FullMethodName,
+	Use:      "records",
+	Short:    "List counted or voided records, newest first",
+	Everyday: true,
 	Example: `  acquired usage records --project /project/physics
   acquired usage records --resource /resource/vm --id e-1`,
 	Flags: map[string]string{
@@ -79,25 +81,28 @@ var verbs = []cli.Verb{{
 	Shows: "end_unix_nanos id project resource plan instance index",
 	Hint:  cli.HintVisible,
 }, {
-	Method:  pb.Usage_Failed_FullMethodName,
-	Use:     "failed RESOURCE",
-	Short:   "List records that could not be counted",
-	Example: "  acquired usage failed /resource/vm",
-	Shows:   "time=unix_nanos reason id=record.id source=record.source project=record.project plan=record.plan end=record.end_unix_nanos",
-	Hint:    cli.HintVisible,
+	Method:   pb.Usage_Failed_FullMethodName,
+	Use:      "failed RESOURCE",
+	Short:    "List records that could not be counted",
+	Everyday: true,
+	Example:  "  acquired usage failed /resource/vm",
+	Shows:    "time=unix_nanos reason id=record.id source=record.source project=record.project plan=record.plan end=record.end_unix_nanos",
+	Hint:     cli.HintVisible,
 }, {
-	Method:  pb.Usage_Discard_FullMethodName,
-	Use:     "discard RESOURCE --id ID --reason TEXT",
-	Short:   "Delete failed records",
-	Example: "  acquired usage discard /resource/vm --id e-1 --reason 'sent by a test'",
+	Method:   pb.Usage_Discard_FullMethodName,
+	Use:      "discard RESOURCE --id ID --reason TEXT",
+	Short:    "Delete failed records",
+	Everyday: true,
+	Example:  "  acquired usage discard /resource/vm --id e-1 --reason 'sent by a test'",
 	Flags: map[string]string{
 		"id=ids": "the record; may be repeated", "source": "the source of the ids (default: you)", "reason": "why, for the audit log",
 	},
 	Hint: cli.HintVisible,
 }, {
-	Method: pb.Usage_Terms_FullMethodName,
-	Use:    "terms",
-	Short:  "Show when a month closes, and how long its records are kept",
+	Method:   pb.Usage_Terms_FullMethodName,
+	Use:      "terms",
+	Short:    "Show when a month closes, and how long its records are kept",
+	Everyday: true,
 }, {
 	Method:  pb.Usage_SetTerms_FullMethodName,
 	Use:     "set-terms --slack-days DAYS --keep-days DAYS",
@@ -110,10 +115,11 @@ var verbs = []cli.Verb{{
 		"keep-days":  "how many days after a month closes its records are deleted, 1 to 3660",
 	},
 }, {
-	Method: pb.Usage_Verify_FullMethodName,
-	Use:    "verify",
-	Short:  "Check totals and running instances against the records",
-	Long:   "verify recomputes totals, gauges and bill lines from the records. It exits with status 1 if anything differs.",
+	Method:   pb.Usage_Verify_FullMethodName,
+	Use:      "verify",
+	Short:    "Check totals and running instances against the records",
+	Everyday: true,
+	Long:     "verify recomputes totals, gauges and bill lines from the records. It exits with status 1 if anything differs.",
 	Verify: func(answer proto.Message) error {
 		if n := len(answer.(*pb.VerifyUsageResponse).Findings); n > 0 {
 			return fault.Conflict.New("there are %d findings", n)

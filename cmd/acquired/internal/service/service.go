@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -42,8 +43,9 @@ type definition struct {
 func createCommand(g *cli.Globals) *cobra.Command {
 	d := &definition{Plan: "basic"}
 	cmd := &cobra.Command{
-		Use:   "create RESOURCE --price PRICE --metric METRIC --revenue ACCOUNT --context-file FILE",
-		Short: "Create the resource, price, role, workload and access key of a service",
+		Use:         "create RESOURCE --price PRICE --metric METRIC --revenue ACCOUNT --context-file FILE",
+		Short:       "Create the resource, price, role, workload and access key of a service",
+		Annotations: help.Everyday(),
 		Long: `create sets up /resource/NAME with the plan basic, /role/NAME with Meter on it, and /workload/NAME
 with that role. It writes the workload's access key to a new context file, as its token.
 
