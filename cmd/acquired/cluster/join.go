@@ -46,6 +46,8 @@ type joinedNode struct {
 	// copied are the keys of the settings that it got from the cluster.
 	copied   []string
 	warnings []string
+	// context is the file to which its address was added, if any.
+	context string
 }
 
 func (j joinedNode) Table(w io.Writer) {
@@ -54,6 +56,9 @@ func (j joinedNode) Table(w io.Writer) {
 	}
 	if len(j.copied) > 0 {
 		fmt.Fprintf(w, "Copied the cluster's settings: %s\n", strings.Join(j.copied, ", "))
+	}
+	if j.context != "" {
+		fmt.Fprintf(w, "Added the address of %s to %s\n", j.ID, j.context)
 	}
 	if j.Config != "" {
 		fmt.Fprintf(w, "Start the node, and it joins automatically:\n\n  acquired agent --config %s\n", j.Config)
@@ -71,7 +76,7 @@ If the node was removed earlier and the cluster is reachable, join also readmits
 it only readmits the node.
 
 The new node gets the settings of the running members, and the key files in DIR that they use. join warns
-of anything that it cannot copy or check.
+of anything that it cannot copy or check. It also adds the node's address to DIR/operator.context.
 
 With --standby, the node keeps a copy of the state and serves reads, but never votes or leads. Put it
 at another site, and you can rebuild the cluster from it when all other nodes are lost.`,
@@ -144,9 +149,18 @@ func joinFiles(g *cli.Globals, cmd *cobra.Command, flags joinFlags) error {
 		return err
 	}
 	node := filepath.Join(flags.files, flags.id)
-	joined, err := folder.addNode(node, addressesOf(flags.id, flags.host, flags.basePort), flags.standby, members)
+	addresses := addressesOf(flags.id, flags.host, flags.basePort)
+	joined, err := folder.addNode(node, addresses, flags.standby, members)
 	if err != nil {
 		return err
+	}
+	operator := filepath.Join(flags.files, OperatorContextFile)
+	added, err := addToContext(operator, folder.Authority.Cluster(), addresses.listen)
+	if err != nil {
+		joined.warnings = append(joined.warnings, fmt.Sprintf("cannot add %s to the addresses in %s: %v", addresses.listen, operator, err))
+	}
+	if added {
+		joined.context = operator
 	}
 	for _, warning := range joined.warnings {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
