@@ -33,8 +33,11 @@ written since the snapshot is lost. The cluster keeps its members, keys and revo
 in as before. It lists what it dropped. Work that cannot be undone, such as running jobs that may have
 ended, waits for acquired cluster resume.
 
-A snapshot from another cluster may contain access keys, or external issuers with a shared secret. To
-restore it, give that cluster's sealing.key with --sealing-key, or drop them with --forget-secrets.
+A snapshot from another cluster contains encrypted secrets. To restore them, give that cluster's
+sealing.key with --sealing-key. If the key is lost, --forget-secrets restores without them. You then lose
+the files in encrypted folders, external issuers with a shared secret, and all:
+
+` + seededSecrets + `
 
 --drill rehearses a restore on a new cluster. That cluster sends no notifications, hands out no jobs or
 keys, syncs no directories and only reads the stores, until you run acquired cluster resume.`,
@@ -93,7 +96,7 @@ keys, syncs no directories and only reads the stores, until you run acquired clu
 	cmd.Flags().BoolVar(&drill, "drill", false, "pause everything that acts outside the cluster")
 	cmd.Flags().BoolVar(&force, "force", false, "allow --drill on a cluster that holds data, which is replaced")
 	cmd.Flags().StringVar(&secrets.file, "sealing-key", "", "sealing.key file of the cluster that saved the snapshot")
-	cmd.Flags().BoolVar(&secrets.forget, "forget-secrets", false, "remove the external issuers, access keys, project certificates and keys of encrypted folders whose secrets cannot be decrypted")
+	cmd.Flags().BoolVar(&secrets.forget, "forget-secrets", false, "discard secrets that cannot be decrypted: passwords, the keys of encrypted folders, and the others listed above")
 	return cmd
 }
 

@@ -16,6 +16,14 @@ import (
 	"acquired/proto/fault"
 )
 
+// seededSecrets lists, for help texts, the secrets that are lost with the seed from which they derive.
+const seededSecrets = `  passwords, two-factor and recovery codes, remembered devices
+  access keys, project certificates, published links, invitations
+  OpenID client secrets, OpenID sessions, ID token keys
+  identity source secrets, the SAML key, single sign-on logins in progress
+  the mail server password, webhook secrets
+  S3 store keys, file transfers in progress`
+
 func replaceRootKeyCommand(g *cli.Globals) *cobra.Command {
 	var dryRun, yes bool
 	req := &pb.ReplaceRootKeyRequest{}
@@ -28,12 +36,7 @@ key. Credentials stay valid.
 
 After a theft, --end-access-keys also replaces the seed from which other secrets derive. It revokes all:
 
-  passwords, two-factor and recovery codes, remembered devices
-  access keys, project certificates, published links, invitations
-  OpenID client secrets, OpenID sessions, ID token keys
-  identity source secrets, the SAML key, single sign-on logins in progress
-  the mail server password, webhook secrets
-  S3 store keys, file transfers in progress
+` + seededSecrets + `
 
 It first lists how many there are and how to replace them, and at a terminal asks for confirmation.`,
 		Example: `  acquired cluster replace-root-key
