@@ -70,7 +70,7 @@ func (o *loginOptions) register(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&o.password, "password", false, "log in with your password")
 	cmd.Flags().StringVar(&o.code, "code", "", "two-factor code or recovery code, for --password")
 	cmd.Flags().StringVar(&o.keyFile, "key", "", "private ssh key file, or the public key of one in the ssh agent (default: try all keys in the agent)")
-	cli.DurationVar(cmd.Flags(), &o.lifetime.d, "lifetime", time.Hour, "how long the credential is valid, up to 12h")
+	cli.DurationVar(cmd.Flags(), &o.lifetime.d, "lifetime", time.Hour, "how long a login with a key or password is valid, up to 12h")
 	o.to.register(cmd.Flags())
 }
 
@@ -98,6 +98,9 @@ func (o *loginOptions) run(g *cli.Globals, cmd *cobra.Command, args []string) er
 		if !strings.HasPrefix(principal, "/") {
 			principal = "/user/" + principal
 		}
+	}
+	if err != nil && !strings.Contains(args[0], "/") {
+		return cli.WithHint(err, "give a path such as /user/alice, or use: acquired login NAME")
 	}
 	if err != nil {
 		return err

@@ -72,7 +72,8 @@ put replaces all settings of an existing source. You may leave out --secret-file
 and the bind DN or client stay the same.`,
 		Example: `  acquired identity source put uni --ldap ldaps://ldap.example.org --bind-dn cn=acquired,dc=example,dc=org --secret-file bind.txt \
     --base dc=example,dc=org --into /user/uni --by /workload/uni --member 'hpc-{p}=/project/{p}'
-  acquired identity source put sso --openid https://login.example.org --client acquired --secret-file secret.txt --into /user/uni
+  acquired identity source put sso --openid https://login.example.org --client acquired --secret-file secret.txt --into /user/uni \
+    --link preferred_username
   acquired identity source put fed --saml https://federation.example.org/metadata.xml --signed-by federation.crt --into /user/fed --create`,
 		Args: cli.Arguments(1, 1, "NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -89,6 +90,9 @@ and the bind DN or client stay the same.`,
 				}
 				if answer.KeptLocalPasswords {
 					fmt.Fprintln(cmd.ErrOrStderr(), "warning: the source's users keep their local passwords, as before the upgrade; choose --local-passwords or --end-local-passwords")
+				}
+				for _, warning := range sourceWarnings(ctx, cluster, c, answer.Register) {
+					cli.Warn(cmd, warning)
 				}
 				next := map[string]string{
 					"ldap":   "Preview its first sync with: acquired identity source sync " + c.Name + " --dry-run",

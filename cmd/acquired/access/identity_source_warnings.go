@@ -1,0 +1,64 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"time"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+)
+
+// sourceWarnings returns the reasons why logins through a source that was just saved may fail. The put
+// has succeeded by then, so a check that cannot be made is left to "identity source try".
+func sourceWarnings(ctx context.Context, c *client.Client, saved *pb.SourceConfig, register string) []string {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	warnings := missingLinkWarnings(ctx, c, saved)
+	if isAddressOfOneNode(ctx, c, register) {
+		warnings = append(warnings, "without https.url, each node's console has its own address, and "+register+
+			" is the leader's: register it with the port of the console that you open, or set https.url on all nodes")
+	}
+	if saved.Kind == "openid" {
+		tried, _ := c.Source.Try(ctx, &pb.TrySourceRequest{Name: saved.Name})
+		for _, check := range tried.GetChecks() {
+			if check.Step == "client" && check.Failed {
+				warnings = append(warnings, "logins will fail: "+cli.Printable(check.Result))
+			}
+		}
+	}
+	return warnings
+}
+
+// missingLinkWarnings names the providers that share their users with a directory, but have no --link.
+// Either of the two may be the source that was saved.
+func missingLinkWarnings(ctx context.Context, c *client.Client, saved *pb.SourceConfig) []string {
+	listed, _ := c.Source.List(ctx, &pb.SourcesRequest{})
+	var warnings []string
+	for _, other := range listed.GetSources() {
+		provider, directory := saved, other.Source
+		if saved.Kind == "ldap" {
+			provider, directory = directory, provider
+		}
+		sharesUsers := directory.Kind == "ldap" && provider.Kind != "ldap" && provider.Into == directory.Into
+		if sharesUsers && provider.Link == "" {
+			warnings = append(warnings, fmt.Sprintf("source %s shares %s with the LDAP source %s but has no --link, so it refuses "+
+				"active users who are not linked yet: put it again with --link and a claim or attribute that users cannot edit",
+				provider.Name, provider.Into, directory.Name))
+		}
+	}
+	return warnings
+}
+
+// isAddressOfOneNode reports whether a URL belongs to the local console of one of several nodes. Only
+// local consoles use plain HTTP.
+func isAddressOfOneNode(ctx context.Context, c *client.Client, address string) bool {
+	parsed, err := url.Parse(address)
+	if err != nil || parsed.Scheme != "http" {
+		return false
+	}
+	members, _ := c.Cluster.Members(ctx, &pb.MembersRequest{})
+	return len(members.GetNodes()) > 1
+}
