@@ -2,6 +2,7 @@
 package slurm
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
+	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
 )
@@ -33,8 +35,18 @@ for sbatch -A. A row without amounts is a subproject for which the project above
 	Example: "  acquired slurm balance\n  acquired slurm balance /project/physics",
 	Flags:   map[string]string{"resource": "only this cluster"},
 	Print:   printBalance,
+	Warning: explainEmptyBalance,
 	Hint:    cli.HintVisible,
 }}
+
+func explainEmptyBalance(_ context.Context, _ *client.Client, request, answer proto.Message) string {
+	req, res := request.(*pb.AllowancesRequest), answer.(*pb.AllowancesResponse)
+	if len(res.Allowances) > 0 || req.Cursor != "" || res.Cursor != "" {
+		return ""
+	}
+	return "a project is listed only while the connector enforces its funds, so not with --observe or --members-only: " +
+		"see acquired allocation list or acquired budget list for the funds"
+}
 
 func printBalance(w io.Writer, answer proto.Message) {
 	res := answer.(*pb.AllowancesResponse)

@@ -43,6 +43,8 @@ func (r *round) findLeavers() (leavers []*leaver, active int) {
 			r.layout.problem("the account %s has no project, so its users are blocked, once that is confirmed if they are many", name)
 		case enforced && p.HiddenMembers > 0:
 			r.layout.problem("the connector may not View %d members of %s, so it blocks nobody in the account", p.HiddenMembers, p.Path)
+		case len(r.accounts[name].userAssociations()) == 0:
+			// Nobody can submit to an account that only groups others, such as a former top account.
 		case !enforced && r.layout.belowTop(name) && r.layout.chargedFor(name) == nil:
 			r.layout.problem("the account %s has no project, so its jobs are neither charged nor limited", name)
 		}
