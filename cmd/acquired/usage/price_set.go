@@ -3,6 +3,7 @@ package usage
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/internal/service"
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 )
@@ -45,7 +47,7 @@ and charges for the sum of one measure. For other plans, use "acquired price put
 			if p.from, err = cli.ParseInstant("start", start, time.Now()); err != nil {
 				return err
 			}
-			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) { return p.apply(ctx, c) })
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) { return p.apply(ctx, cmd, c) })
 		},
 	}
 	flags := cmd.Flags()
@@ -57,7 +59,7 @@ and charges for the sum of one measure. For other plans, use "acquired price put
 	return cli.Askable(cmd)
 }
 
-func (p *priceChange) apply(ctx context.Context, c *client.Client) (cli.Shape, error) {
+func (p *priceChange) apply(ctx context.Context, cmd *cobra.Command, c *client.Client) (cli.Shape, error) {
 	start := cmp.Or(p.from, time.Now().Truncate(24*time.Hour).Add(24*time.Hour).UnixNano())
 	versions, err := plansFrom(ctx, c, p.resource, start)
 	if err != nil {
@@ -81,6 +83,9 @@ func (p *priceChange) apply(ctx context.Context, c *client.Client) (cli.Shape, e
 	if err != nil {
 		return nil, cli.HintVisible(err)
 	}
+	if len(versions) == 0 {
+		cli.Warn(cmd, p.unitWarning())
+	}
 	done := planPut{plan.Resource, plan.Name, res.Version, cli.FormatNanos(res.FromUnixNanos), res.Index}
 	if done.From != "" {
 		said += " from " + done.From + " on"
@@ -95,6 +100,17 @@ func (p *priceChange) amountAndUnit() (amount, per string) {
 		amount, per, _ = strings.Cut(p.text, "/")
 	}
 	return amount, strings.TrimSpace(per)
+}
+
+// unitWarning returns a warning if a first price seems to be for a multiple of the measure, but lacks --per.
+func (p *priceChange) unitWarning() string {
+	amount, unitName := p.amountAndUnit()
+	measures, err := service.MeasuresPerUnit(unitName, p.metric, 0)
+	if p.per != 0 || err == nil && measures == 1 {
+		return ""
+	}
+	return fmt.Sprintf("without --per, a record with %s=1 counts as %q and costs %s: if that is wrong, set the metric's per with acquired price put",
+		p.metric, unitName, amount)
 }
 
 func (p *priceChange) firstPlan() (*pb.UsagePlan, error) {

@@ -22,7 +22,7 @@ func (d *definition) parsePlan() error {
 	if err != nil || asset == "" {
 		return cli.Usage("--price %q is not a price such as '0.01 USD per token'", d.Price)
 	}
-	d.Per, err = measuresPerUnit(unitName, d.Metric, d.Per)
+	d.Per, err = MeasuresPerUnit(unitName, d.Metric, d.Per)
 	if err != nil {
 		return err
 	}
@@ -43,21 +43,23 @@ func (d *definition) parsePlan() error {
 
 var (
 	// unitPattern splits a unit such as "10k tokens" into a number, a multiplier and a name. Each may be missing.
-	unitPattern = lazyregexp.New(`(?s)^(\d+(?:,\d{3})*)? *(?:(k|K|M|thousand|million|billion)\b)? *(.*)$`)
-	multipliers = map[string]int64{"": 1, "k": 1e3, "K": 1e3, "thousand": 1e3, "M": 1e6, "million": 1e6, "billion": 1e9}
+	unitPattern = lazyregexp.New(`(?s)^(\d+(?:,\d{3})*)? *(?:(k|K|M|hundred|thousand|million|billion)\b)? *(.*)$`)
+	multipliers = map[string]int64{"": 1, "hundred": 100, "k": 1e3, "K": 1e3, "thousand": 1e3, "M": 1e6, "million": 1e6, "billion": 1e9}
 	// prefixedUnit matches units such as "Mtok" and "GiB".
 	prefixedUnit = lazyregexp.New(`^[kKMGT]`)
 )
 
-// measuresPerUnit returns how much of the measure is one unit of a price. The unit says so itself if it is
+// MeasuresPerUnit returns how much of the measure is one unit of a price. The unit says so itself if it is
 // a multiple of the metric, as "million tokens" is. given is the value of --per, or 0.
-func measuresPerUnit(unitName, metric string, given uint64) (uint64, error) {
+func MeasuresPerUnit(unitName, metric string, given uint64) (uint64, error) {
 	parts := unitPattern().FindStringSubmatch(unitName)
 	digits, multiplier, name := parts[1], parts[2], parts[3]
 	count, _ := new(big.Int).SetString(cmp.Or(strings.ReplaceAll(digits, ",", ""), "1"), 10)
 	count.Mul(count, big.NewInt(multipliers[multiplier]))
 	isMetric := strings.EqualFold(strings.TrimSuffix(name, "s"), strings.TrimSuffix(metric, "s"))
-	mayBeMultiple := name != unitName || prefixedUnit().MatchString(name)
+	// Any word of a longer name may be a number, as in "ten tokens" or "dozen pages".
+	hasSeveralWords := len(strings.Fields(name)) > 1
+	mayBeMultiple := name != unitName || hasSeveralWords || prefixedUnit().MatchString(name)
 
 	switch {
 	case !isMetric && mayBeMultiple && given == 0:

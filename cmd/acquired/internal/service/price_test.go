@@ -18,6 +18,11 @@ func TestThePriceIsChargedAsItIsWritten(t *testing.T) {
 		{"2 million tokens", 0, 2e6},
 		{"Mtok", 1e6, 1e6},
 		{"Mtok", 0, refused},
+		{"hundred tokens", 0, 100},
+		{"ten tokens", 10, 10},
+		{"ten tokens", 0, refused},
+		{"hundred thousand tokens", 0, refused},
+		{"dozen words", 0, refused},
 		{"1000 words", 0, refused},
 		{"1.000 tokens", 0, refused},
 		{"million tokens", 1000, refused},
@@ -25,7 +30,7 @@ func TestThePriceIsChargedAsItIsWritten(t *testing.T) {
 		{"0 tokens", 0, refused},
 		{"99999999999 billion tokens", 0, refused},
 	} {
-		got, err := measuresPerUnit(test.unit, "tokens", test.given)
+		got, err := MeasuresPerUnit(test.unit, "tokens", test.given)
 		if got != test.want || (err != nil) != (test.want == refused) {
 			t.Errorf("per %q with --per %d: got %d, %v, want %d", test.unit, test.given, got, err, test.want)
 		}
