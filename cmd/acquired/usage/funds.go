@@ -197,6 +197,10 @@ frozen or closed. To pay it to another account, name that with --refund-to.`,
 			res := answer.(*pb.SettleUsageResponse)
 			fmt.Fprintf(w, "Settled the bills of %s: %d in all, %d of them not yet paid in full\n", req.Project, res.Settled, res.Due)
 			billchange.PrintPostings(w, res.Postings)
+			if res.Due > 0 {
+				fmt.Fprintf(w, "To see what is due, and from which payer: acquired usage bills %s --unpaid\n", req.Project)
+				fmt.Fprintln(w, "To check that payer's funds: acquired budget list PAYER, and acquired allocation list PAYER")
+			}
 		},
 		Hint: cli.HintVisible,
 	}.With(g, req)

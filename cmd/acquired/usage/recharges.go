@@ -38,7 +38,7 @@ It covers a project and its subprojects or, without one, all projects, and requi
   acquired usage recharges /project/physics --month 2027-01 --by job --allocation 7`,
 		Args: cli.Arguments(0, 1, "PROJECT"),
 	}
-	month := monthFlag(cmd, "month", "the month of the usage, such as 2027-01 (default: this month)")
+	month := monthFlag(cmd, "month", "the month of the usage or, with --final, of the file, such as 2027-01 (default: this month)")
 	byProject := cmd.Flags().Bool("by-project", false, "split the rows by project and resource")
 	req := &pb.RechargesRequest{}
 	cmd.Flags().BoolVar(&req.Final, "final", false, "list the month's postings, which never change once it has closed")
