@@ -221,7 +221,7 @@ func (m *metricFile) metric() (metric *pb.UsageMetric, err error) {
 }
 
 func (f *planFile) plan() (*pb.UsagePlan, error) {
-	from, err := cli.ParseInstant("from", f.From, time.Now())
+	from, err := parsePlanStart("from", f.From)
 	if err != nil {
 		return nil, err
 	}
@@ -240,4 +240,10 @@ func (f *planFile) plan() (*pb.UsagePlan, error) {
 		plan.Metrics = append(plan.Metrics, metric)
 	}
 	return plan, nil
+}
+
+// parsePlanStart parses when a plan starts. That must be a whole second, so a relative time counts from the next one.
+func parsePlanStart(name, text string) (int64, error) {
+	nextSecond := time.Now().Truncate(time.Second).Add(time.Second)
+	return cli.ParseInstant(name, text, nextSecond)
 }

@@ -44,7 +44,7 @@ and charges for the sum of one measure. For other plans, use "acquired price put
 		Args: cli.Arguments(2, 2, "RESOURCE PRICE"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			p.resource, p.text = args[0], args[1]
-			if p.from, err = cli.ParseInstant("start", start, time.Now()); err != nil {
+			if p.from, err = parsePlanStart("start", start); err != nil {
 				return err
 			}
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) { return p.apply(ctx, cmd, c) })
