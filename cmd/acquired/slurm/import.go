@@ -57,6 +57,9 @@ type importedAccount struct {
 	Granted string `json:"granted,omitempty"`
 	// Difference is the change that gives existing allocations the balance. Only --update makes it.
 	Difference string `json:"difference,omitempty"`
+
+	// addedUsers has the Unix names of the added members.
+	addedUsers []string
 }
 
 func newImporter() *importer {
@@ -136,6 +139,7 @@ func (im *importer) Table(w io.Writer) {
 		cli.Row(w, cli.Printable(a.Account), cli.Printable(a.Project), cli.YesNo(a.Created), cli.Number(uint64(a.AddedMembers)),
 			balance, cli.OrDash(a.Granted), cli.OrDash(cli.Printable(a.Problem)))
 	}
+	im.printAddedMembers(w)
 	im.printDifferences(w)
 	if hasBalances && im.grants.resource == "" {
 		fmt.Fprintln(w, "To grant the balances as allocations, add: --allocations RESOURCE --end DATE")
@@ -145,6 +149,15 @@ func (im *importer) Table(w io.Writer) {
 	}
 	if im.DryRun {
 		fmt.Fprintln(w, "Dry run: nothing was changed")
+	}
+}
+
+// printAddedMembers names the new members of existing projects, because a manager may have removed them on purpose.
+func (im *importer) printAddedMembers(w io.Writer) {
+	for _, a := range im.Accounts {
+		if !a.Created && len(a.addedUsers) > 0 {
+			fmt.Fprintf(w, "New members of %s: %s\n", cli.Printable(a.Project), cli.Printable(strings.Join(a.addedUsers, ", ")))
+		}
 	}
 }
 
@@ -292,6 +305,7 @@ func (im *importer) importAccount(ctx context.Context, result *importedAccount, 
 		default:
 			if err = im.addMember(ctx, result.Project, principal); err == nil {
 				result.AddedMembers++
+				result.addedUsers = append(result.addedUsers, user)
 			}
 		}
 		failures = append(failures, err)

@@ -36,6 +36,9 @@ func (b *balanceGrants) checkFlags() (err error) {
 		return nil
 	}
 	if b.resource == "" || b.end == 0 {
+		if b.update {
+			return cli.Usage("--update requires both --allocations RESOURCE and --end")
+		}
 		return cli.Usage("allocations require both --allocations RESOURCE and --end")
 	}
 	if !strings.Contains(b.resource, "/") {
