@@ -3,6 +3,7 @@ package cluster
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -45,9 +46,8 @@ func Open(t testing.TB, dir string) *Cluster {
 // it can serve.
 func (c *Cluster) Join(id string) *Node {
 	c.t.Helper()
-	c.Run("cluster", "join", id, "--files", c.Dir)
+	c.Run("cluster", "join", id, "--files", c.Dir, "--base-port", strconv.Itoa(FreePorts(c.t, 5)))
 	n := c.Add(id)
-	n.Move()
 	n.Start()
 	n.WaitReady(time.Minute)
 	return n

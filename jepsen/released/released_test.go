@@ -92,10 +92,8 @@ func TestSnapshotIsRestored(t *testing.T) {
 		x.must(t, "acquired cluster snapshot restore backup.tar --yes")
 		x.restored = x.format(t) >= 4
 		for _, id := range []string{"node2", "node3"} {
-			x.must(t, "acquired cluster join "+id+" --files .")
-			joining := x.cluster.Add(id)
-			joining.Move()
-			x.start(joining)
+			x.must(t, fmt.Sprintf("acquired cluster join %s --files . --base-port %d", id, cluster.FreePorts(t, 5)))
+			x.start(x.cluster.Add(id))
 		}
 		x.playReads(t, release)
 		x.verify(t)

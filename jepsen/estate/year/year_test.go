@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"acquired/jepsen/cluster"
 	"acquired/jepsen/estate"
 )
 
@@ -159,10 +160,9 @@ func (y *year) replaceNode(int) {
 	y.t.Log("node3 fails, and node4 replaces it")
 	y.cluster.Node("node3").Kill()
 	y.run("acquired cluster remove node3")
-	y.run("acquired cluster join node4 --files %s", y.cluster.Dir)
+	y.run("acquired cluster join node4 --files %s --base-port %d", y.cluster.Dir, cluster.FreePorts(y.t, 5))
 	node := y.cluster.Add("node4")
 	node.Program, y.nodes = y.program, []string{"node1", "node2", "node4"}
-	node.Move()
 	node.Start()
 	y.cluster.WaitVoter("node4", patience)
 }
