@@ -3,8 +3,12 @@ package cluster
 import (
 	"errors"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
+
+	"go.yaml.in/yaml/v3"
 
 	"acquired/client/contextfile"
 	"acquired/cmd/acquired/cli"
@@ -38,12 +42,53 @@ func addToContext(path, cluster, address string) (bool, error) {
 			return false, err
 		}
 	}
-	content, err := file.Encode()
+	content, err := os.ReadFile(path)
 	if err != nil {
 		return false, err
 	}
-	if err := cli.ReplaceFile(path, content); err != nil {
+	content, err = appendAddress(content, address)
+	if err != nil {
+		return false, err
+	}
+	if err := rewriteContext(path, content); err != nil {
 		return false, err
 	}
 	return true, nil
+}
+
+// appendAddress edits the text of a context, and keeps its comments.
+func appendAddress(content []byte, address string) ([]byte, error) {
+	var document yaml.Node
+	if err := yaml.Unmarshal(content, &document); err != nil {
+		return nil, err
+	}
+	for _, mapping := range document.Content {
+		for i := 0; i+1 < len(mapping.Content); i += 2 {
+			key, list := mapping.Content[i], mapping.Content[i+1]
+			if key.Value == "addresses" && list.Kind == yaml.SequenceNode {
+				list.Content = append(list.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: address})
+				return yaml.Marshal(&document)
+			}
+		}
+	}
+	return nil, errors.New("addresses is not a plain list")
+}
+
+// rewriteContext replaces a context and keeps its owner, who could otherwise not read it after a join by root.
+func rewriteContext(path string, content []byte) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if info.Mode().Perm()&0o200 == 0 {
+		return errors.New("the file is read-only")
+	}
+	if err := cli.ReplaceFile(path, content); err != nil {
+		return err
+	}
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	owner := info.Sys().(*syscall.Stat_t)
+	return os.Lchown(path, int(owner.Uid), int(owner.Gid))
 }
