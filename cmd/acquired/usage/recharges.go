@@ -73,6 +73,7 @@ It covers a project and its subprojects or, without one, all projects, and requi
 				fmt.Fprintf(cmd.ErrOrStderr(), "note: %s is still open, so these figures are provisional\n", res.Month)
 			}
 			if req.Final {
+				cli.Warn(cmd, explainMissingCodes(ctx, c, req, res))
 				return shownFile{cli.Answer{Message: res.ProtoReflect()}, res}, nil
 			}
 			if req.By != "" {

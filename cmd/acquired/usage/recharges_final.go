@@ -1,11 +1,13 @@
 package usage
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
+	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/statement"
@@ -31,6 +33,32 @@ func (s shownFile) Table(w io.Writer) {
 	}
 	fmt.Fprintln(w)
 	printUsedColumns(w, s.Rows())
+}
+
+// explainMissingCodes returns a warning if accounts got their cost codes only after they paid.
+// An account that still has no code is no reason to warn, because codes are optional.
+func explainMissingCodes(ctx context.Context, c *client.Client, req *pb.RechargesRequest, file *pb.RechargesResponse) string {
+	lacksCode := make(map[string]bool)
+	for _, row := range file.Rows {
+		if row.Account != "" && row.CostCode == "" {
+			lacksCode[row.Account] = true
+		}
+	}
+	if len(lacksCode) == 0 {
+		return ""
+	}
+	sameMonth := &pb.RechargesRequest{Project: req.Project, MonthUnixNanos: req.MonthUnixNanos}
+	today, err := statement.FetchRechargesFor(ctx, c.Usage, sameMonth, false)
+	if err != nil {
+		return "" // the file itself is complete
+	}
+	for _, row := range today.Rows {
+		if lacksCode[row.Account] && row.CostCode != "" {
+			return fmt.Sprintf("some postings have no cost code, because accounts such as %s got theirs after they paid: "+
+				"also send the finance office the current codes, from acquired usage recharges --month %s -o csv", row.Account, file.Month)
+		}
+	}
+	return ""
 }
 
 // printUsedColumns prints rows of CSV as a table, without the month and the columns that are empty.
