@@ -8221,6 +8221,10 @@ class Recharge:
     """With by "job": who ran the job, followed by " (removed)" if she was. Such a row has its record in
     jobs. A row without a job, or without days, explains that in reason.
     """
+    passed_to: str = ""
+    """For a refund to an allocation that has ended: the pool or renewal to which it passed the money on.
+    Only the responses of commands have it, and files do not.
+    """
 
 
 @dc.dataclass

@@ -24,6 +24,8 @@ type books struct {
 	balances, held map[string]cents
 	// paid is what has gone to the revenue accounts, less refunds.
 	paid map[string]cents
+	// passedTo has the account that got each allocation's remainder, in the entries that were read last.
+	passedTo map[string]string
 	// holdName names the reservation that grew last.
 	holdName   string
 	closed     []*closedMonth
@@ -42,6 +44,7 @@ func isRevenue(path string) bool { return strings.HasPrefix(path, accountPath(in
 // readJournal reads the ledger's new entries, and returns what each account has paid in them.
 func (c *centre) readJournal() map[string]cents {
 	paid := make(map[string]cents)
+	c.passedTo = make(map[string]string)
 	for done := false; !done; {
 		page := ask(c, ledger.Journal, &pb.JournalRequest{Cursor: c.cursor})
 		for _, e := range page.Entries {
@@ -70,6 +73,9 @@ func (c *centre) book(e *pb.JournalEntry, paid map[string]cents) {
 	}
 	c.balances[e.Debit] -= amount
 	c.balances[e.Credit] += amount
+	if strings.HasPrefix(e.Description, "Remainder of") || strings.HasPrefix(e.Description, "Carried over from") {
+		c.passedTo[e.Debit] = e.Credit
+	}
 	switch {
 	case strings.HasPrefix(e.Id, depositPrefix):
 	case isRevenue(e.Credit):
@@ -90,6 +96,23 @@ func (c *centre) checkPostings(command string, postings []*pb.Recharge, moved ma
 		posted[p.Account] += c.parse(p.Amount)
 	}
 	wantAmounts(c, "the postings of "+command+" and the ledger", posted, moved)
+	for _, p := range postings {
+		var want string
+		if p.Kind == "refund" {
+			want = c.lastToReceive(p.Account)
+		}
+		if p.PassedTo != want {
+			c.t.Fatalf("%s returns the posting %v, and the ledger passed it on to %q", command, p, want)
+		}
+	}
+}
+
+// lastToReceive follows an allocation's remainder through its renewals. It returns "" if none has left.
+func (c *centre) lastToReceive(account string) (last string) {
+	for next := c.passedTo[account]; next != ""; next = c.passedTo[next] {
+		last = next
+	}
+	return last
 }
 
 // settle settles one project after another until nothing moves, and returns the postings. A project's

@@ -1209,7 +1209,10 @@ type Recharge struct {
 	LastDay  string `protobuf:"bytes,15,opt,name=last_day,json=lastDay,proto3" json:"last_day,omitempty"`
 	// With by "job": who ran the job, followed by " (removed)" if she was. Such a row has its record in
 	// jobs. A row without a job, or without days, explains that in reason.
-	Person        string `protobuf:"bytes,16,opt,name=person,proto3" json:"person,omitempty"`
+	Person string `protobuf:"bytes,16,opt,name=person,proto3" json:"person,omitempty"`
+	// For a refund to an allocation that has ended: the pool or renewal to which it passed the money on.
+	// Only the responses of commands have it, and files do not.
+	PassedTo      string `protobuf:"bytes,17,opt,name=passed_to,json=passedTo,proto3" json:"passed_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1352,6 +1355,13 @@ func (x *Recharge) GetLastDay() string {
 func (x *Recharge) GetPerson() string {
 	if x != nil {
 		return x.Person
+	}
+	return ""
+}
+
+func (x *Recharge) GetPassedTo() string {
+	if x != nil {
+		return x.PassedTo
 	}
 	return ""
 }
@@ -1573,7 +1583,7 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"\vprovisional\x18\x02 \x01(\bR\vprovisional\x12)\n" +
 	"\x04rows\x18\x03 \x03(\v2\x15.acquired.v1.RechargeR\x04rows\x12\x16\n" +
 	"\x06cursor\x18\x04 \x01(\tR\x06cursor\x12!\n" +
-	"\treads_all\x18\x05 \x01(\bB\x04\x80\xa6&\x01R\breadsAll\"\xf1\x03\n" +
+	"\treads_all\x18\x05 \x01(\bB\x04\x80\xa6&\x01R\breadsAll\"\x94\x04\n" +
 	"\bRecharge\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x1b\n" +
 	"\tcost_code\x18\x02 \x01(\tR\bcostCode\x12\x18\n" +
@@ -1595,7 +1605,8 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"file_month\x18\r \x01(\tB\x04\x80\xa6&\x01R\tfileMonth\x12!\n" +
 	"\tfirst_day\x18\x0e \x01(\tB\x04\x80\xa6&\x01R\bfirstDay\x12\x1f\n" +
 	"\blast_day\x18\x0f \x01(\tB\x04\x80\xa6&\x01R\alastDay\x12\x1c\n" +
-	"\x06person\x18\x10 \x01(\tB\x04\x80\xa6&\x01R\x06person\"\x85\x01\n" +
+	"\x06person\x18\x10 \x01(\tB\x04\x80\xa6&\x01R\x06person\x12!\n" +
+	"\tpassed_to\x18\x11 \x01(\tB\x04\x80\xa6&\x01R\bpassedTo\"\x85\x01\n" +
 	"\x13UsageReceiptRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12(\n" +

@@ -16,8 +16,8 @@ const RefundToHelp = "the account that takes the refund of a frozen or closed on
 
 // movement is what the postings of one printed line have in common.
 type movement struct {
-	kind, account, inPlaceOf, asset string
-	scale                           int
+	kind, account, inPlaceOf, passedTo, asset string
+	scale                                     int
 	// project and reason are empty unless the line shows them.
 	project, reason string
 }
@@ -30,7 +30,7 @@ func PrintPostings(w io.Writer, postings []*pb.Recharge) {
 	sums := make(map[movement]*big.Rat)
 	for _, p := range postings {
 		_, fraction, _ := strings.Cut(p.Amount, ".")
-		m := movement{kind: p.Kind, account: p.Account, inPlaceOf: p.InPlaceOf, asset: p.Asset, scale: len(fraction)}
+		m := movement{kind: p.Kind, account: p.Account, inPlaceOf: p.InPlaceOf, passedTo: p.PassedTo, asset: p.Asset, scale: len(fraction)}
 		if p.Kind == "write-off" && !strings.HasPrefix(p.Amount, "-") {
 			m.reason = p.Reason
 		}
@@ -61,6 +61,8 @@ func (m movement) describe(sum *big.Rat) string {
 		return "Charged " + amount + " to " + m.account
 	case m.kind == "refund" && m.inPlaceOf != "":
 		return "Refunded " + amount + " to " + m.account + " in place of " + m.inPlaceOf
+	case m.kind == "refund" && m.passedTo != "":
+		return "Refunded " + amount + " to " + m.account + ", which has ended and passed it on to " + m.passedTo
 	case m.kind == "refund":
 		return "Refunded " + amount + " to " + m.account
 	case m.kind == "refund-owed":

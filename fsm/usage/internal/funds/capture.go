@@ -158,7 +158,8 @@ func (c *Capture) Refund(tx *command.Tx, amount money.Amount, cause *posting.Cau
 		if p.Of.Find(tx) != nil {
 			BudgetAt(p.Of.Path, p.Month, c.Asset).UnspendFrom(tx, p.Account, part)
 		}
-		UpdateAllocationOf(tx, p.Account)
+		passedTo := UpdateAllocationOf(tx, p.Account)
+		cause.NotePassedOn(p.Account, passedTo)
 		if c.Purpose.Project.Born != 0 {
 			ledger.Expense{Purpose: c.Purpose, Account: to.Path, Asset: c.Asset, Refund: true, Amount: part, Reason: cause.Reason}.Record(tx)
 		}

@@ -206,5 +206,6 @@ func (s *settlement) updateAllocation(of *account) {
 	for _, change := range of.changes {
 		a.Backdate(change.item.Time, change.amount)
 	}
-	a.Update(s.tx)
+	passedTo := a.Update(s.tx)
+	s.cause.NotePassedOn(of.Paying, passedTo)
 }

@@ -21,6 +21,8 @@ type Cause struct {
 
 	made      []Posting
 	positions map[Key]int
+	// passedTo has the account that got the remainder of each ended allocation.
+	passedTo map[project.Paying]path.Path
 }
 
 // NewCause returns the cause of a command. refundTo is empty, or the path of an account that the caller
@@ -83,6 +85,17 @@ func (c *Cause) remember(p Posting) {
 	c.made[i].Amount = schema.Add(c.made[i].Amount, amount)
 }
 
+// NotePassedOn lets the response say where the refunds of an ended allocation went. to is "" if they stayed.
+func (c *Cause) NotePassedOn(allocation project.Paying, to path.Path) {
+	if c == nil || to == "" {
+		return
+	}
+	if c.passedTo == nil {
+		c.passedTo = make(map[project.Paying]path.Path)
+	}
+	c.passedTo[allocation] = to
+}
+
 // Describe returns the postings for the command's response.
 func (c *Cause) Describe(tx *command.Tx) (rows []*pb.Recharge) {
 	if c == nil || len(c.made) == 0 {
@@ -90,9 +103,14 @@ func (c *Cause) Describe(tx *command.Tx) (rows []*pb.Recharge) {
 	}
 	told := acl.NamesFor(tx, &tx.Caller, tx.Time)
 	for _, p := range c.made {
-		if p.Amount.Sign() != 0 {
-			rows = append(rows, p.Describe(told))
+		if p.Amount.Sign() == 0 {
+			continue
 		}
+		row := p.Describe(told)
+		if p.Kind == Refund {
+			row.PassedTo = told.Of(c.passedTo[p.Account])
+		}
+		rows = append(rows, row)
 	}
 	return rows
 }
