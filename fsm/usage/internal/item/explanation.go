@@ -21,8 +21,8 @@ type Explanation struct {
 }
 
 const (
-	// maxLateIDs is how many late records an item names, and maxReasons how long the reasons of the
-	// corrections between two settlements are together, in bytes.
+	// maxLateIDs is how many late records an item names, and how many imported ones a bill does. maxReasons
+	// is how long the reasons of the corrections between two settlements are together, in bytes.
 	maxLateIDs = 100
 	maxReasons = 1024
 	// andOthers ends a list that has reached its limit.
@@ -67,6 +67,21 @@ func Explain(tx *command.Tx, key schema.BillKey, more Explanation, corrected []b
 	}
 	h.explanation = h.explanation.and(more)
 	headers.Put(tx.Tx, h)
+}
+
+// ExplainImport names the records that were imported after the bill's month had closed.
+func (b *Bill) ExplainImport(records []bill.Record) {
+	b.Explain(Explanation{Reason: "usage was imported", Charges: true})
+	for _, r := range records {
+		id := []string{r.ID}
+		if len(b.explanation.IDs) >= maxLateIDs {
+			id = []string{andOthers}
+		}
+		b.Explain(Explanation{IDs: id})
+		if it := b.Find(b.KeyOf(&r)); it != nil {
+			it.recordIDs = addIDs(it.recordIDs, id, schema.MaxRecords)
+		}
+	}
 }
 
 func (e Explanation) and(more Explanation) Explanation {

@@ -3,6 +3,7 @@ package item
 import (
 	"cmp"
 	"math/big"
+	"slices"
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/tree"
@@ -67,6 +68,7 @@ func (s *settlement) explainPosting(p *posting.Posting, a *account) Explanation 
 			ownIDs = addIDs(ownIDs, change.item.recordIDs, schema.MaxRecords)
 		}
 	}
+	slices.SortStableFunc(ownIDs, func(x, y string) int { return schema.CompareBool(x == andOthers, y == andOthers) })
 	why := s.explanation
 	if len(ownIDs) > 0 && len(why.IDs) > 1 {
 		why.IDs = ownIDs
@@ -80,22 +82,28 @@ func (s *settlement) explainPosting(p *posting.Posting, a *account) Explanation 
 	case why.Reason != "":
 	case p.UsageMonth != s.Key.Month:
 		why = Explanation{Reason: ReasonLate, IDs: ownIDs}
-	case p.Kind == posting.Payment && posting.IsClosed(s.tx, p.UsageMonth):
+	case p.Kind == posting.Refund:
+		why.Reason = reasonReduced
+	case posting.IsClosed(s.tx, p.UsageMonth):
 		why.Reason = ReasonDebt
 	}
 	return why
 }
 
-// postWaivers records the changes of credits and write-offs for statements, and posts the write-offs.
+// postWaivers records the changes of credits and write-offs for statements, and posts them. A new credit
+// is posted by its command, as a refund or a cancelled debt.
 func (s *settlement) postWaivers() {
 	month, _ := calendar.Month(s.now)
 	for _, w := range s.waivers.Keys {
 		amount := s.waivers.Sums[w]
 		key := bill.WaiverKey{Bill: s.Key, Month: month, Kind: w.kind, Asset: w.asset, Reason: w.reason}
 		bill.Waiver{Key: key, Amount: amount}.Record(s.tx)
-		if w.kind == bill.WrittenOff {
-			p := s.NewPosting(posting.WriteOff, w.asset, amount)
-			p.UsageMonth, p.Reason = w.usageMonth, w.reason
+		p := s.NewPosting(posting.WriteOff, w.asset, amount)
+		p.UsageMonth, p.Reason = w.usageMonth, w.reason
+		if w.kind == bill.Credited {
+			p.Kind = posting.Credit
+		}
+		if p.Kind == posting.WriteOff || amount.Sign() < 0 {
 			s.cause.Post(s.tx, p)
 		}
 	}

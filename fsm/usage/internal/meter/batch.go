@@ -42,7 +42,8 @@ type Batch struct {
 	// timelines are read once.
 	timelines map[schema.ProjectPlanKey]funds.Timeline
 	counters  map[schema.BillKey]*item.Counter
-	// cause is set for an administrator's correction. corrected has its records, or late ones with gauges.
+	// cause is set for an administrator's correction. corrected has its records, late ones with gauges, or
+	// those that are imported into a closed month.
 	cause     *posting.Cause
 	corrected map[schema.ProjectPlanKey][]bill.Record
 	batchFormat4

@@ -125,7 +125,8 @@ func (batch *Batch) sealIntervals(s *bill.Series, version *plan.Version, r *bill
 }
 
 func (batch *Batch) noteCorrected(s *bill.Series, r *bill.Record) {
-	if batch.cause != nil || r.Backdated {
+	isImportedLate := batch.rewriteBills && r.BillMonth() < batch.open
+	if batch.cause != nil || r.Backdated || isImportedLate {
 		batch.corrected[s.PlanKey()] = append(batch.corrected[s.PlanKey()], *r)
 	}
 }
@@ -140,7 +141,7 @@ func (batch *Batch) chargeImported() {
 		b := settle.Open(batch.tx, &row)
 		b.ChargeImported()
 		if key.Month < batch.open {
-			b.Explain(item.Explanation{Reason: "usage was imported", Charges: true})
+			b.ExplainImport(batch.correctedOn(key))
 		}
 		b.Store(batch.tx)
 	}

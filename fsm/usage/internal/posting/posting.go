@@ -52,7 +52,7 @@ type Posting struct {
 	// had paid, if the refund went to another.
 	Account, InPlaceOf project.Paying
 	Asset              string
-	// Amount is negative for a refund, and for a write-off that is undone.
+	// Amount is negative for a refund, and for a write-off or a credit that is reversed.
 	Amount *big.Int
 	Kind   Kind
 	Reason string
