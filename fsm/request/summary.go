@@ -216,6 +216,9 @@ func phraseFor(m proto.Message) string {
 			return "transfer {amount} from {debit} to {shares}"
 		}
 	case *pb.CreditRequest:
+		if m.Amount == "" && m.DayUnixNanos != 0 {
+			return "credit {project} with all of a day's charges for {resource}"
+		}
 		if m.Amount == "" {
 			return "credit {project} with all of a month's charges for {resource}"
 		}

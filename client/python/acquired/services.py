@@ -7243,6 +7243,7 @@ class UsageService(Service):
         asset: str = "",
         reason: str = "",
         refund_to: str = "",
+        day_unix_nanos: int = 0,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CreditResponse:
@@ -7261,6 +7262,10 @@ class UsageService(Service):
 
         refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
         on the revenue account.
+
+        day_unix_nanos: A time in a day (UTC), or 0. Only the billed usage that ended on that day is
+        credited, and no jobs of acquired's own queues or prepaid storage. The month then defaults to that of
+        the day.
         """
         return self._call(m.CreditResponse, "usage/credit", {
             "project": project,
@@ -7271,6 +7276,7 @@ class UsageService(Service):
             "asset": asset,
             "reason": reason,
             "refund_to": refund_to,
+            "day_unix_nanos": day_unix_nanos,
         }, timeout, idempotency_key)
 
     def pay_debts(

@@ -8013,6 +8013,10 @@ class CreditRequest:
     """The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
     revenue account.
     """
+    day_unix_nanos: int = 0
+    """A time in a day (UTC), or 0. Only the billed usage that ended on that day is credited, and no jobs of
+    acquired's own queues or prepaid storage. The month then defaults to that of the day.
+    """
 
 
 @dc.dataclass
@@ -8202,7 +8206,7 @@ class Recharge:
     kind: str = ""
     """Only postings have this field and those below. "payment" and "refund" moved money. "write-off" and
     "credit" cancelled a debt, and have no account. "refund-owed" has not moved yet. Files have neither
-    "credit" nor "refund-owed".
+    "credit" nor "refund-owed". A negative "credit" was reversed, because its usage costs less.
     """
     usage_month: str = ""
     """The month of the usage, such as "2027-01". For a correction it can be earlier than the file's month."""

@@ -24,10 +24,14 @@ var (
 		Everyday: true,
 		Long: `credit first cancels what is due, and then refunds the accounts that paid, for bills, jobs and
 prepaid storage. Without an amount, it credits all that the project was charged for the resource in
-the month. It requires Admin on the resource. To refund one job, use "acquired job refund".`,
-		Example: "  acquired usage credit /project/physics 25.00 --resource /resource/vm --month 2027-01 --reason 'the outage of 12 January'",
+the month. It requires Admin on the resource. To refund one job, use "acquired job refund".
+
+The refund starts with the month's latest usage. With --day, it goes to the funds that paid for that
+day instead. Jobs of acquired's own queues and prepaid storage cannot be credited by day.`,
+		Example: "  acquired usage credit /project/physics 25.00 --resource /resource/vm --day 2027-01-12 --reason 'an outage'",
 		Flags: map[string]string{
 			"resource": "the resource of the charges", "plan": "only charges of this plan", "reason": "why, for the statement, the monthly file and the audit log",
+			"day":       "only usage that ended on this day, such as 2027-01-12 (UTC); --month then defaults to its month",
 			"asset":     "the asset of the amount, if the project was charged in several",
 			"refund-to": billchange.RefundToHelp,
 		},

@@ -327,16 +327,22 @@ func (d *drawer) writeOff() step {
 
 func (d *drawer) credit() step {
 	var s credit
+	var used hours
 	if p := pick(d, d.m.purchases...); p != nil && d.oneIn(3) {
-		s = credit{p.name(), p.of.asset, p.paid() / 3, d.refundTo()}
+		s = credit{Bill: p.name(), Asset: p.of.asset, Amount: p.paid() / 3, RefundTo: d.refundTo()}
+		used = p.lastUse
 	} else if b, it := d.item(func(it *item) bool { return it.cost > it.credited }); b != nil {
-		s = credit{b.name(), it.funds.asset, it.cost / 2, d.refundTo()}
+		s = credit{Bill: b.name(), Asset: it.funds.asset, Amount: it.cost / 2, RefundTo: d.refundTo()}
+		used = pick(d, it.time.last, it.time.last, it.time.first)
 	} else {
 		return nil
 	}
 	s.Amount = pick(d, 0, s.Amount, s.Amount, d.amount(80))
 	if s.Amount == 0 {
 		s.Asset = ""
+	}
+	if d.hasItems && d.oneIn(3) {
+		s.Day = used
 	}
 	return s
 }

@@ -238,6 +238,8 @@ type credit struct {
 	Asset    string
 	Amount   cents
 	RefundTo string
+	// Day is a time in the only day that is credited, or 0.
+	Day hours
 }
 
 // optional formats an amount that is left out if it is 0.
@@ -250,7 +252,7 @@ func optional(amount cents) string {
 
 func (s credit) apply(c *centre, _ *model) error {
 	return do(c, usage.Credit, &pb.CreditRequest{
-		Project: s.Bill.Project, Resource: s.Bill.Resource, MonthUnixNanos: s.Bill.Month.nanos(),
+		Project: s.Bill.Project, Resource: s.Bill.Resource, MonthUnixNanos: s.Bill.Month.nanos(), DayUnixNanos: s.Day.nanos(),
 		Asset: s.Asset, Amount: optional(s.Amount), Reason: "outage", RefundTo: c.pathOf(s.RefundTo),
 	})
 }
@@ -271,7 +273,7 @@ func (s credit) predict(m *model) bool {
 			}
 			wanted := cmp.Or(s.Amount, unlimited)
 			if b != nil {
-				given += m.creditBill(b, asset, wanted)
+				given += m.creditItems(b, filter(b.itemsIn(asset), s.isFor), wanted)
 			}
 			purchases := s.purchases(m, asset)
 			rest := min(wanted-given, total(purchases, (*purchase).paid))
@@ -285,18 +287,25 @@ func (s credit) predict(m *model) bool {
 	return owesNoMore && refunded && given > 0 && given >= s.Amount
 }
 
+func (s credit) isFor(it *item) bool {
+	return s.Day == 0 || it.time.last.midnight() == s.Day.midnight()
+}
+
 // purchases returns the jobs or prepaid terms that the credit can refund, oldest first.
 func (s credit) purchases(m *model, asset string) []*purchase {
+	if s.Day != 0 {
+		return nil
+	}
 	all := filter(m.purchases, func(p *purchase) bool { return p.name() == s.Bill && !p.project.removed && p.of.asset == asset })
 	return sorted(all, func(a, b *purchase) int {
 		return cmp.Or(cmp.Compare(a.lastUse, b.lastUse), cmp.Compare(a.of.name, b.of.name))
 	})
 }
 
-// creditBill credits up to an amount, first of debts and then of payments. It returns how much that was.
-func (m *model) creditBill(b *bill, asset string, amount cents) (given cents) {
+// creditItems credits up to an amount, first of debts and then of payments. It returns how much that was.
+func (m *model) creditItems(b *bill, items []*item, amount cents) (given cents) {
 	for _, creditable := range []func(*item) cents{(*item).due, (*item).paid} {
-		for _, it := range reversed(b.itemsIn(asset)) {
+		for _, it := range reversed(items) {
 			part := min(amount-given, creditable(it))
 			m.addCredit(b, it, part)
 			given += part

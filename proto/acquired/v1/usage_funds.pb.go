@@ -39,7 +39,10 @@ type CreditRequest struct {
 	Reason string `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
 	// revenue account.
-	RefundTo      string `protobuf:"bytes,8,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
+	RefundTo string `protobuf:"bytes,8,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
+	// A time in a day (UTC), or 0. Only the billed usage that ended on that day is credited, and no jobs
+	// of acquired's own queues or prepaid storage. The month then defaults to that of the day.
+	DayUnixNanos  int64 `protobuf:"varint,9,opt,name=day_unix_nanos,json=dayUnixNanos,proto3" json:"day_unix_nanos,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -128,6 +131,13 @@ func (x *CreditRequest) GetRefundTo() string {
 		return x.RefundTo
 	}
 	return ""
+}
+
+func (x *CreditRequest) GetDayUnixNanos() int64 {
+	if x != nil {
+		return x.DayUnixNanos
+	}
+	return 0
 }
 
 type CreditResponse struct {
@@ -1192,7 +1202,7 @@ type Recharge struct {
 	Allocation string `protobuf:"bytes,7,opt,name=allocation,proto3" json:"allocation,omitempty"`
 	// Only postings have this field and those below. "payment" and "refund" moved money. "write-off" and
 	// "credit" cancelled a debt, and have no account. "refund-owed" has not moved yet. Files have
-	// neither "credit" nor "refund-owed".
+	// neither "credit" nor "refund-owed". A negative "credit" was reversed, because its usage costs less.
 	Kind string `protobuf:"bytes,8,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The month of the usage, such as "2027-01". For a correction it can be earlier than the file's month.
 	UsageMonth string `protobuf:"bytes,9,opt,name=usage_month,json=usageMonth,proto3" json:"usage_month,omitempty"`
@@ -1495,7 +1505,7 @@ var File_acquired_v1_usage_funds_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"\n" +
-	"\x1dacquired/v1/usage_funds.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"\xe6\x01\n" +
+	"\x1dacquired/v1/usage_funds.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"\x8c\x02\n" +
 	"\rCreditRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
@@ -1504,7 +1514,8 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"\x06amount\x18\x05 \x01(\tR\x06amount\x12\x14\n" +
 	"\x05asset\x18\x06 \x01(\tR\x05asset\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12\x1b\n" +
-	"\trefund_to\x18\b \x01(\tR\brefundTo\"\x90\x01\n" +
+	"\trefund_to\x18\b \x01(\tR\brefundTo\x12$\n" +
+	"\x0eday_unix_nanos\x18\t \x01(\x03R\fdayUnixNanos\"\x90\x01\n" +
 	"\x0eCreditResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12/\n" +
 	"\acredits\x18\x02 \x03(\v2\x15.acquired.v1.CreditedR\acredits\x127\n" +

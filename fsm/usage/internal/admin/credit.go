@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math/big"
 	"slices"
+	"strings"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
@@ -29,6 +30,9 @@ func mayCredit(_ kv.Reader, req *pb.CreditRequest) ([]command.Need, error) {
 	if err = cmp.Or(err, schema.CheckMonth(req.MonthUnixNanos), schema.CheckLabel("reason", req.Reason, 1)); err != nil {
 		return nil, err
 	}
+	if req.DayUnixNanos < 0 {
+		return nil, fault.Invalid.New("the day is before 1970")
+	}
 	if req.Amount != "" {
 		if err := money.Check(req.Amount); err != nil {
 			return nil, err
@@ -38,8 +42,19 @@ func mayCredit(_ kv.Reader, req *pb.CreditRequest) ([]command.Need, error) {
 }
 
 func noteCredit(req *pb.CreditRequest) *command.Note {
-	what := "credit " + req.Project + " for " + req.Resource + " in " + schema.DescribeMonth(req.MonthUnixNanos) + ": " + req.Reason
+	period := creditedPeriod(req, schema.DescribeMonth(req.MonthUnixNanos))
+	what := "credit " + req.Project + " for " + req.Resource + " " + period + ": " + req.Reason
 	return schema.NoteAbout(what, req.Resource, req.Project)
+}
+
+// creditedPeriod returns a phrase such as "in 2027-01" or "on 2027-01-12 (billed in 2027-01)".
+func creditedPeriod(req *pb.CreditRequest, month string) string {
+	if req.DayUnixNanos == 0 {
+		return "in " + month
+	}
+	date, _, _ := strings.Cut(calendar.Format(req.DayUnixNanos), "T")
+	billedIn := cmp.Or(req.MonthUnixNanos, req.DayUnixNanos)
+	return "on " + date + " (billed in " + schema.MonthName(billedIn) + ")"
 }
 
 // crediting has the charges that a credit can draw on, and what it has given.
@@ -50,15 +65,17 @@ type crediting struct {
 	rows     []bill.Bill
 	captures []funds.Capture
 	given    schema.Tally[fundedBy]
+	// day is a time in the only day that is credited, or 0.
+	day int64
 }
 
 func credit(tx *command.Tx, req *pb.CreditRequest) (*pb.CreditResponse, error) {
-	month, _ := calendar.Month(cmp.Or(req.MonthUnixNanos, tx.Time))
+	month, _ := calendar.Month(cmp.Or(req.MonthUnixNanos, req.DayUnixNanos, tx.Time))
 	cause, err := posting.NewCause(tx, req.Reason, req.RefundTo)
 	if err != nil {
 		return nil, err
 	}
-	c := &crediting{tx: tx, cause: cause, month: month}
+	c := &crediting{tx: tx, cause: cause, month: month, day: req.DayUnixNanos}
 	if err := c.findCharges(req); err != nil {
 		return nil, err
 	}
@@ -87,6 +104,9 @@ func (c *crediting) findCharges(req *pb.CreditRequest) error {
 	}
 	for _, born := range bill.ProjectsAt(c.tx, req.Project) {
 		c.rows = append(c.rows, bill.InMonth(c.tx, born, resource.Born, req.Plan, c.month)...)
+		if c.day != 0 { // captures are not divided by day
+			continue
+		}
 		for one := range funds.CapturesIn(c.tx, born, c.month) {
 			if one.Resource == resource.Born && (req.Plan == "" || req.Plan == one.Purpose.Plan) {
 				c.captures = append(c.captures, one)
@@ -103,12 +123,13 @@ func (c *crediting) amountsFor(req *pb.CreditRequest, all []bill.Debt) ([]bill.D
 		all = bill.AddDebt(all, bill.Debt{Asset: one.Asset, Scale: one.Scale, Amount: one.Paid().Big()})
 	}
 	all = slices.DeleteFunc(all, func(d bill.Debt) bool { return req.Asset != "" && d.Asset != req.Asset })
+	period := creditedPeriod(req, schema.MonthName(c.month))
 	switch {
 	case len(all) == 0 && req.Asset != "":
-		return nil, fault.NotFound.New("%s has no charges in %s for %s in %s that can be credited",
-			req.Project, fault.Quote(req.Asset), req.Resource, schema.MonthName(c.month))
+		return nil, fault.NotFound.New("%s has no charges in %s for %s %s that can be credited",
+			req.Project, fault.Quote(req.Asset), req.Resource, period)
 	case len(all) == 0:
-		return nil, fault.NotFound.New("%s has no charges for %s in %s that can be credited", req.Project, req.Resource, schema.MonthName(c.month))
+		return nil, fault.NotFound.New("%s has no charges for %s %s that can be credited", req.Project, req.Resource, period)
 	case req.Amount == "":
 		return all, nil
 	case len(all) > 1:
@@ -121,8 +142,8 @@ func (c *crediting) amountsFor(req *pb.CreditRequest, all []bill.Debt) ([]bill.D
 	case amount.IsZero():
 		return nil, fault.Invalid.New("the amount must be more than 0")
 	case amount.Big().Cmp(all[0].Amount) > 0:
-		return nil, fault.Insufficient.New("cannot credit %s %s: only %s of what %s was charged for %s in %s is paid or due",
-			amount.Format(all[0].Scale), all[0].Asset, all[0].String(), req.Project, req.Resource, schema.MonthName(c.month))
+		return nil, fault.Insufficient.New("cannot credit %s %s: only %s of what %s was charged for %s %s is paid or due",
+			amount.Format(all[0].Scale), all[0].Asset, all[0].String(), req.Project, req.Resource, period)
 	}
 	all[0].Amount = amount.Big()
 	return all, nil

@@ -26,7 +26,7 @@ func (c *crediting) giveOnItems(req *pb.CreditRequest) error {
 		b := settle.Open(c.tx, &row)
 		b.Trim()
 		opened = append(opened, b)
-		for _, d := range b.SumByAsset(func(it *item.Item) *big.Int { return schema.Add(it.Paid(), it.Due()) }) {
+		for _, d := range b.SumByAsset(c.creditable) {
 			paidOrDue = bill.AddDebt(paidOrDue, d)
 		}
 	}
@@ -51,12 +51,22 @@ func (c *crediting) giveOnItems(req *pb.CreditRequest) error {
 	return nil
 }
 
+// creditable returns how much of an item the credit may cover.
+func (c *crediting) creditable(it *item.Item) *big.Int {
+	if c.day != 0 && !it.EndsOn(c.day) {
+		return new(big.Int)
+	}
+	return schema.Add(it.Paid(), it.Due())
+}
+
 // coverItems cancels debts and then replaces payments, and returns what is left of the amount.
 func (c *crediting) coverItems(bills []*item.Bill, d bill.Debt) (rest *big.Int) {
 	var newestFirst []billItem
 	for _, b := range bills {
 		for _, it := range slices.Backward(b.ItemsIn(d.Asset)) {
-			newestFirst = append(newestFirst, billItem{it, b})
+			if c.creditable(it).Sign() > 0 {
+				newestFirst = append(newestFirst, billItem{it, b})
+			}
 		}
 	}
 	slices.SortStableFunc(newestFirst, func(a, b billItem) int { return cmp.Compare(b.Key.LastDay, a.Key.LastDay) })

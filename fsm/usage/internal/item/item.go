@@ -137,6 +137,11 @@ func (it *Item) UsageMonth() int64 {
 	return month
 }
 
+// EndsOn reports whether all of the item's usage ended on the day of a time.
+func (it *Item) EndsOn(day int64) bool {
+	return it.Key.Kind != Undivided && it.Key.LastDay == dayOf(day)
+}
+
 func isEqual(a, b *big.Int) bool { return a == b || schema.OrZero(a).Cmp(schema.OrZero(b)) == 0 }
 
 func (it *Item) hasPaymentsOf(other *Item) bool {
