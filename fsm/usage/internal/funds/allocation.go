@@ -1,7 +1,6 @@
 package funds
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 
@@ -13,6 +12,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -137,9 +137,11 @@ func (a *Allocation) Transfer(tx *command.Tx, what string, from, to project.Payi
 }
 
 // Update passes on the remainder of an ended allocation, sends the notifications of an active one,
-// and stores it. Every change to an allocation or its account ends with it. It returns the account
-// that now has the whole remainder, or "" if that has not moved.
-func (a *Allocation) Update(tx *command.Tx) (passedTo path.Path) {
+// and stores it. Every change to an allocation or its account ends with it.
+func (a *Allocation) Update(tx *command.Tx) { a.UpdateFor(tx, nil) }
+
+// UpdateFor is Update after a refund. It tells the cause, which may be nil, where the remainder went.
+func (a *Allocation) UpdateFor(tx *command.Tx, cause *posting.Cause) {
 	next := a.End
 	archived := a.IsArchived(tx)
 	if tx.Time >= a.End {
@@ -149,7 +151,7 @@ func (a *Allocation) Update(tx *command.Tx) (passedTo path.Path) {
 		if !archived {
 			a.announceEnd(tx)
 		}
-		passedTo, next = a.passRemainder(tx)
+		next = a.passRemainder(tx, cause)
 	} else if !archived {
 		a.fetchMissing(tx)
 		in, used := a.Balance(tx, tx.Time)
@@ -171,47 +173,42 @@ func (a *Allocation) Update(tx *command.Tx) (passedTo path.Path) {
 	}
 	a.Due = next
 	a.Store(tx)
-	return passedTo
 }
 
-// UpdateAllocationOf is [Allocation.Update] for the allocation that owns an account, if there is one.
-func UpdateAllocationOf(tx *command.Tx, account project.Paying) (passedTo path.Path) {
+// UpdateAllocationOf updates the allocation that owns an account, if there is one.
+func UpdateAllocationOf(tx *command.Tx, account project.Paying) {
 	if a, ok := AllocationOfAccount(tx, account.ID); ok {
-		return a.Update(tx)
+		a.Update(tx)
 	}
-	return ""
 }
 
-// passRemainder returns or carries over what is not reserved. It returns the account that got all of
-// that, or else when to try again, or 0.
-func (a *Allocation) passRemainder(tx *command.Tx) (to path.Path, retry int64) {
+// passRemainder returns or carries over what is not reserved, and returns when to try again, or 0.
+func (a *Allocation) passRemainder(tx *command.Tx, cause *posting.Cause) (retry int64) {
 	rest := AmountsOf(tx, a.Account, tx.Time).Free
 	if rest.IsZero() || a.KeepsRemainder {
-		return "", 0
+		return 0
 	}
 	var moved money.Amount
+	to := a.Source
 	waitsUntil := max(a.End+LateWindow, a.WaitsUntil)
 	if a.CarryOver && !a.Cancelled && tx.Time < waitsUntil && a.Project.Find(tx) != nil {
 		next, ok := a.findSuccessor(tx)
 		if !ok {
-			return "", waitsUntil
+			return waitsUntil
 		}
 		moved = a.Transfer(tx, "Carried over from", a.Account, next.Account, rest)
 		a.Successor, a.CarriedOut, next.CarriedIn = next.ID, schema.AddAmounts(a.CarriedOut, moved), schema.AddAmounts(next.CarriedIn, moved)
-		further := next.Update(tx)
-		to = cmp.Or(further, next.Account.Path)
+		next.UpdateFor(tx, cause)
+		to = next.Account
 	} else {
 		moved = a.Transfer(tx, "Remainder of", a.Account, a.Source, rest)
 		a.Returned = schema.AddAmounts(a.Returned, moved)
-		to = a.Source.Path
 	}
-	switch {
-	case moved == rest:
-		return to, 0
-	case IsOpen(tx, a.Source): // an account is frozen, or has a ceiling
-		return "", tx.Time + schema.Hour
+	cause.NotePassedOn(a.Account, to, moved == rest)
+	if moved != rest && IsOpen(tx, a.Source) { // an account is frozen, or has a ceiling
+		return tx.Time + schema.Hour
 	}
-	return "", 0
+	return 0
 }
 
 // findSuccessor returns the successor, or the renewal that is to become it.

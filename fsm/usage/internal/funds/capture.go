@@ -158,8 +158,9 @@ func (c *Capture) Refund(tx *command.Tx, amount money.Amount, cause *posting.Cau
 		if p.Of.Find(tx) != nil {
 			BudgetAt(p.Of.Path, p.Month, c.Asset).UnspendFrom(tx, p.Account, part)
 		}
-		passedTo := UpdateAllocationOf(tx, p.Account)
-		cause.NotePassedOn(p.Account, passedTo)
+		if a, ok := AllocationOfAccount(tx, p.Account.ID); ok {
+			a.UpdateFor(tx, cause)
+		}
 		if c.Purpose.Project.Born != 0 {
 			ledger.Expense{Purpose: c.Purpose, Account: to.Path, Asset: c.Asset, Refund: true, Amount: part, Reason: cause.Reason}.Record(tx)
 		}

@@ -206,6 +206,5 @@ func (s *settlement) updateAllocation(of *account) {
 	for _, change := range of.changes {
 		a.Backdate(change.item.Time, change.amount)
 	}
-	passedTo := a.Update(s.tx)
-	s.cause.NotePassedOn(of.Paying, passedTo)
+	a.UpdateFor(s.tx, s.cause)
 }

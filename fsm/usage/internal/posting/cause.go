@@ -22,7 +22,7 @@ type Cause struct {
 	made      []Posting
 	positions map[Key]int
 	// passedTo has the account that got the remainder of each ended allocation.
-	passedTo map[project.Paying]path.Path
+	passedTo map[project.Paying]project.Paying
 }
 
 // NewCause returns the cause of a command. refundTo is empty, or the path of an account that the caller
@@ -85,15 +85,31 @@ func (c *Cause) remember(p Posting) {
 	c.made[i].Amount = schema.Add(c.made[i].Amount, amount)
 }
 
-// NotePassedOn lets the response say where the refunds of an ended allocation went. to is "" if they stayed.
-func (c *Cause) NotePassedOn(allocation project.Paying, to path.Path) {
-	if c == nil || to == "" {
+// NotePassedOn lets the response say where the refunds of an ended allocation went, if they left in full.
+func (c *Cause) NotePassedOn(allocation, to project.Paying, inFull bool) {
+	if c == nil {
+		return
+	}
+	if !inFull {
+		delete(c.passedTo, allocation)
 		return
 	}
 	if c.passedTo == nil {
-		c.passedTo = make(map[project.Paying]path.Path)
+		c.passedTo = make(map[project.Paying]project.Paying)
 	}
 	c.passedTo[allocation] = to
+}
+
+// finalRecipient follows a refund through the renewals that have also ended. It returns "" if the refund stayed.
+func (c *Cause) finalRecipient(refunded project.Paying) (last path.Path) {
+	for range len(c.passedTo) {
+		next, ok := c.passedTo[refunded]
+		if !ok {
+			break
+		}
+		refunded, last = next, next.Path
+	}
+	return last
 }
 
 // Describe returns the postings for the command's response.
@@ -108,7 +124,7 @@ func (c *Cause) Describe(tx *command.Tx) (rows []*pb.Recharge) {
 		}
 		row := p.Describe(told)
 		if p.Kind == Refund {
-			row.PassedTo = told.Of(c.passedTo[p.Account])
+			row.PassedTo = told.Of(c.finalRecipient(p.Account))
 		}
 		rows = append(rows, row)
 	}
