@@ -19,6 +19,16 @@ func TestImportIntoAClosedMonthNamesEachGrantsJobs(t *testing.T) {
 	e.verify()
 }
 
+func TestVoidBeforeAnImportIsSettledNamesItsOwnJob(t *testing.T) {
+	t.Parallel()
+	e := withGrants(t, 5)
+	e.paysFrom("03-15", grantB)
+	e.spend(10, "03-05", "id=wrong")
+	e.at("2026-04-10T00:00:00Z")
+	e.load(true, "store 2026-03-06T10:00:00Z calls=20000 id=first", "store 2026-03-20T10:00:00Z calls=40000 id=second")
+	wantPostedJobs(t, e.void(store, "wrong").Postings, "/account/a -9.00 2026-03 [wrong first], /account/b 2.00 2026-03 [second]")
+}
+
 func TestLargeImportNamesItsFirstJobs(t *testing.T) {
 	t.Parallel()
 	e := withGrants(t, 5)

@@ -21,19 +21,22 @@ type Explanation struct {
 }
 
 const (
-	// maxLateIDs is how many late records an item names, and how many imported ones a bill does. maxReasons
-	// is how long the reasons of the corrections between two settlements are together, in bytes.
+	// maxLateIDs is how many late records an item names, and maxReasons how long the reasons of the
+	// corrections between two settlements are together, in bytes.
 	maxLateIDs = 100
 	maxReasons = 1024
+	// maxImportedIDs is how many imported records a bill names for each set of funds.
+	maxImportedIDs = 100
 	// andOthers ends a list that has reached its limit.
 	andOthers = "and others"
 
 	// ReasonLate explains a record that arrived after its month had closed.
 	ReasonLate = "usage was reported late"
 	// ReasonDebt explains a payment that was made by hand, or after its month had closed.
-	ReasonDebt    = "a debt was paid"
-	reasonReduced = "the charge was reduced"
-	reasonRemoved = "the project was removed"
+	ReasonDebt     = "a debt was paid"
+	reasonReduced  = "the charge was reduced"
+	reasonImported = "usage was imported"
+	reasonRemoved  = "the project was removed"
 )
 
 func (e *Explanation) fields(f kv.Fields) kv.Fields {
@@ -49,12 +52,13 @@ func (b *Bill) Explain(more Explanation) { b.explanation = b.explanation.and(mor
 // are several, their items name them too, so that each account's posting can name its own.
 func Explain(tx *command.Tx, key schema.BillKey, more Explanation, corrected []bill.Record) {
 	h := HeaderOf(tx, key)
+	areSeveral := len(corrected) > 1 || h.explanation.hasImport()
 	var keys []Key
 	ids := make(map[Key][]string)
 	for _, r := range corrected {
 		more.IDs = append(more.IDs, r.ID)
 		k := h.KeyOf(&r)
-		if ids[k] == nil && len(corrected) > 1 {
+		if ids[k] == nil && areSeveral {
 			keys = append(keys, k)
 		}
 		ids[k] = append(ids[k], r.ID)
@@ -69,20 +73,28 @@ func Explain(tx *command.Tx, key schema.BillKey, more Explanation, corrected []b
 	headers.Put(tx.Tx, h)
 }
 
-// ExplainImport names the records that were imported after the bill's month had closed.
+// ExplainImport makes the items name the records that were imported after the bill's month had closed.
 func (b *Bill) ExplainImport(records []bill.Record) {
-	b.Explain(Explanation{Reason: "usage was imported", Charges: true})
+	b.Explain(Explanation{Reason: reasonImported, Charges: true})
+	named := make([]int, len(b.Funds))
+	for _, it := range b.Items {
+		named[it.Funds] += len(it.recordIDs)
+	}
 	for _, r := range records {
-		id := []string{r.ID}
-		if len(b.explanation.IDs) >= maxLateIDs {
-			id = []string{andOthers}
+		it := b.Find(b.KeyOf(&r))
+		if it == nil { // it has only gauges
+			continue
 		}
-		b.Explain(Explanation{IDs: id})
-		if it := b.Find(b.KeyOf(&r)); it != nil {
-			it.recordIDs = addIDs(it.recordIDs, id, schema.MaxRecords)
+		id := r.ID
+		if named[it.Funds] >= maxImportedIDs {
+			id = andOthers
 		}
+		it.recordIDs = addIDs(it.recordIDs, []string{id}, schema.MaxRecords)
+		named[it.Funds]++
 	}
 }
+
+func (e Explanation) hasImport() bool { return strings.Contains(e.Reason, reasonImported) }
 
 func (e Explanation) and(more Explanation) Explanation {
 	switch {

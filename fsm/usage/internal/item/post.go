@@ -70,7 +70,7 @@ func (s *settlement) explainPosting(p *posting.Posting, a *account) Explanation 
 	}
 	slices.SortStableFunc(ownIDs, func(x, y string) int { return schema.CompareBool(x == andOthers, y == andOthers) })
 	why := s.explanation
-	if len(ownIDs) > 0 && len(why.IDs) > 1 {
+	if len(ownIDs) > 0 && (len(why.IDs) > 1 || why.hasImport()) {
 		why.IDs = ownIDs
 	}
 	if p.Kind == posting.Refund {
