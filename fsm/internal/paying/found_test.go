@@ -341,6 +341,16 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 			use{ID: "positive", Project: lab, Resource: calls, Quantity: 5},
 			correctPrice{Resource: calls, Metric: "amount", Asset: "USD", Month: march, Price: 912},
 		},
+		"an empty share takes no money back from a renewal": {
+			setPayer{Project: lab, Accounts: []string{"usd-c", "usd-b"}, Shares: []cents{50, 50}, Budget: unlimited},
+			drain{Account: "usd-c"},
+			grant{ID: "first", Project: lab, Asset: "USD", Amount: 20 * dollar, Start: april, End: april + day, CarryOver: true},
+			grant{ID: "renewal", Project: lab, Asset: "USD", Amount: 10 * dollar, Start: march, End: may, Renews: "first/0"},
+			wait{31 * day},
+			wait{day},
+			wait{7 * day},
+			use{ID: "late", Project: lab, Resource: calls, Ago: 30 * day, Quantity: 37},
+		},
 		"an ended renewal that was frozen pays for late usage and returns the rest": {
 			grant{ID: "first", Project: solo, Asset: "USD", Amount: 80 * dollar, Start: march, End: april, CarryOver: true},
 			wait{31 * day},

@@ -283,7 +283,7 @@ func (s *settlement) payInTurn(it *item, from source) {
 	}
 	for i, a := range from.accounts() {
 		s.payCommitted(it, from, i, it.due())
-		hasMoney := a.free() > 0 || s.bill.released[a] > 0 || from.allocation != nil
+		hasMoney := a.free() > 0 || s.bill.released[a] > 0 || from.allocation != nil || s.isTrial
 		if it.due() > 0 && hasMoney {
 			s.payFree(it, from, i, min(it.due(), s.budgetLeft(from.payer, s.bill)))
 		}

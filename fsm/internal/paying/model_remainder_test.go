@@ -60,13 +60,16 @@ func (it *item) clone() *item {
 	return &clone
 }
 
-// mostFrom returns what an account can pay in a trial.
+// mostFrom returns what an account can pay in a trial, which assumes that payers have the money.
 func (s *settlement) mostFrom(from *account) cents {
+	a := s.allocationOf(from)
+	if a == nil {
+		return unlimited
+	}
 	if amount, ok := s.takenBack[from]; ok || !from.isOpen() {
 		return amount
 	}
-	a := s.allocationOf(from)
-	if a == nil || s.now < a.end || s.now >= a.waitsUntil() {
+	if s.now < a.end || s.now >= a.waitsUntil() {
 		return from.free()
 	}
 	return from.free() + a.returned + a.carriedOut + total(a.gaveBack, func(g *gift) cents { return g.amount })
