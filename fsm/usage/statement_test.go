@@ -136,6 +136,36 @@ func TestStatementsAgreeWithTheLedger(t *testing.T) {
 	}
 }
 
+func TestImportIntoACorrectedMonthKeepsItsPerson(t *testing.T) {
+	t.Parallel()
+	e := funded(t)
+	e.at("2026-03-20T00:00:00Z")
+	ofAda := func(texts ...string) (records []*pb.UsageRecord) {
+		for _, text := range texts {
+			r := e.record(text)
+			r.Consumer = "ada"
+			records = append(records, r)
+		}
+		return records
+	}
+	onTime := ofAda("store 2026-03-05T10:00:00Z calls=200000", "store 2026-03-06T10:00:00Z calls=400000 id=wrong")
+	fsmtest.Must(e.cloud, usage.Submit, &pb.SubmitUsageRequest{Records: onTime})
+	e.at("2026-04-10T00:00:00Z")
+	e.void(store, "wrong")
+	for _, late := range [][]*pb.UsageRecord{
+		ofAda("store 2026-03-07T10:00:00Z calls=20000", "store 2026-03-08T10:00:00Z calls=40000"),
+		ofAda("store 2026-03-09T10:00:00Z calls=80000"),
+	} {
+		fsmtest.Must(e.Operator, usage.Import, &pb.ImportUsageRequest{Records: late, Charge: true})
+	}
+	var shares []string
+	for _, p := range e.statementIn(e.Operator, "2026-03").ByPerson {
+		shares = append(shares, p.Name+" "+p.Amount)
+	}
+	wantText(t, "the persons", strings.Join(shares, ", "), "ada 37.00")
+	e.verify()
+}
+
 func TestStatementByPersonAndItsReaders(t *testing.T) {
 	t.Parallel()
 	e := funded(t)

@@ -66,6 +66,7 @@ type Batch struct {
 	kept       bill.ResourceMonth
 	usedMonths map[uint64]map[int64]bool
 	Stale      []StaleTotal
+	rewritten  []rewrittenSeries
 }
 
 // NewBatch returns an empty batch.

@@ -1,9 +1,12 @@
 package meter
 
 import (
+	"slices"
+
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/daily"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
@@ -38,19 +41,62 @@ var closedSeries = kv.NewTable(&schema.Tables, "usage/closed_series", (*seriesMo
 
 // saveClosed must be called before a series changes in a month.
 func (batch *Batch) saveClosed(s *bill.Series, month int64) {
+	if batch.tx.Format < 3 || month >= batch.open || s.Consumer == "" || plan.IsUncharged(s.Plan) {
+		return
+	}
 	key := seriesMonthKey{s.ID, month}
-	if batch.tx.Format >= 3 && month < batch.open && s.Consumer != "" && !batch.rewriteBills && !plan.IsUncharged(s.Plan) && closedSeries.Ref(batch.tx, key) == nil {
+	if batch.rewriteBills {
+		batch.noteRewritten(s, key)
+		return
+	}
+	if closedSeries.Ref(batch.tx, key) == nil {
 		closedSeries.Put(batch.tx.Tx, seriesMonth{key, QuantitiesOf(batch.tx, s, month, batch.Versions(s.Resource, s.Plan), batch.tx.Time)})
 		daily.AddException(batch.tx, s, month)
 	}
 }
 
+// rewrittenSeries has the counted quantities of a saved series, as they were before an import.
+type rewrittenSeries struct {
+	series *bill.Series
+	before seriesMonth
+}
+
+// noteRewritten prepares for updateClosed.
+func (batch *Batch) noteRewritten(s *bill.Series, key seriesMonthKey) {
+	isNoted := func(one rewrittenSeries) bool { return one.before.key == key }
+	if batch.tx.Format < item.Format || slices.ContainsFunc(batch.rewritten, isNoted) || closedSeries.Ref(batch.tx, key) == nil {
+		return
+	}
+	before := countedQuantities(batch.tx, s, key, batch.Versions(s.Resource, s.Plan), batch.tx.Time)
+	batch.rewritten = append(batch.rewritten, rewrittenSeries{s, seriesMonth{key, before}})
+}
+
+// updateClosed adds an import to the saved quantities. Unlike a correction, it changes the closed bill itself.
+func (batch *Batch) updateClosed() {
+	for _, one := range batch.rewritten {
+		s, key := one.series, one.before.key
+		saved := item.Quantities(closedSeries.Ref(batch.tx, key).quantities)
+		for _, q := range countedQuantities(batch.tx, s, key, batch.Versions(s.Resource, s.Plan), batch.tx.Time) {
+			saved.Add(q.LineID, q.Quantity)
+		}
+		for _, q := range one.before.quantities {
+			saved.Add(q.LineID, schema.Sub(nil, q.Quantity))
+		}
+		closedSeries.Put(batch.tx.Tx, seriesMonth{key, saved})
+	}
+}
+
 // QuantitiesOf returns what a series adds to the bill of a month, without corrections.
-func QuantitiesOf(r kv.Reader, s *bill.Series, month int64, versions plan.Versions, now int64) (list []bill.LineQuantity) {
+func QuantitiesOf(r kv.Reader, s *bill.Series, month int64, versions plan.Versions, now int64) []bill.LineQuantity {
 	key := seriesMonthKey{s.ID, month}
 	if saved, ok := closedSeries.Get(r, key); ok {
 		return saved.quantities
 	}
+	return countedQuantities(r, s, key, versions, now)
+}
+
+// countedQuantities is QuantitiesOf with the corrections.
+func countedQuantities(r kv.Reader, s *bill.Series, key seriesMonthKey, versions plan.Versions, now int64) (list []bill.LineQuantity) {
 	for t := range bill.Totals.Between(r, bill.TotalKey{Series: key.series, Month: key.month}, bill.TotalKey{Series: key.series, Month: key.month + 1}) {
 		if t.Key.Late == 0 {
 			_, m := versions.Revision(t.Key.Metric, t.Key.Revision)

@@ -146,6 +146,9 @@ func (batch *Batch) apply(s *bill.Series, version *plan.Version, r *bill.Record)
 		batch.applyFormat4(s, version, r)
 		return
 	}
+	if batch.rewriteBills {
+		batch.saveClosed(s, r.BillMonth())
+	}
 	r.Item = 1 // which also tells a record without an item from those of earlier formats
 	if batch.hasItems(s) && !r.Paid {
 		batch.joinItems(s, version, r)

@@ -65,6 +65,7 @@ func importRecords(tx *command.Tx, req *pb.ImportUsageRequest) (*pb.SubmitUsageR
 		batch.chargeImportedFormat4()
 	default:
 		batch.chargeImported()
+		batch.updateClosed()
 	}
 	return res, nil
 }
