@@ -31,3 +31,15 @@ func TestCreditForADayRefundsThatDaysGrant(t *testing.T) {
 	e.wantFile("2026-04", "open: 2026-03 refund a -40.00 outage, 2026-03 refund b -100.00 a mistake wrong")
 	e.verify()
 }
+
+func TestCreditWhoseRefundPaysADebtSaysSo(t *testing.T) {
+	t.Parallel()
+	e := withGrants(t, 5)
+	e.pays(physics, "100", grantA)
+	e.spend(100, "03-05")
+	e.spend(30, "03-15")
+	req := marchCredit("40", "")
+	req.DayUnixNanos = midnight("03-05")
+	res := fsmtest.Must(e.Operator, usage.Credit, req)
+	wantText(t, "the postings", describePostings(res.Postings), "2026-03 credit 30.00 outage, 2026-03 refund a -10.00 outage")
+}

@@ -8206,7 +8206,7 @@ class Recharge:
     kind: str = ""
     """Only postings have this field and those below. "payment" and "refund" moved money. "write-off" and
     "credit" cancelled a debt, and have no account. "refund-owed" has not moved yet. Files have neither
-    "credit" nor "refund-owed". A negative "credit" was reversed, because its usage costs less.
+    "credit" nor "refund-owed". A negative "credit" was reversed, because the cost of its usage changed.
     """
     usage_month: str = ""
     """The month of the usage, such as "2027-01". For a correction it can be earlier than the file's month."""

@@ -24,10 +24,12 @@ var (
 		Everyday: true,
 		Long: `credit first cancels what is due, and then refunds the accounts that paid, for bills, jobs and
 prepaid storage. Without an amount, it credits all that the project was charged for the resource in
-the month. It requires Admin on the resource. To refund one job, use "acquired job refund".
+the month. It requires Admin on the resource. To refund one job, use "acquired slurm refund" or
+"acquired job refund".
 
-The refund starts with the month's latest usage. With --day, it goes to the funds that paid for that
-day instead. Jobs of acquired's own queues and prepaid storage cannot be credited by day.`,
+The credit starts with the month's latest usage. With --day, it reduces only the usage that ended on
+that day; a record that ends at midnight belongs to the day that begins then. Jobs of acquired's own
+queues and prepaid storage cannot be credited by day.`,
 		Example: "  acquired usage credit /project/physics 25.00 --resource /resource/vm --day 2027-01-12 --reason 'an outage'",
 		Flags: map[string]string{
 			"resource": "the resource of the charges", "plan": "only charges of this plan", "reason": "why, for the statement, the monthly file and the audit log",

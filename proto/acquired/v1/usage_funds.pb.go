@@ -1202,7 +1202,7 @@ type Recharge struct {
 	Allocation string `protobuf:"bytes,7,opt,name=allocation,proto3" json:"allocation,omitempty"`
 	// Only postings have this field and those below. "payment" and "refund" moved money. "write-off" and
 	// "credit" cancelled a debt, and have no account. "refund-owed" has not moved yet. Files have
-	// neither "credit" nor "refund-owed". A negative "credit" was reversed, because its usage costs less.
+	// neither "credit" nor "refund-owed". A negative "credit" was reversed, because the cost of its usage changed.
 	Kind string `protobuf:"bytes,8,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The month of the usage, such as "2027-01". For a correction it can be earlier than the file's month.
 	UsageMonth string `protobuf:"bytes,9,opt,name=usage_month,json=usageMonth,proto3" json:"usage_month,omitempty"`

@@ -20,6 +20,8 @@ type movement struct {
 	scale                                     int
 	// project and reason are empty unless the line shows them.
 	project, reason string
+	// isNegative keeps a reversal apart from a new credit or write-off.
+	isNegative bool
 }
 
 // PrintPostings says what a command has really moved, with a line for each account and kind. The lines
@@ -31,7 +33,8 @@ func PrintPostings(w io.Writer, postings []*pb.Recharge) {
 	for _, p := range postings {
 		_, fraction, _ := strings.Cut(p.Amount, ".")
 		m := movement{kind: p.Kind, account: p.Account, inPlaceOf: p.InPlaceOf, passedTo: p.PassedTo, asset: p.Asset, scale: len(fraction)}
-		if p.Kind == "write-off" && !strings.HasPrefix(p.Amount, "-") {
+		m.isNegative = strings.HasPrefix(p.Amount, "-")
+		if p.Kind == "write-off" && !m.isNegative {
 			m.reason = p.Reason
 		}
 		if severalProjects || m.reason != "" {
@@ -67,7 +70,7 @@ func (m movement) describe(sum *big.Rat) string {
 		return "Refunded " + amount + " to " + m.account
 	case m.kind == "refund-owed":
 		return "A refund of " + amount + " is still owed to " + m.account + ": see acquired usage settle --help"
-	case sum.Sign() < 0:
+	case m.isNegative:
 		return "Reversed a " + m.kind + " of " + amount
 	case m.kind == "write-off" && m.reason != "":
 		return "Wrote off " + amount + " (" + m.reason + ")"

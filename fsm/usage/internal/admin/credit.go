@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math/big"
 	"slices"
-	"strings"
 
 	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
@@ -52,9 +51,8 @@ func creditedPeriod(req *pb.CreditRequest, month string) string {
 	if req.DayUnixNanos == 0 {
 		return "in " + month
 	}
-	date, _, _ := strings.Cut(calendar.Format(req.DayUnixNanos), "T")
 	billedIn := cmp.Or(req.MonthUnixNanos, req.DayUnixNanos)
-	return "on " + date + " (billed in " + schema.MonthName(billedIn) + ")"
+	return "on " + schema.DayName(req.DayUnixNanos) + " (billed in " + schema.MonthName(billedIn) + ")"
 }
 
 // crediting has the charges that a credit can draw on, and what it has given.
@@ -67,6 +65,8 @@ type crediting struct {
 	given    schema.Tally[fundedBy]
 	// day is a time in the only day that is credited, or 0.
 	day int64
+	// unrefunded has the payments that the credit has replaced, less the refunds.
+	unrefunded schema.Tally[billAsset]
 }
 
 func credit(tx *command.Tx, req *pb.CreditRequest) (*pb.CreditResponse, error) {
@@ -128,6 +128,9 @@ func (c *crediting) amountsFor(req *pb.CreditRequest, all []bill.Debt) ([]bill.D
 	case len(all) == 0 && req.Asset != "":
 		return nil, fault.NotFound.New("%s has no charges in %s for %s %s that can be credited",
 			req.Project, fault.Quote(req.Asset), req.Resource, period)
+	case len(all) == 0 && c.day != 0:
+		return nil, fault.NotFound.New("%s has no usage of %s that ended %s and can be credited by day: "+
+			"leave out --day or, if the usage was reported late, add the --month in which it was billed", req.Project, req.Resource, period)
 	case len(all) == 0:
 		return nil, fault.NotFound.New("%s has no charges for %s %s that can be credited", req.Project, req.Resource, period)
 	case req.Amount == "":

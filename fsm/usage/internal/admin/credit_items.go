@@ -19,6 +19,12 @@ type billItem struct {
 	of *item.Bill
 }
 
+// billAsset is one asset of a bill.
+type billAsset struct {
+	bill  *item.Bill
+	asset string
+}
+
 func (c *crediting) giveOnItems(req *pb.CreditRequest) error {
 	var opened []*item.Bill
 	var paidOrDue []bill.Debt
@@ -46,9 +52,23 @@ func (c *crediting) giveOnItems(req *pb.CreditRequest) error {
 		}
 		for _, refund := range b.Refunded {
 			c.note(refund.Account.Path, refund.Asset, refund.Amount)
+			c.unrefunded.Add(billAsset{b, refund.Asset}, schema.Sub(nil, refund.Amount))
+		}
+	}
+	for _, key := range c.unrefunded.Keys { // the settlement has spent that money on the bill's other debts
+		if amount := c.unrefunded.Sums[key]; amount.Sign() > 0 {
+			c.noteCancelled(key.bill, key.bill.Key.Month, key.asset, amount)
 		}
 	}
 	return nil
+}
+
+// noteCancelled reports a debt that the credit has cancelled.
+func (c *crediting) noteCancelled(b *item.Bill, usageMonth int64, asset string, amount *big.Int) {
+	c.note("", asset, amount)
+	p := b.NewPosting(posting.Credit, asset, amount)
+	p.UsageMonth, p.Reason = usageMonth, c.cause.Reason
+	c.cause.Post(c.tx, p)
 }
 
 // creditable returns how much of an item the credit may cover.
@@ -76,16 +96,13 @@ func (c *crediting) coverItems(bills []*item.Bill, d bill.Debt) (rest *big.Int) 
 		amount := schema.Min(rest, it.Due())
 		it.of.Credit(it.Item, amount, c.cause.Reason)
 		rest = schema.Sub(rest, amount)
-
-		c.note("", d.Asset, amount)
-		p := it.of.NewPosting(posting.Credit, d.Asset, amount)
-		p.UsageMonth, p.Reason = it.UsageMonth(), c.cause.Reason
-		c.cause.Post(c.tx, p)
+		c.noteCancelled(it.of, it.UsageMonth(), d.Asset, amount)
 	}
 	for _, it := range newestFirst {
 		amount := schema.Min(rest, it.Paid())
 		it.of.Credit(it.Item, amount, c.cause.Reason)
 		rest = schema.Sub(rest, amount)
+		c.unrefunded.Add(billAsset{it.of, d.Asset}, amount)
 	}
 	return rest
 }
