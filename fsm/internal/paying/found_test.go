@@ -351,6 +351,16 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 			wait{7 * day},
 			use{ID: "late", Project: lab, Resource: calls, Ago: 30 * day, Quantity: 37},
 		},
+		"a void that changes no level still counts the gauge": {
+			setPayer{Project: lab, Accounts: []string{"usd-b"}, Budget: unlimited, Start: march},
+			setLevel{ID: "started", Project: lab, Ago: 7, Level: 1},
+			void{ID: "started"},
+			setLevel{ID: "idle", Project: lab, Ago: 7},
+			wait{14},
+			void{ID: "idle"},
+			setPayer{Project: lab, Accounts: []string{"usd-a"}, Budget: unlimited, Start: march},
+			setLevel{ID: "late", Project: lab, Ago: 7, Level: 2},
+		},
 		"an ended renewal that was frozen pays for late usage and returns the rest": {
 			grant{ID: "first", Project: solo, Asset: "USD", Amount: 80 * dollar, Start: march, End: april, CarryOver: true},
 			wait{31 * day},

@@ -132,6 +132,10 @@ func (s void) predict(m *model) bool {
 		if r.amount != 0 {
 			changed = append(changed, r.bill)
 		}
+		if r.bill.lastGaugeItem() != nil {
+			m.accrue(r.bill)
+			m.recount(r.bill.project, machine)
+		}
 		changed = append(changed, m.remove(r)...)
 		m.settleChanged(append(changed, m.recount(r.bill.project, r.bill.resource)...))
 	})
