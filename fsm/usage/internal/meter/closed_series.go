@@ -67,8 +67,18 @@ func (batch *Batch) noteRewritten(s *bill.Series, key seriesMonthKey) {
 	if batch.tx.Format < item.Format || slices.ContainsFunc(batch.rewritten, isNoted) || closedSeries.Ref(batch.tx, key) == nil {
 		return
 	}
-	before := countedQuantities(batch.tx, s, key, batch.Versions(s.Resource, s.Plan), batch.tx.Time)
+	before := batch.additiveQuantities(s, key)
 	batch.rewritten = append(batch.rewritten, rewrittenSeries{s, seriesMonth{key, before}})
+}
+
+// additiveQuantities leaves out maxima, which can pass from one person's series to another's.
+func (batch *Batch) additiveQuantities(s *bill.Series, key seriesMonthKey) []bill.LineQuantity {
+	versions := batch.Versions(s.Resource, s.Plan)
+	all := countedQuantities(batch.tx, s, key, versions, batch.tx.Time)
+	return slices.DeleteFunc(all, func(q bill.LineQuantity) bool {
+		_, metric := versions.Revision(q.Metric, q.Revision)
+		return metric.Function == plan.Maximum
+	})
 }
 
 // updateClosed adds an import to the saved quantities. Unlike a correction, it changes the closed bill itself.
@@ -76,7 +86,7 @@ func (batch *Batch) updateClosed() {
 	for _, one := range batch.rewritten {
 		s, key := one.series, one.before.key
 		saved := item.Quantities(closedSeries.Ref(batch.tx, key).quantities)
-		for _, q := range countedQuantities(batch.tx, s, key, batch.Versions(s.Resource, s.Plan), batch.tx.Time) {
+		for _, q := range batch.additiveQuantities(s, key) {
 			saved.Add(q.LineID, q.Quantity)
 		}
 		for _, q := range one.before.quantities {
