@@ -44,14 +44,24 @@ func (m *model) correct(change func()) bool {
 }
 
 // settleChanged settles bills, and then the current ones that show the corrections of the closed ones.
-func (m *model) settleChanged(changed []*bill) {
+func (m *model) settleChanged(changed []*bill) { m.settleOnce(changed, m.showingCorrections(changed)) }
+
+// showingCorrections leaves out free bills, whose changes are not billed.
+func (m *model) showingCorrections(changed []*bill) (current []*bill) {
 	for _, b := range changed {
-		if m.isClosed(b.month) {
-			changed = append(changed, m.openBill(subject{b.project, b.resource, m.now.month()}))
+		isFree := len(b.itemsIn("")) == len(b.items)
+		if m.isClosed(b.month) && !isFree {
+			current = append(current, m.openBill(subject{b.project, b.resource, m.now.month()}))
 		}
 	}
-	for i, b := range changed {
-		if !slices.Contains(changed[:i], b) {
+	return current
+}
+
+// settleOnce settles each bill where it is first listed.
+func (m *model) settleOnce(lists ...[]*bill) {
+	all := slices.Concat(lists...)
+	for i, b := range all {
+		if !slices.Contains(all[:i], b) {
 			m.settle(b)
 		}
 	}
@@ -125,6 +135,16 @@ func (m *model) remove(r *record) []*bill {
 	return changed
 }
 
+// sharingMaximum returns the bills among which a record's maximum is divided: those with usage of its month.
+func (m *model) sharingMaximum(r *record) []*bill {
+	if r.peak == 0 {
+		return nil
+	}
+	return filter(m.billsOf(r.bill.project, r.bill.resource), func(b *bill) bool {
+		return slices.ContainsFunc(m.records, func(other *record) bool { return other.bill == b && other.last.month() == r.last.month() })
+	})
+}
+
 func (s void) predict(m *model) bool {
 	r := s.record(m)
 	accepted := m.keepsRecordsOf(r.last) && m.substitute(s.RefundTo) && m.correct(func() {
@@ -137,7 +157,9 @@ func (s void) predict(m *model) bool {
 			m.recount(r.bill.project, machine)
 		}
 		changed = append(changed, m.remove(r)...)
-		m.settleChanged(append(changed, m.recount(r.bill.project, r.bill.resource)...))
+		recounted := m.recount(r.bill.project, r.bill.resource)
+		current := m.showingCorrections(slices.Concat(changed, recounted))
+		m.settleOnce(changed, m.sharingMaximum(r), recounted, current)
 	})
 	return accepted && !(r.bill.project.removed && m.levelAt(r.bill.project, m.now) > 0)
 }
