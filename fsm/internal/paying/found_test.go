@@ -379,6 +379,15 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 			unsettled{use{ID: "pending", Project: solo, Resource: calls, Quantity: 7}},
 			unsettled{void{ID: "free"}},
 		},
+		"closing a month tries its debts once more": {
+			setPayer{Project: lab, Accounts: []string{"usd-a"}, Budget: unlimited},
+			freeze{"usd-a"},
+			use{ID: "due", Project: lab, Resource: calls, Quantity: 5},
+			wait{31 * day},
+			wait{2 * day},
+			unsettled{unfreeze{"usd-a"}},
+			wait{hour},
+		},
 		"an ended renewal that was frozen pays for late usage and returns the rest": {
 			grant{ID: "first", Project: solo, Asset: "USD", Amount: 80 * dollar, Start: march, End: april, CarryOver: true},
 			wait{31 * day},

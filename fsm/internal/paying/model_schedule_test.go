@@ -146,6 +146,12 @@ func (m *model) settleAll() {
 	}
 }
 
+// settleScheduled settles some of the scheduled bills, in the order of the schedule.
+func (m *model) settleScheduled(selects func(*bill) bool) {
+	bills := filter(m.bills, func(b *bill) bool { return b.next != 0 && selects(b) })
+	m.settle(sorted(bills, func(a, b *bill) int { return cmp.Compare(a.next, b.next) })...)
+}
+
 // advance does what has become due by a time: first for allocations, then sales, bills, jobs and drives.
 func (m *model) advance(to hours) {
 	dues := make(map[*allocation]hours)
@@ -165,8 +171,10 @@ func (m *model) advance(to hours) {
 		}
 	}
 	m.expireSales()
-	bills := filter(m.bills, func(b *bill) bool { return b.next != 0 && b.next <= to })
-	m.settle(sorted(bills, func(a, b *bill) int { return cmp.Compare(a.next, b.next) })...)
+	m.settleScheduled(func(b *bill) bool { return b.next <= to })
+	m.settleScheduled(func(b *bill) bool { // closing a month tries the bills that have not just been settled
+		return b.month >= m.firstOpenFile && m.isClosed(b.month) && b.next < to+day
+	})
 	m.firstOpenFile = m.firstOpenMonth()
 	for _, r := range m.running(cluster) {
 		if r.completed {
