@@ -7263,9 +7263,8 @@ class UsageService(Service):
         refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
         on the revenue account.
 
-        day_unix_nanos: A time in a day (UTC), or 0. Only the billed usage that ended on that day is
-        credited, and no jobs of acquired's own queues or prepaid storage. The month then defaults to that of
-        the day.
+        day_unix_nanos: If set, limits the credit to usage that ended on this day (UTC), and makes the day's
+        month the default month. Jobs on acquired's own queues and prepaid storage cannot be credited by day.
         """
         return self._call(m.CreditResponse, "usage/credit", {
             "project": project,

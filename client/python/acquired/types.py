@@ -8014,8 +8014,8 @@ class CreditRequest:
     revenue account.
     """
     day_unix_nanos: int = 0
-    """A time in a day (UTC), or 0. Only the billed usage that ended on that day is credited, and no jobs of
-    acquired's own queues or prepaid storage. The month then defaults to that of the day.
+    """If set, limits the credit to usage that ended on this day (UTC), and makes the day's month the
+    default month. Jobs on acquired's own queues and prepaid storage cannot be credited by day.
     """
 
 

@@ -40,8 +40,8 @@ type CreditRequest struct {
 	// The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
 	// revenue account.
 	RefundTo string `protobuf:"bytes,8,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
-	// A time in a day (UTC), or 0. Only the billed usage that ended on that day is credited, and no jobs
-	// of acquired's own queues or prepaid storage. The month then defaults to that of the day.
+	// If set, limits the credit to usage that ended on this day (UTC), and makes the day's month the
+	// default month. Jobs on acquired's own queues and prepaid storage cannot be credited by day.
 	DayUnixNanos  int64 `protobuf:"varint,9,opt,name=day_unix_nanos,json=dayUnixNanos,proto3" json:"day_unix_nanos,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
