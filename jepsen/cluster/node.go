@@ -80,8 +80,7 @@ func (n *Node) Start(wrap ...string) {
 	}
 	args := append(wrap, program, "agent", "--config", n.config)
 	n.process = exec.Command(args[0], args[1:]...)
-	// An agent must not outlive the test, however that ends.
-	n.process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	killWithParent(n.process)
 	log, err := os.OpenFile(n.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		n.t.Fatal(err)
