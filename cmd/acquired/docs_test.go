@@ -61,6 +61,7 @@ func TestDocumentScripts(t *testing.T) {
 			env.Setenv("MINIO", "127.0.0.1:"+strconv.Itoa(port+7))
 			env.Setenv("SERVICE", "127.0.0.1:"+strconv.Itoa(port+8))
 			env.Setenv("CHECKOUT", checkout)
+			inheritClock(env)
 			env.Values[scriptTest{}] = env.T()
 			err := copySamples(env.WorkDir)
 			env.Values[filesAtStart{}] = filesBelow(env.WorkDir)

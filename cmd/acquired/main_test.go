@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -64,6 +65,7 @@ func TestScripts(t *testing.T) {
 			env.Setenv("ACQUIRED_HOME", filepath.Join(env.WorkDir, "home"))
 			env.Setenv("ACQUIRED_CONTEXT", "")
 			env.Setenv("SSH_AUTH_SOCK", "")
+			inheritClock(env)
 			nodes := 1
 			if filepath.Base(env.WorkDir) == "script-bench" {
 				nodes = 3
@@ -80,6 +82,16 @@ func TestScripts(t *testing.T) {
 			"sshagent":   sshAgent,
 		},
 	})
+}
+
+// inheritClock passes on the variables with which jepsen/ondate moves the clock of programs such as date.
+func inheritClock(env *testscript.Env) {
+	for _, variable := range os.Environ() {
+		name, value, _ := strings.Cut(variable, "=")
+		if name == "LD_PRELOAD" || strings.HasPrefix(name, "FAKETIME") {
+			env.Setenv(name, value)
+		}
+	}
 }
 
 // exitStatus is "status N COMMAND...": the command must end with status N.

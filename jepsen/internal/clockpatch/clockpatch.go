@@ -1,4 +1,7 @@
-// Package clockpatch builds the program with a wall clock that tests can step.
+// Package clockpatch links Go programs with a wall clock that tests can move.
+//
+// It links the usual compiled packages with a patched package time. The patch moves no line and declares
+// nothing, so no other package needs recompiling.
 package clockpatch
 
 import (
@@ -14,6 +17,16 @@ import (
 
 const mainPackage = "acquired/cmd/acquired"
 
+// ShiftVariable names the environment variable with the seconds that every program linked by this package
+// adds to its wall clock. It is read when the program is linked, and jepsen/ondate sets it.
+const ShiftVariable = "ACQUIRED_CLOCK_SHIFT"
+
+// importConfigLine makes go list print a package as the linker's -importcfg expects it.
+const importConfigLine = "{{if .Export}}packagefile {{.ImportPath}}={{.Export}}{{end}}"
+
+// addShift leaves the virtual time of testing/synctest alone, which has no monotonic reading.
+const addShift = `; if mono != 0 { sec += %s }`
+
 // addOffset follows the line in which time.Now reads the system clock. The scheduler calls time.Now
 // too, so this must not block or allocate.
 const addOffset = `; var offset [1]int64; syscall.RawSyscall6(syscall.SYS_PREAD64, %d,` +
@@ -27,12 +40,8 @@ var (
 
 // Build builds the working tree into dir, with a Go overlay file if overlay is not empty. The program adds
 // to its wall clock the seconds in the file with the descriptor fd, an int64 in native byte order.
-//
-// It links the usual compiled packages with a patched package time. The patch moves no line and declares
-// nothing, so no other package needs recompiling.
 func Build(dir, overlay string, fd int) (binary string, err error) {
-	const format = "{{if .Export}}packagefile {{.ImportPath}}={{.Export}}{{end}}"
-	list := []string{"list", "-export", "-deps", "-f", format}
+	list := []string{"list", "-export", "-deps", "-f", importConfigLine}
 	if overlay != "" { // an empty flag would override the one in GOFLAGS
 		list = append(list, "-overlay", overlay)
 	}
@@ -40,16 +49,8 @@ func Build(dir, overlay string, fd int) (binary string, err error) {
 	if err != nil {
 		return "", err
 	}
-	timeOverlay, err := patchTime(dir, fd)
+	config, err := writeImportConfig(dir, packages, patch{imports: `"syscall"; "unsafe";`, code: fmt.Sprintf(addOffset, fd)})
 	if err != nil {
-		return "", err
-	}
-	patched, err := runGo("list", "-export", "-overlay", timeOverlay, "-f", format, "time")
-	if err != nil {
-		return "", err
-	}
-	config := filepath.Join(dir, "importcfg")
-	if err := os.WriteFile(config, []byte(timePackage.ReplaceAllLiteralString(packages, patched)), 0o600); err != nil {
 		return "", err
 	}
 	_, archive, _ := strings.Cut(packages, "packagefile "+mainPackage+"=")
@@ -58,8 +59,39 @@ func Build(dir, overlay string, fd int) (binary string, err error) {
 	return binary, err
 }
 
+// ShiftImportConfig returns a replacement for the linker's -importcfg file, with which the program's
+// clock is moved by ShiftVariable. It writes into the directory of that file.
+func ShiftImportConfig(config string) (string, error) {
+	packages, err := os.ReadFile(config)
+	if err != nil {
+		return "", err
+	}
+	return writeImportConfig(filepath.Dir(config), string(packages), patch{})
+}
+
+// A patch is code for time.Now, with the imports that it needs.
+type patch struct{ imports, code string }
+
+// writeImportConfig writes the list of packages into dir, with a patched package time, and returns its path.
+func writeImportConfig(dir, packages string, p patch) (config string, err error) {
+	if shift := os.Getenv(ShiftVariable); shift != "" {
+		p.code += fmt.Sprintf(addShift, shift)
+	}
+	overlay, err := patchTime(dir, p)
+	if err != nil {
+		return "", err
+	}
+	patched, err := runGo("list", "-export", "-overlay", overlay, "-f", importConfigLine, "time")
+	if err != nil {
+		return "", err
+	}
+	config = filepath.Join(dir, "importcfg.clock")
+	packages = timePackage.ReplaceAllLiteralString(packages, patched)
+	return config, os.WriteFile(config, []byte(packages), 0o600)
+}
+
 // patchTime writes an overlay for package time into dir, and returns its path.
-func patchTime(dir string, fd int) (overlay string, err error) {
+func patchTime(dir string, p patch) (overlay string, err error) {
 	library, err := runGo("list", "-f", "{{.Dir}}", "time")
 	if err != nil {
 		return "", err
@@ -72,8 +104,8 @@ func patchTime(dir string, fd int) (overlay string, err error) {
 	if !readsClock.Match(source) || !importBlock.Match(source) {
 		return "", fmt.Errorf("%s has changed how it reads the clock: update readsClock", original)
 	}
-	source = readsClock.ReplaceAll(source, []byte("${0}"+fmt.Sprintf(addOffset, fd)))
-	source = importBlock.ReplaceAll(source, []byte(`import ( "syscall"; "unsafe";`))
+	source = readsClock.ReplaceAll(source, []byte("${0}"+p.code))
+	source = importBlock.ReplaceAll(source, []byte("import ( "+p.imports))
 	patched, overlay := filepath.Join(dir, "time.go"), filepath.Join(dir, "time.json")
 	replace, err := json.Marshal(map[string]map[string]string{"Replace": {original: patched}})
 	if err != nil {
