@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -41,9 +42,9 @@ type worker struct {
 func (r *faultRun) newWorker(t *testing.T, cluster *servertest.Cluster, node string, once bool, seed uint64) *worker {
 	t.Helper()
 	config := cluster.Config(node)
-	config.Dialer, config.Timeout = distant(cluster.Local(node)), 5*time.Second
+	config.Dialer, config.Timeout = distant(cluster.Local(node), seed), 5*time.Second
 	if once {
-		config.Dialer, config.Timeout = distant(nextTo(cluster)), 2*time.Second
+		config.Dialer, config.Timeout = distant(nextTo(cluster), seed), 2*time.Second
 	}
 	c := cluster.DialConfig(config)
 	w := &worker{
@@ -69,28 +70,38 @@ func nextTo(cluster *servertest.Cluster) dialFunc {
 
 // distant makes connections on which what is sent and what is received takes
 // its time. In memory a call takes none, and no two would be concurrent.
-func distant(dial dialFunc) dialFunc {
+func distant(dial dialFunc, seed uint64) dialFunc {
+	var mu sync.Mutex
+	random := rand.New(rand.NewPCG(2, seed))
+	delay := func() time.Duration {
+		mu.Lock()
+		defer mu.Unlock()
+		return time.Duration(random.Int64N(int64(60 * time.Millisecond)))
+	}
 	return func(ctx context.Context, address string) (net.Conn, error) {
 		conn, err := dial(ctx, address)
 		if err != nil {
 			return nil, err
 		}
-		return &distantConn{conn}, nil
+		return &distantConn{conn, delay}, nil
 	}
 }
 
 type dialFunc = func(ctx context.Context, address string) (net.Conn, error)
 
-type distantConn struct{ net.Conn }
+type distantConn struct {
+	net.Conn
+	delay func() time.Duration
+}
 
 func (c *distantConn) Write(b []byte) (int, error) {
-	<-time.After(rand.N(60 * time.Millisecond))
+	<-time.After(c.delay())
 	return c.Conn.Write(b)
 }
 
 func (c *distantConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	<-time.After(rand.N(60 * time.Millisecond))
+	<-time.After(c.delay())
 	return n, err
 }
 

@@ -107,8 +107,9 @@ func commitForever(dir string) {
 func TestKill(t *testing.T) {
 	dir := t.TempDir()
 	var last uint64
+	random := rand.New(rand.NewPCG(1, 2))
 	for range 5 {
-		durable := killDuringCommits(t, dir)
+		durable := killDuringCommits(t, dir, 40+random.IntN(160))
 		p, err := Open(Config{Dir: dir})
 		if err != nil {
 			t.Fatal(err)
@@ -126,8 +127,9 @@ func TestKill(t *testing.T) {
 	}
 }
 
-// killDuringCommits gives the last commit that the process said was durable.
-func killDuringCommits(t *testing.T, dir string) (durable uint64) {
+// killDuringCommits kills a process after that many reports, and returns the last commit that it
+// reported as durable.
+func killDuringCommits(t *testing.T, dir string, reports int) (durable uint64) {
 	t.Helper()
 	child := exec.Command(os.Args[0])
 	child.Env = append(os.Environ(), crashDir+"="+dir)
@@ -139,7 +141,7 @@ func killDuringCommits(t *testing.T, dir string) (durable uint64) {
 		t.Fatal(err)
 	}
 	lines := bufio.NewScanner(output)
-	for range 40 + rand.IntN(160) {
+	for range reports {
 		if !lines.Scan() {
 			t.Fatalf("the process ended: %v, %v", lines.Err(), child.Wait())
 		}

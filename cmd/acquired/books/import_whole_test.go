@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -191,7 +192,13 @@ func TestImportMakesAllAgain(t *testing.T) {
 	t.Parallel()
 	from, to := startLedger(t), startLedger(t)
 	seed := rand.Uint64()
-	t.Logf("the seed of the books is %d", seed)
+	if given := os.Getenv("ACQUIRED_SEED"); given != "" {
+		var err error
+		if seed, err = strconv.ParseUint(given, 10, 64); err != nil {
+			t.Fatalf("ACQUIRED_SEED: %v", err)
+		}
+	}
+	t.Logf("ACQUIRED_SEED=%d", seed)
 	fillBooks(t, from, seed, 100)
 	spendAndClose(t, from)
 	fillOdd(t, from)
