@@ -13,7 +13,8 @@
 // Other checks need no model. A command's postings are what the ledger moved, and the files add up to
 // the ledger. A refused step and a second settlement move nothing. The statements and the file of a
 // closed month never change, and usage verify finds nothing. These checks also run on histories that
-// start at format 4 and upgrade halfway, which must keep every balance, debt and closed statement.
+// start at format 4 and upgrade to the newest halfway. That must keep every balance and closed statement,
+// and every debt less the refund that is owed.
 //
 // The histories leave these to the tests of package usage:
 //

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"testing"
+
+	"acquired/fsm/system"
 )
 
 // TestHistoriesSurviveTheUpgrade runs half of each history at format 4, whose results the model does not predict.
@@ -25,7 +27,7 @@ var fundedAtClosing = []step{
 
 func TestFundsThatAreSetAsTheMonthCloses(t *testing.T) {
 	t.Parallel()
-	steps, failure := play(5, func(r *run) { r.takeAll(fundedAtClosing) })
+	steps, failure := play(system.Format, func(r *run) { r.takeAll(fundedAtClosing) })
 	if failure != "" {
 		t.Errorf("\n%s%s", describe(steps), failure)
 	}
@@ -148,6 +150,13 @@ func TestUpgradesThatOnceFailed(t *testing.T) {
 			use{ID: "within", Project: lab, Resource: calls, Lasted: 2 * day, Quantity: 9, Peak: 30},
 			setPayer{Project: lab, Accounts: []string{"eur-b"}, Budget: unlimited},
 		},
+		"a repriced line whose quantities add up to 0 has an equal debt and refund": {
+			unsettled{use{ID: "before", Project: team, Resource: calls, Ago: 3 * day, Quantity: 4}},
+			setPayer{Project: lab, Accounts: []string{"usd-c", "usd-b"}, Budget: unlimited, Start: march + 4*day},
+			use{ID: "within", Project: team, Resource: calls, Quantity: 31},
+			use{ID: "negative", Project: team, Resource: calls, Ago: 3 * day, Lasted: 3, Quantity: -35},
+			correctPrice{Resource: calls, Metric: "amount", Asset: "USD", Month: march, Price: 7832},
+		},
 		"a free bill that has closed stays free": fundedAtClosing,
 		"rounding by days reopens no period that backdated funds have paid": {
 			setPayer{Project: solo, Accounts: []string{"usd-a"}, End: march + 7*day, Budget: unlimited},
@@ -165,13 +174,13 @@ func TestUpgradesThatOnceFailed(t *testing.T) {
 	}
 }
 
-// upgrade raises the format. That moves no money, and neither does the next settlement, with one exception:
+// upgrade raises the format to the newest. That moves no money, and neither does the next settlement, with one exception:
 // an account with a share may pay a debt. Format 4 made backdated shares wait until all accounts could pay.
 type upgrade struct{}
 
 func (upgrade) apply(c *centre, m *model) error {
 	c.settle(projectPaths)
-	balances, held, debts := maps.Clone(c.balances), maps.Clone(c.held), c.debts(m.now)
+	balances, held, debtsBefore := maps.Clone(c.balances), maps.Clone(c.held), c.debts(m.now)
 	c.closed = nil // format 4 may have changed them
 	c.saveClosedMonths(m.firstOpenMonth())
 
@@ -180,7 +189,8 @@ func (upgrade) apply(c *centre, m *model) error {
 	c.readJournal()
 	wantAmounts(c, "the balances after and before the upgrade", c.balances, balances)
 	wantAmounts(c, "the holds after and before the upgrade", c.held, held)
-	wantAmounts(c, "the debts after and before the upgrade", c.debts(m.now), debts)
+	debts := c.debts(m.now)
+	compareConvertedDebts(c, debts, debtsBefore)
 	c.saveClosedMonths(m.firstOpenMonth())
 
 	for _, p := range c.settle(projectPaths) {
@@ -193,6 +203,29 @@ func (upgrade) apply(c *centre, m *model) error {
 	wantAmounts(c, "the debts after the first settlement", c.debts(m.now), debts)
 	c.checkBooks(m.now)
 	return nil
+}
+
+// compareConvertedDebts lets a debt and a refund fall by the same amount, and allows no other change. Format 4 never
+// settles a repriced line whose quantities add up to 0, so it shows both, and the conversion offsets them.
+func compareConvertedDebts(c *centre, after, before map[debtKey]cents) {
+	wantAmounts(c, "the debts less refunds after and before the upgrade", netDebts(after), netDebts(before))
+	for key, amount := range after {
+		if amount > before[key] {
+			c.t.Fatalf("%v: got %s after the upgrade, want at most %s", key, amount, before[key])
+		}
+	}
+}
+
+// netDebts subtracts each refund from the debt of the same project, resource and asset.
+func netDebts(debts map[debtKey]cents) map[debtKey]cents {
+	net := make(map[debtKey]cents)
+	for key, amount := range debts {
+		if key.Refund {
+			key.Refund, amount = false, -amount
+		}
+		net[key] += amount
+	}
+	return net
 }
 
 // predict moves all earlier payments to the files of their usage months.
