@@ -45,15 +45,14 @@ var (
 	assets    = []string{"USD", "EUR"}
 )
 
-// TestHistories runs histories that start at each format with billing, and are upgraded to each later one.
+// TestHistories runs histories that start at each format with billing, and are upgraded to the newest.
+// The logs of earlier releases have the histories that end at an earlier format.
 func TestHistories(t *testing.T) {
 	for first := uint32(2); first <= system.Format; first++ {
-		for last := first; last <= system.Format; last++ {
-			for seed := range uint64(historiesPerKind) {
-				t.Run(fmt.Sprintf("format%dto%d/seed%d", first, last, seed), func(t *testing.T) {
-					runHistory(t, first, last, seed)
-				})
-			}
+		for seed := range uint64(historiesPerKind) {
+			t.Run(fmt.Sprintf("format%dto%d/seed%d", first, system.Format, seed), func(t *testing.T) {
+				runHistory(t, first, system.Format, seed)
+			})
 		}
 	}
 }
@@ -87,6 +86,7 @@ type centre struct {
 	records             []*pb.UsageRecord
 	runningJobs         []*pb.TakenJob
 	endedJobs, drives   []string
+	sales               []string
 }
 
 func newCentre(t *testing.T, format uint32, source rand.Source) *centre {
@@ -148,6 +148,14 @@ func pick[T any](c *centre, values ...T) (value T) {
 	return values[c.IntN(len(values))]
 }
 
+// sometimesSince returns a value one time in three if the centre has reached a format, and otherwise the zero value.
+func sometimesSince[T any](c *centre, format uint32, value T) (zero T) {
+	if c.format >= format && c.oneIn(3) {
+		return value
+	}
+	return zero
+}
+
 func account(name, asset string) string { return "/account/" + asset + "/" + name }
 
 func (c *centre) oneIn(n int) bool { return c.IntN(n) == 0 }
@@ -172,6 +180,16 @@ func (c *centre) resource() string {
 
 // allocation returns one of the three newest allocations.
 func (c *centre) allocation() string { return strconv.Itoa(max(1, c.allocations-c.IntN(3))) }
+
+// renews returns what an allocation may name as its predecessor.
+func (c *centre) renews() string {
+	return sometimesSince(c, 5, pick(c, "none", c.allocation(), c.allocation()))
+}
+
+// refundTo sometimes returns an account for the refunds that a frozen account cannot take.
+func (c *centre) refundTo() string {
+	return sometimesSince(c, 5, account(pick(c, "b", "c"), c.asset()))
+}
 
 // inDays returns the time after one of some numbers of days.
 func (c *centre) inDays(days ...int64) int64 { return c.Position().Time + pick(c, days...)*day }

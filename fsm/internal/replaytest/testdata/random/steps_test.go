@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"acquired/fsm/claim"
+	"acquired/fsm/command"
 	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
@@ -17,6 +18,9 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
+// slurmArray is the id of the array to which all Slurm tasks belong.
+const slurmArray = "9000"
+
 // chooseSteps gives each history its own mix: a step is listed as often as its weight.
 func (c *centre) chooseSteps() []func() {
 	steps := slices.Repeat([]func(){c.wait, c.wait, c.submit, c.submit, c.submit, c.settle}, 5)
@@ -25,6 +29,7 @@ func (c *centre) chooseSteps() []func() {
 		c.setPayer, c.deposit, c.freeze, c.grant, c.changeAllocation, c.endAllocation, c.setClass, c.capMembers,
 		c.changePlan, c.correctPrice, c.void, c.retry, c.stop, c.writeOff, c.credit, c.payDebts, c.reassign,
 		c.allow, c.correctSlurmJob, c.runJob, c.runJob, c.useDrive, c.placeClaim, c.administer,
+		c.sell, c.sell, c.correctSlurmJobsByFilter, c.archive,
 	} {
 		for range pick(c, 0, 0, 1, 2, 4) {
 			steps = append(steps, step)
@@ -38,10 +43,12 @@ func (c *centre) wait() {
 	fsmtest.Must(c.Cluster, system.Tick, &statev1.TickRequest{})
 }
 
-func (c *centre) settle() { try(c, usage.Settle, &pb.SettleUsageRequest{Project: c.project()}) }
+func (c *centre) settle() {
+	try(c, usage.Settle, &pb.SettleUsageRequest{Project: c.project(), RefundTo: c.refundTo()})
+}
 
 func (c *centre) setPayer() {
-	req := &pb.SetPayerRequest{Project: c.project()}
+	req := &pb.SetPayerRequest{Project: c.project(), KeepOthers: sometimesSince(c, 5, true)}
 	asset := c.asset()
 	for _, name := range strings.Fields(pick(c, "a", "b", "c", "a b", "b a", "a c", "c b", "")) {
 		req.Accounts = append(req.Accounts, account(name, asset))
@@ -72,15 +79,28 @@ func (c *centre) freeze() {
 	path := account(pick(c, "a", "b", "c", "income", "pool"), c.asset())
 	try(c, ledger.ChangeAccount, &pb.ChangeAccountRequest{Path: path, Frozen: new(true)})
 	for range 4 {
-		pick(c, c.wait, c.settle, c.submit, c.void, c.credit, c.correctPrice, c.reassign, c.endAllocation, c.runJob, c.allow, c.payDebts)()
+		pick(c, c.wait, c.settle, c.submit, c.void, c.credit, c.correctPrice, c.reassign, c.endAllocation, c.runJob, c.allow, c.payDebts,
+			c.sell, c.stop, c.correctSlurmJob)()
 	}
 	try(c, ledger.ChangeAccount, &pb.ChangeAccountRequest{Path: path, Frozen: new(false)})
+}
+
+// archive takes a few steps while a project is archived.
+func (c *centre) archive() {
+	path := c.project()
+	if !try(c, project.Change, &pb.ChangeProjectRequest{Path: path, Archived: new(true)}) {
+		return
+	}
+	for range 3 {
+		pick(c, c.wait, c.submit, c.grant, c.endAllocation, c.runJob, c.allow, c.sell, c.useDrive, c.placeClaim, c.correctSlurmJob)()
+	}
+	try(c, project.Change, &pb.ChangeProjectRequest{Path: path, Archived: new(false)})
 }
 
 func (c *centre) grant() {
 	req := &pb.GrantAllocationRequest{
 		Project: c.project(), Amount: c.amount(400), Source: account("pool", c.asset()), Resources: pick(c, nil, nil, []string{c.resource()}),
-		StartUnixNanos: pick(c, 0, c.inDays(-40, -12, -3, 5)), EndUnixNanos: c.inDays(8, 20, 70), AtEnd: pick(c, "", "carry-over"),
+		StartUnixNanos: pick(c, 0, c.inDays(-40, -12, -3, 5)), EndUnixNanos: c.inDays(8, 20, 70), AtEnd: pick(c, "", "carry-over"), Renews: c.renews(),
 	}
 	if c.format >= 4 && c.oneIn(5) {
 		req.Renew = "month"
@@ -95,6 +115,9 @@ func (c *centre) changeAllocation() {
 		{Add: c.amount(100)}, {Reduce: c.amount(100)}, {StartUnixNanos: c.inDays(-20, -2, 3)}, {EndUnixNanos: c.inDays(-1, 2, 50)},
 		{AtEnd: "carry-over"}, {Renew: "month"}, {EndUnixNanos: c.inDays(2, 90), OnlyExtend: true},
 	}...)
+	if renews := c.renews(); renews != "" {
+		req = &pb.ChangeAllocationRequest{Renews: renews}
+	}
 	if c.oneIn(4) {
 		req.Project = c.project()
 	} else {
@@ -116,7 +139,9 @@ func (c *centre) endAllocation() {
 }
 
 func (c *centre) setClass() {
-	try(c, usage.SetClass, &pb.SetClassRequest{Project: c.project(), Class: pick(c, "external", "standard", "")})
+	try(c, usage.SetClass, &pb.SetClassRequest{
+		Project: c.project(), Class: pick(c, "external", "standard", ""), StartUnixNanos: sometimesSince(c, 5, c.inDays(-40, -3, 5)),
+	})
 }
 
 func (c *centre) capMembers() {
@@ -200,6 +225,8 @@ func (c *centre) newRecord(resource string) *pb.UsageRecord {
 	if resource == cloud {
 		record.Source = "meter"
 		measures = pick(c, "amount", "amount", "amount", "amount peak", "peak", "level", "level", "memory", "memory before")
+	} else {
+		record.SlurmTask = sometimesSince(c, 5, slurmArray+"_"+strconv.Itoa(c.lastID))
 	}
 	for _, name := range strings.Fields(measures) {
 		record.Measures = append(record.Measures, &pb.UsageMeasure{Name: name, Quantity: strconv.Itoa(pick(c, 0, -4, 1, 7, 7, 10, 20, 20, 43, 110))})
@@ -234,7 +261,9 @@ func (c *centre) submit() {
 
 func (c *centre) void() {
 	record := c.recentRecord()
-	try(c, usage.Void, &pb.VoidUsageRequest{Resource: record.GetResource(), Source: record.GetSource(), Ids: []string{record.GetId()}, Reason: "wrong"})
+	try(c, usage.Void, &pb.VoidUsageRequest{
+		Resource: record.GetResource(), Source: record.GetSource(), Ids: []string{record.GetId()}, Reason: "wrong", RefundTo: c.refundTo(),
+	})
 }
 
 func (c *centre) retry() {
@@ -242,7 +271,9 @@ func (c *centre) retry() {
 }
 
 func (c *centre) stop() {
-	try(c, usage.Stop, &pb.StopUsageRequest{Resource: cloud, Instance: "one", Project: pick(c, "", c.project()), AtUnixNanos: c.inDays(0, -4, -35), Reason: "lost"})
+	try(c, usage.Stop, &pb.StopUsageRequest{
+		Resource: cloud, Instance: "one", Project: pick(c, "", c.project()), AtUnixNanos: c.inDays(0, -4, -35), Reason: "lost", RefundTo: c.refundTo(),
+	})
 }
 
 func (c *centre) writeOff() {
@@ -252,10 +283,14 @@ func (c *centre) writeOff() {
 }
 
 func (c *centre) credit() {
-	try(c, usage.Credit, &pb.CreditRequest{
+	req := &pb.CreditRequest{
 		Project: c.project(), Resource: c.resource(), MonthUnixNanos: c.recentMonth(),
-		Amount: pick(c, "", c.amount(10), c.amount(90)), Asset: pick(c, "", c.asset()), Reason: "outage",
-	})
+		Amount: pick(c, "", c.amount(10), c.amount(90)), Asset: pick(c, "", c.asset()), Reason: "outage", RefundTo: c.refundTo(),
+	}
+	if c.format >= 5 && c.oneIn(3) {
+		req.MonthUnixNanos, req.DayUnixNanos = 0, c.recentRecord().GetEndUnixNanos()
+	}
+	try(c, usage.Credit, req)
 }
 
 func (c *centre) payDebts() {
@@ -271,7 +306,9 @@ func (c *centre) payDebts() {
 
 func (c *centre) reassign() {
 	pick(c, c.setPayer, c.grant, c.settle)()
-	try(c, usage.Reassign, &pb.ReassignRequest{Project: c.project(), Resource: c.resource(), MonthUnixNanos: c.recentMonth(), Reason: "wrong dates"})
+	try(c, usage.Reassign, &pb.ReassignRequest{
+		Project: c.project(), Resource: c.resource(), MonthUnixNanos: c.recentMonth(), Reason: "wrong dates", RefundTo: c.refundTo(),
+	})
 }
 
 func (c *centre) allow() {
@@ -290,16 +327,61 @@ func (c *centre) allow() {
 		req.Cluster = "hpc"
 		req.Members = pick(c, nil, []*pb.MemberRunning{{Project: size.Project, Principal: manager, Quantity: size.Running}})
 	}
+	req.Mode = sometimesSince(c, 5, pick(c, "enforce", "members", "observe"))
 	try(c, usage.Allow, req)
 }
 
 func (c *centre) correctSlurmJob() {
 	jobs := []string{strings.TrimSuffix(c.recentRecord().GetId(), "-0")}
 	if c.oneIn(2) {
-		try(c, usage.RefundSlurmJobs, &pb.RefundSlurmJobsRequest{Cluster: pick(c, "", "hpc"), Jobs: jobs, Reason: "a faulty node"})
+		try(c, usage.RefundSlurmJobs, &pb.RefundSlurmJobsRequest{Cluster: pick(c, "", "hpc"), Jobs: jobs, Reason: "a faulty node", RefundTo: c.refundTo()})
 		return
 	}
-	try(c, usage.MoveSlurmJobs, &pb.MoveSlurmJobsRequest{Resource: pick(c, "", slurm), Jobs: jobs, To: pick(c, projects...)})
+	try(c, usage.MoveSlurmJobs, &pb.MoveSlurmJobsRequest{Resource: pick(c, "", slurm), Jobs: jobs, To: pick(c, projects...), RefundTo: c.refundTo()})
+}
+
+// correctSlurmJobsByFilter moves an array, or refunds the jobs of a period in up to three steps.
+func (c *centre) correctSlurmJobsByFilter() {
+	if c.format < 5 {
+		return
+	}
+	if c.oneIn(2) {
+		try(c, usage.MoveSlurmJobs, &pb.MoveSlurmJobsRequest{Jobs: []string{slurmArray}, WholeArrays: true, StepSize: c.Uint32N(3), To: pick(c, projects...)})
+		return
+	}
+	req := &pb.RefundSlurmJobsRequest{
+		Project: pick(c, "", c.project()), User: pick(c, "", "ada"), FromUnixNanos: c.inDays(-40, -5), UntilUnixNanos: c.inDays(-2, 1),
+		StepSize: c.Uint32N(3), Reason: "outage",
+	}
+	for range 3 {
+		res, _ := fsmtest.Do(c.Operator, usage.RefundSlurmJobs, req)
+		req.NextStep = res.GetNextStep()
+		if req.NextStep == "" {
+			return
+		}
+	}
+}
+
+// sell reserves a sale, or finishes a recent one, which may have expired or finished already.
+func (c *centre) sell() {
+	if c.format < usage.Reserve.Since {
+		return
+	}
+	measures := []*pb.SaleMeasure{{Name: pick(c, "amount", "amount", "amount", "amount", "peak"), Quantity: pick(c, "0", "1", "7", "20", "110")}}
+	if len(c.sales) > 0 && c.oneIn(2) {
+		id := pick(c, c.sales[max(0, len(c.sales)-2):]...)
+		try(c, usage.Finish, &pb.FinishRequest{Id: id, Measures: pick(c, nil, measures, measures)})
+		try(c, usage.Receipt, &pb.UsageReceiptRequest{Id: id})
+		return
+	}
+	res, err := fsmtest.Do(c.Operator, usage.Reserve, &statev1.ReserveSale{
+		Id: pick(c, "", "repeated", c.newID()), Project: pick(c, "", c.project(), c.project()), Resource: c.resource(),
+		AtMost: measures, LifetimeSeconds: pick[int64](c, 0, 7*86400),
+		User: &statev1.Caller{Principal: manager, Method: command.ByCertificate, IssuedUnixNanos: c.Position().Time},
+	})
+	if err == nil {
+		c.sales = append(c.sales, res.Sale.Id)
+	}
 }
 
 // runJob starts, ends or refunds a job.
@@ -312,7 +394,7 @@ func (c *centre) runJob() {
 		c.endedJobs = append(c.endedJobs, taken.Id)
 		fsmtest.Do(c.worker, job.Complete, &pb.CompleteJobRequest{Id: taken.Id, Token: taken.Token, Milliseconds: c.Uint64N(36_000_000)})
 	case len(c.endedJobs) > 0 && c.oneIn(3):
-		try(c, job.Refund, &pb.RefundJobRequest{Id: pick(c, c.endedJobs...), Amount: pick(c, "", c.amount(5)), Reason: "a faulty node"})
+		try(c, job.Refund, &pb.RefundJobRequest{Id: pick(c, c.endedJobs...), Amount: pick(c, "", c.amount(5)), Reason: "a faulty node", RefundTo: c.refundTo()})
 	default:
 		c.startJob()
 	}
@@ -370,10 +452,10 @@ func (c *centre) administer() {
 	case 2:
 		try(c, usage.DropAllowances, &pb.DropAllowancesRequest{Resource: slurm, Project: pick(c, "", path)})
 	case 3:
-		try(c, usage.UndoImport, &pb.UndoImportRequest{Resource: c.favouriteResource, Name: "archive", Limit: c.Uint32N(3), Reason: "wrong file"})
+		try(c, usage.UndoImport, &pb.UndoImportRequest{Resource: c.favouriteResource, Name: "archive", Limit: c.Uint32N(3), Reason: "wrong file", RefundTo: c.refundTo()})
 	case 4:
 		try(c, usage.BindAccount, &pb.BindAccountRequest{Project: path, Account: pick(c, "", "physics", "solo"), Cluster: pick(c, "", "hpc")})
-		try(c, usage.EnforceProject, &pb.EnforceProjectRequest{Project: path, Off: c.oneIn(2)})
+		try(c, usage.EnforceProject, &pb.EnforceProjectRequest{Project: path, Off: c.oneIn(2), MembersOnly: sometimesSince(c, 5, true)})
 	case 5:
 		try(c, claim.RemoveResource, &pb.RemoveResourceRequest{Path: pick(c, resources...)})
 	default:
