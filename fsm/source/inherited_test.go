@@ -17,7 +17,7 @@ func openProvider() *pb.SourceConfig {
 }
 
 func TestAnUpgradeLetsNobodyBypassAProviderWithAnSSHKey(t *testing.T) {
-	for _, formats := range [][]uint32{{system.Format}, {4, system.Format}} {
+	for _, formats := range [][]uint32{{system.Format}, {4, system.Format}, {5, system.Format}} {
 		s := &site{Machine: fsmtest.New(t), t: t}
 		fsmtest.Must(s.Cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: 3})
 		s.Clause("/", command.View)

@@ -102,3 +102,35 @@ func TestUpgradeCheckAtFormat4(t *testing.T) {
 	today.restart()
 	today.wantUpgradeNotes(t, "slurm", "retention")
 }
+
+func TestUpgradeFromFormat5(t *testing.T) {
+	t.Parallel()
+	old, today := startRelease(t, 5)
+	old.must(t, "acquired slurm init /resource/hpc --core-weight 1")
+	// The step to format 5 stores defaults for these settings, and must not be repeated.
+	old.must(t, "acquired usage set-terms --slack-days 2 --keep-days 100")
+	old.must(t, "acquired user-limit set work --to 2000000")
+	old.must(t, "acquired cluster snapshot save format5.tar")
+	const settings = "{ acquired usage terms -o json && acquired acl dump -o json; }"
+	old.must(t, settings)
+	want := old.run(t, settings)
+	wantAsBefore := func(stage string) {
+		t.Helper()
+		today.wantUpgradeNotes(t)
+		for _, x := range []terminal{old, today} {
+			x.wantOutput(t, "acquired user-limit list | grep '^work '", " 2000000")
+			if missing := lost(want, x.run(t, settings), true); missing != "" {
+				t.Errorf("%s, with %s: %s", stage, x.program, missing)
+			}
+		}
+	}
+	wantAsBefore("on the release")
+	today.wantOutput(t, "acquired cluster upgrade", "runs an older release")
+	today.restart()
+	wantAsBefore("after the restart")
+	today.must(t, "acquired cluster upgrade")
+	wantAsBefore("after the upgrade")
+	today.must(t, "acquired cluster snapshot restore format5.tar --yes")
+	wantAsBefore("after the restore")
+	today.verify(t)
+}

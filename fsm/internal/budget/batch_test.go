@@ -26,6 +26,7 @@ func TestTheBudgetOfAFullBatchOfGauges(t *testing.T) {
 		refused bool
 	}{
 		{4, 8, true},
+		{5, 8, false},
 		{system.Format, 8, false},
 		{system.Format, 20, true},
 	} {
@@ -100,7 +101,7 @@ func TestWorkIsAnUnknownLimitUntilFormat5(t *testing.T) {
 		t.Errorf("the refusal took %d units, want %d as for any unknown limit", got, want)
 	}
 
-	prepare(w, cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: system.Format})
+	prepare(w, cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: 5})
 	err := w.send("", operator, manage.Set.Name, misspelled).Err
 	if err == nil || !strings.HasSuffix(err.Error(), ", work") {
 		t.Errorf("got %v, want work among the limits", err)

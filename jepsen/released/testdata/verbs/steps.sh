@@ -43,6 +43,9 @@ acquired --context ./stranger.context identity login /user/ada --key ada.key --s
 	await '[A-Z]{4}-[A-Z]{4}' cat prompt
 	acquired --context ada identity approve-login "$(grep -oE '[A-Z]{4}-[A-Z]{4}' prompt | sed -n 1p)"
 	wait $!
+acquired --context ./stranger.context login /user/ada --key ada.key --save brief
+	acquired --context brief whoami | has /user/ada
+	acquired --context brief logout
 acquired identity client consents /user/rosa
 sh get.sh /oauth/device -d client_id=/workload/tool -d scope=openid >device.json
 	acquired --context ada identity approve-login "$(field user_code <device.json)"
@@ -55,6 +58,7 @@ acquired user change vera --name 'Vera Rot'
 acquired user disable vera --reason away
 acquired user enable vera
 acquired user list | has 'Vera Rot'
+acquired user erasures | has person-
 acquired user terms show | has 'Use it well'
 acquired user terms rm
 acquired user-limit list | has 100000
