@@ -42,7 +42,7 @@ func runIn(dir, program string, args ...string) error {
 }
 
 // sourceOf returns a directory with the source of a release, from the history of the repository.
-// It skips the test in a shallow clone.
+// In a shallow clone it skips the test, or fails it in CI.
 func sourceOf(t *testing.T, release string) string {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(release, commitFile))
@@ -51,6 +51,9 @@ func sourceOf(t *testing.T, release string) string {
 	}
 	commit := strings.TrimSpace(string(b))
 	if err := runIn(".", "git", "cat-file", "-e", commit+"^{tree}"); err != nil {
+		if os.Getenv("CI") != "" {
+			t.Fatalf("CI requires the whole git history, which has no commit %s: %v", commit, err)
+		}
 		t.Skipf("the history has no commit %s to build: %v", commit, err)
 	}
 	// The programs written against the releases are younger than they are.
@@ -61,10 +64,20 @@ func sourceOf(t *testing.T, release string) string {
 	})
 }
 
+// sourceToBuild is sourceOf for a test that compiles the release. That takes minutes, so make check
+// does it only for the last release.
+func sourceToBuild(t *testing.T, release string) string {
+	t.Helper()
+	if os.Getenv("ACQUIRED_TIER") == "check" && release != lastRelease(t) {
+		t.Skip("make check-full runs this: it builds an older release")
+	}
+	return sourceOf(t, release)
+}
+
 // programOf returns the path of a release's own binary, which is named acquired.
 func programOf(t *testing.T, release string) string {
 	t.Helper()
-	source := sourceOf(t, release)
+	source := sourceToBuild(t, release)
 	dir := buildOnce(t, filepath.Base(release)+"-binary", func(dir string) error {
 		// With -trimpath, the build cache works across directories.
 		return runIn(source, "go", "build", "-trimpath", "-o", dir, "./cmd/acquired")

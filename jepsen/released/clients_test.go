@@ -3,6 +3,7 @@ package released
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -28,8 +29,7 @@ const todayFile = "testdata/today.session"
 // program in which every feature is in use.
 func TestOlderCommandLines(t *testing.T) {
 	t.Parallel()
-	all := releases(t)
-	today := open(t, all[len(all)-1])
+	today := open(t, lastRelease(t))
 	today.must(t, "acquired cluster upgrade")
 	for _, e := range readSession(t, todayFile) {
 		today.must(t, e.command)
@@ -37,7 +37,7 @@ func TestOlderCommandLines(t *testing.T) {
 	wantEverythingInTree(t, exportTree(t, today))
 	wantEveryEnumValue(t)
 	t.Run("other callers", func(t *testing.T) { testOtherCallers(t, today) })
-	for _, release := range all {
+	for _, release := range releases(t) {
 		t.Run(filepath.Base(release), func(t *testing.T) {
 			old := terminal{cluster: today.cluster, program: programOf(t, release)}
 			testReads(t, old, release)
@@ -102,7 +102,7 @@ func testDumpAndLoad(t *testing.T, old, today terminal, format uint32) {
 	} else {
 		// This command line states its format, so it gets the clauses that it knows as they are.
 		old.must(t, "grep Audit tree.yaml")
-		old.must(t, "! grep 'clause-of-format-[34]' tree.yaml")
+		old.must(t, fmt.Sprintf("! grep 'clause-of-format-[3-%d]' tree.yaml", format))
 	}
 	if dump := today.run(t, "acquired acl dump /data/archive"); strings.Contains(dump, "Share") {
 		t.Fatalf("a command line that knows Share did not remove its clause:\n%s", dump)

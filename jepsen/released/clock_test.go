@@ -33,7 +33,7 @@ func clockedRelease(t *testing.T, release string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Chdir(sourceOf(t, release))
+	t.Chdir(sourceToBuild(t, release))
 	defer t.Chdir(here)
 	clocked, err := testbed.Build(t.TempDir(), "")
 	if err != nil {

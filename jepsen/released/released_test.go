@@ -60,6 +60,13 @@ func releases(t *testing.T) []string {
 	return all
 }
 
+// lastRelease returns the directory of the newest release.
+func lastRelease(t *testing.T) string {
+	t.Helper()
+	all := releases(t)
+	return all[len(all)-1]
+}
+
 // eachRelease runs a test for each release.
 func eachRelease(t *testing.T, test func(t *testing.T, release string)) {
 	for _, release := range releases(t) {

@@ -30,9 +30,12 @@ import (
 // client must keep working.
 func TestRollingUpgrade(t *testing.T) {
 	eachRelease(t, func(t *testing.T, release string) {
-		source := sourceOf(t, release)
+		source := sourceToBuild(t, release)
 		newer := newerRequests(t, namesIn(t, source))
 		t.Logf("%d requests are newer than %s", len(newer), release)
+		if len(newer) == 0 && release != lastRelease(t) {
+			t.Fatal("no newer request was found, although later releases have some")
+		}
 		var programs []string
 		for _, r := range releases(t) {
 			if r <= release {

@@ -19,7 +19,11 @@ func TestMixedFaults(t *testing.T) {
 		t.Skipf("mixed faults cannot run here: %v", err)
 	}
 	if shallow, err := exec.Command("git", "rev-parse", "--is-shallow-repository").Output(); err != nil || string(shallow) != "false\n" {
-		t.Skip("the upgrade fault builds the previous release from the git history, which is missing")
+		const missing = "the upgrade fault builds the last release from the git history, which is missing"
+		if os.Getenv("CI") != "" {
+			t.Fatal(missing)
+		}
+		t.Skip(missing)
 	}
 	t.Parallel()
 	cluster.Binary(t) // makes go test notice changed sources
