@@ -24,9 +24,6 @@ import (
 	"acquired/jepsen/internal/workload"
 )
 
-// previousRelease is the commit from which the upgrade fault starts.
-const previousRelease = "e30de22"
-
 const statusError = 2
 
 var statuses = map[history.Result]int{history.Valid: 0, history.Invalid: 1, history.Inconclusive: 3}
@@ -80,7 +77,7 @@ func run() (status int, err error) {
 		}
 	}
 	if o.upgrades() && o.previous == "" {
-		if o.previous, err = testbed.BuildRelease(binaries, previousRelease); err != nil {
+		if o.previous, err = testbed.BuildLastRelease(binaries); err != nil {
 			return 0, fmt.Errorf("build the release to upgrade from: %w", err)
 		}
 	}
@@ -114,7 +111,7 @@ func parseFlags() (o *options, err error) {
 	flag.DurationVar(&o.patience, "patience", 3*time.Minute, "how long to wait for any single event, such as a recovery")
 	flag.StringVar(&o.dir, "dir", "", "directory for the results (default: dist/jepsen/SEED)")
 	flag.StringVar(&o.program, "program", "", "binary to test (default: build the working tree); the clock fault requires the default")
-	flag.StringVar(&o.previous, "previous", "", "binary to upgrade from (default: build "+previousRelease+")")
+	flag.StringVar(&o.previous, "previous", "", "binary to upgrade from (default: build the last release); the workload drives requires format 3")
 	flag.StringVar(&o.service, "service", "", "binary of the paid service (default: build client/examples/llm with short reservations)")
 	flag.StringVar(&o.overlay, "overlay", "", "Go overlay `file` to build the working tree with")
 	flag.Parse()
@@ -142,13 +139,6 @@ func parseFlags() (o *options, err error) {
 		o.faults = slices.DeleteFunc(o.faults, func(f nemesis.Fault) bool { return f.Name == nemesis.WithStandby || f.Name == nemesis.Rebuild })
 		if *faults != "all" && len(o.faults) < asked {
 			return nil, fmt.Errorf("the faults %s and %s require -standby", nemesis.WithStandby, nemesis.Rebuild)
-		}
-	}
-	if o.upgrades() {
-		asked := len(o.workloads)
-		o.workloads = slices.DeleteFunc(o.workloads, func(w workload.Workload) bool { return w.Unreleased })
-		if *workloads != "all" && len(o.workloads) < asked {
-			return nil, errors.New("the previous release cannot run all of these workloads: leave out the fault upgrade")
 		}
 	}
 	o.seed = cmp.Or(o.seed, 1+rand.Uint64N(1e9))

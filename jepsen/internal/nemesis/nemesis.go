@@ -106,7 +106,7 @@ func (n *Nemesis) Run(ctx context.Context, faults []Fault, duration time.Duratio
 	plan := rand.New(rand.NewPCG(n.Seed, 2))
 	n.random = rand.New(rand.NewPCG(n.Seed, 3))
 	faults = slices.DeleteFunc(slices.Clone(faults), func(f Fault) bool { return f.Name == Rebuild })
-	// The upgrade comes first: the previous release has known faults, which the others would find.
+	// The upgrade comes first, so that the other faults test the new program.
 	if i := slices.IndexFunc(faults, func(f Fault) bool { return f.Name == Upgrade }); i >= 0 {
 		if err := n.round(ctx, faults[i:i+1], 0); err != nil {
 			return err

@@ -180,7 +180,7 @@ func (n *Nemesis) upgrade(ctx context.Context) (effect, error) {
 	}
 	for _, i := range n.random.Perm(len(n.Cluster.Nodes)) {
 		node := n.Cluster.Nodes[i]
-		if node.Standby { // it has the new program, and joins once the format is raised
+		if node.Standby { // it has had the new program from the start
 			continue
 		}
 		if err := node.Terminate(); err != nil {

@@ -1,17 +1,43 @@
 package testbed
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 
 	"acquired/jepsen/internal/clockpatch"
 )
 
 const mainPackage = "acquired/cmd/acquired"
 
-// BuildRelease builds the commit of a release, from the history of the repository, into dir.
-func BuildRelease(dir, commit string) (binary string, err error) {
+// lastRelease returns the commit of the newest release that jepsen/released has recorded.
+func lastRelease() (commit string, err error) {
+	root, err := run("git", "rev-parse", "--show-toplevel")
+	if err != nil {
+		return "", err
+	}
+	recordings := filepath.Join(strings.TrimSpace(root), "jepsen", "released", "testdata")
+	for format := 1; ; format++ {
+		content, err := os.ReadFile(filepath.Join(recordings, fmt.Sprint("format", format), "commit"))
+		if errors.Is(err, os.ErrNotExist) && commit != "" {
+			return commit, nil
+		}
+		if err != nil {
+			return "", err
+		}
+		commit = strings.TrimSpace(string(content))
+	}
+}
+
+// BuildLastRelease builds the last release, from the history of the repository, into dir.
+func BuildLastRelease(dir string) (binary string, err error) {
+	commit, err := lastRelease()
+	if err != nil {
+		return "", err
+	}
 	source, binary := filepath.Join(dir, "release"), filepath.Join(dir, "acquired-release")
 	if err := os.Mkdir(source, 0o700); err != nil {
 		return "", err
@@ -20,7 +46,8 @@ func BuildRelease(dir, commit string) (binary string, err error) {
 	if _, err := run("sh", "-c", unpack, "sh", commit, source); err != nil {
 		return "", err
 	}
-	build := exec.Command("go", "build", "-o", binary, mainPackage)
+	// With -trimpath, the build cache works across directories.
+	build := exec.Command("go", "build", "-trimpath", "-o", binary, mainPackage)
 	build.Dir = source
 	_, err = output(build)
 	return binary, err

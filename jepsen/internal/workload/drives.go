@@ -26,9 +26,8 @@ const (
 func drives() Workload {
 	anyFile := func(p *Process) string { return theDrive + "/" + oneOf(p, "a", "b", "c", "d") }
 	return Workload{
-		Name:       "drives",
-		Model:      drivesModel{},
-		Unreleased: true,
+		Name:  "drives",
+		Model: drivesModel{},
 		Setup: func(ctx context.Context, p *Process) error {
 			if _, err := pb.NewBucketClient(p).PutStore(ctx, &pb.PutStoreRequest{Store: &pb.StoreSettings{Name: "shared", Folder: true}}); err != nil {
 				return err

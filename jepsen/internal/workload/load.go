@@ -24,8 +24,6 @@ type Workload struct {
 	Name string
 	// Model is the state after Setup.
 	Model history.Model
-	// Unreleased is set if the previous release lacks the domain, so that a run cannot begin with an upgrade.
-	Unreleased bool
 	// Principals are created before Setup, and Process.As can call as them.
 	Principals []string
 	// Setup creates what the workload needs.
