@@ -93,6 +93,16 @@ func TestRollingUpgrade(t *testing.T) {
 	})
 }
 
+// TestNewerRequestsAreRefused tests the leader's format check without compiling a release. In make check,
+// TestRollingUpgrade has only the last release, and there may be nothing newer than that.
+func TestNewerRequestsAreRefused(t *testing.T) {
+	eachRelease(t, func(t *testing.T, release string) {
+		newer := newerRequests(t, namesIn(t, sourceOf(t, release)))
+		x := open(t, release)
+		sendAll(t, x.cluster, "node1", newer, true, true)
+	})
+}
+
 // wantSlurmQueueEverywhere checks that each node still forwards the one read that only the leader can answer.
 func wantSlurmQueueEverywhere(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
