@@ -241,6 +241,8 @@ func slurmdbdDown(t *testing.T, _ *estate.Server) {
 
 func lateRows(t *testing.T, slurm *estate.Server) {
 	b := newFundedBank(t, slurm, "late", 100_000)
+	payerStart := time.Now().UTC().AddDate(0, 0, -40).Format(time.DateOnly)
+	b.do("project payer set " + b.project + " --account " + b.account + " --resource /resource --start " + payerStart)
 	b.setUp("--since -39d")
 	// Berlin's time, except that daylight saving time ended three days ago: 02:30 was at 00:30 and 01:30 UTC.
 	day := time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, -3)
@@ -263,13 +265,7 @@ func lateRows(t *testing.T, slurm *estate.Server) {
 		id, _, _ := strings.Cut(r.Id, "-")
 		wantEqual(t, "the end of job "+id, r.EndUnixNanos/1e9, ends[slices.Index(ids, id)].Unix())
 	}
-	var paid float64
-	for i, end := range ends {
-		if end.UTC().Month() == time.Now().UTC().Month() || i == 3 { // the project had no payer in the last month
-			paid += 10
-		}
-	}
-	b.wantPaid(len(ends), paid)
+	b.wantPaid(len(ends), float64(10*len(ends)))
 }
 
 func severalClusters(t *testing.T, slurm *estate.Server) {
