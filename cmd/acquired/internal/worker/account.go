@@ -72,7 +72,7 @@ func (u *users) accountFor(ctx context.Context, t *work.Task) (account, error) {
 	case u.asSubmitter && t.UnixName != "":
 		return u.submitterAccount(ctx, t.UnixName)
 	case u.uids != nil:
-		a, err := u.uids.take()
+		a, err := u.uids.take(ctx)
 		if err != nil {
 			return a, &work.Postponed{Err: err}
 		}
@@ -118,7 +118,7 @@ func (u *users) submitterAccount(ctx context.Context, name string) (a account, e
 func findUser(ctx context.Context, name string) (*syscall.Credential, map[string]string, error) {
 	entry, err := exec.CommandContext(ctx, "getent", "passwd", "--", name).Output()
 	if errors.Is(err, exec.ErrNotFound) {
-		return lookUpUser(name)
+		return findLocalUser(name)
 	}
 	const nameField, uidField, gidField, homeField = 0, 2, 3, 5
 	fields := strings.Split(string(entry), ":")

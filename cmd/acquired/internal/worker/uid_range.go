@@ -1,10 +1,13 @@
 package worker
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"os/user"
 	"path/filepath"
 	"strconv"
@@ -57,7 +60,7 @@ func (u *uidRange) open() (err error) {
 }
 
 // take returns an account whose user and group id is free.
-func (u *uidRange) take() (account, error) {
+func (u *uidRange) take(ctx context.Context) (account, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	running := usersWithProcesses()
@@ -66,7 +69,14 @@ func (u *uidRange) take() (account, error) {
 		if u.next++; id == u.last {
 			u.next = u.first
 		}
-		if u.taken[id] || running[id] || isKnownID(id) || u.lock(id, syscall.F_WRLCK) != nil {
+		if u.taken[id] || running[id] {
+			continue
+		}
+		known, err := isKnownID(ctx, id)
+		if err != nil {
+			return account{}, err
+		}
+		if known || u.lock(id, syscall.F_WRLCK) != nil {
 			continue
 		}
 		u.taken[id] = true
@@ -92,8 +102,25 @@ func (u *uidRange) lock(id uint32, kind int16) error {
 	return syscall.FcntlFlock(u.locks.Fd(), syscall.F_SETLK, &syscall.Flock_t{Type: kind, Whence: io.SeekStart, Start: int64(id), Len: 1})
 }
 
-// isKnownID reports whether a user or a group has the id.
-func isKnownID(id uint32) bool {
+// isKnownID reports whether a user or a group has the id. Like findUser, it asks getent.
+func isKnownID(ctx context.Context, id uint32) (bool, error) {
+	const statusNotFound = 2
+	for _, database := range []string{"passwd", "group"} {
+		getent := exec.CommandContext(ctx, "getent", database, fmt.Sprint(id))
+		switch err := getent.Run(); {
+		case err == nil:
+			return true, nil
+		case errors.Is(err, exec.ErrNotFound):
+			return isLocalID(id), nil
+		case getent.ProcessState.ExitCode() != statusNotFound:
+			return false, fmt.Errorf("getent %s %d: %w", database, id, err)
+		}
+	}
+	return false, nil
+}
+
+// isLocalID is isKnownID for a system without getent.
+func isLocalID(id uint32) bool {
 	_, noUser := user.LookupId(fmt.Sprint(id))
 	_, noGroup := user.LookupGroupId(fmt.Sprint(id))
 	return noUser == nil || noGroup == nil

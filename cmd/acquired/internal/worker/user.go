@@ -18,22 +18,28 @@ func lookUpUser(name string) (*syscall.Credential, map[string]string, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil, cli.Usage("--user %s: only a worker that runs as root can switch users", name)
 	}
+	ids, variables, err := findUser(context.Background(), name)
+	if err != nil {
+		return nil, nil, cli.Usage("--user %s: %w", name, err)
+	}
+	return ids, variables, nil
+}
+
+// findLocalUser is findUser for a system without getent.
+func findLocalUser(name string) (*syscall.Credential, map[string]string, error) {
 	who, err := user.Lookup(name)
 	if _, notNumber := strconv.Atoi(name); err != nil && notNumber == nil {
 		who, err = user.LookupId(name)
 	}
 	if err != nil {
-		return nil, nil, cli.Usage("--user: %w", err)
+		return nil, nil, err
 	}
 	groups, err := who.GroupIds()
 	if err != nil {
-		return nil, nil, cli.Usage("--user %s: %w", name, err)
+		return nil, nil, err
 	}
 	ids, err := credentialOf(who.Uid, who.Gid, groups)
-	if err != nil {
-		return nil, nil, cli.Usage("--user %s: %w", name, err)
-	}
-	return ids, userVariables(who.Username, who.HomeDir), nil
+	return ids, userVariables(who.Username, who.HomeDir), err
 }
 
 func credentialOf(uid, gid string, groups []string) (*syscall.Credential, error) {
