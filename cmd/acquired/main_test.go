@@ -88,7 +88,7 @@ func TestScripts(t *testing.T) {
 func inheritClock(env *testscript.Env) {
 	for _, variable := range os.Environ() {
 		name, value, _ := strings.Cut(variable, "=")
-		if name == "LD_PRELOAD" || strings.HasPrefix(name, "FAKETIME") {
+		if name == "LD_PRELOAD" || name == "NO_FAKE_STAT" || strings.HasPrefix(name, "FAKETIME") {
 			env.Setenv(name, value)
 		}
 	}

@@ -5,7 +5,8 @@
 // The clock starts at midnight UTC, or at a time such as 2032-02-29T18:00:00Z, and runs on from there.
 // The machine's clock is not changed. Go programs that the command builds are linked with a moved clock,
 // and other programs get theirs from libfaketime. Go programs that are already built, such as MinIO,
-// keep the real time.
+// keep the real time, and so do the modification times of files. Python's time.sleep fails with Debian 12's
+// libfaketime.
 package main
 
 import (
@@ -83,6 +84,7 @@ func clockVariables(seconds int64) ([]string, error) {
 		fmt.Sprintf(`GOFLAGS=%s -trimpath "-toolexec='%s' %s"`, strings.TrimSpace(string(flags)), self, toolMode),
 		"LD_PRELOAD=" + library,
 		fmt.Sprintf("FAKETIME=%+d", seconds),
+		"NO_FAKE_STAT=1",
 		"FAKETIME_DONT_FAKE_MONOTONIC=1",
 		"FAKETIME_FORCE_MONOTONIC_FIX=0",
 	}, nil
