@@ -7,39 +7,50 @@ CHECKS ?= 1000
 # The test and check targets draw the same few random histories each time, so that only a change
 # can make them fail (ADR 16). test-new-seeds draws CHECKS new ones.
 SEED ?= 1
-# These packages only compute: the race detector finds nothing in them, and makes them ten times slower.
-PURE = crypto/ecdh crypto/internal/fips140/edwards25519 crypto/internal/fips140/edwards25519/field \
-	crypto/internal/fips140/mlkem crypto/internal/fips140/sha3 golang.org/x/crypto/argon2
-# Tests get nothing that only debuggers read. -race would also check unsafe pointers, which is slow:
-# in the program, only libraries and generated code have those.
-RACE = -race '-gcflags=all=-dwarf=false -d=checkptr=0' $(PURE:%=-gcflags=%=-race=false)
 # Go's tools are faster when they collect less garbage. Near the limit, a process collects more often.
-# The program and the tests of make check keep the default.
 TOOL = GOGC=400 GOMEMLIMIT=1500MiB
 # The last release, whose exported names must keep working.
 RELEASED = $(shell cat $(lastword $(sort $(wildcard jepsen/released/testdata/*/commit))))
 # The tests of these packages run whole clusters or other programs, or test the tools for that. Most
-# take seconds just to link. make test leaves them to make check.
+# take seconds just to link. make test leaves them out.
 END_TO_END = acquired/client/examples acquired/client/work acquired/server/servertest acquired/server/servertest/schedules \
-	$(addprefix acquired/jepsen/,accounting check cluster compute estate/% installed internal/% marks released rights run scenarios) \
+	$(addprefix acquired/jepsen/,accounting check cluster compute estate/% installed internal/% marks ondate released rights run scenarios) \
 	$(addprefix acquired/cmd/acquired/,bench books cluster cluster/backup conformance internal/sample internal/treesync \
 		job/forward job/scaler job/supervisor packaging)
 # This leaves out the slow tests of the other packages.
 QUICK = -short -tags quick
+# The slowest packages start first.
+QUICK_PACKAGES = ./server ./fsm/ledger $(filter-out $(END_TO_END),$(shell go list -e -find ./...))
 
+# The two tiers of checks (ADR 53). Each part is a target, and .ci/tests says which tests it runs.
+CHECK = format generated vet python ci-lint docs-check apidiff check-tests race
+CHECK_FULL = check-all-races check-scenarios check-estate check-browser check-releases check-dates check-platforms
+
+# The program is shipped without cgo, so it is built and tested without it. Only the race detector needs it.
+export CGO_ENABLED = 0
 # These targets, and the programs that their tests build, use the same flags and so share compiled
 # packages. The flags leave out what only debuggers read, and change no optimization.
-build test race check vet apidiff: export GOFLAGS := $(shell go env GOFLAGS) -trimpath -ldflags=-w -gcflags=all=-dwarf=false
-build test race check vet apidiff: export CGO_CFLAGS = -O2
-test race: export RAPID_SEED = $(SEED)
-test race: export ACQUIRED_SEED = $(SEED)
+build compiled generate test $(CHECK) $(CHECK_FULL): export GOFLAGS := $(shell go env GOFLAGS) -trimpath -ldflags=-w -gcflags=all=-dwarf=false
+test $(CHECK) $(CHECK_FULL): export RAPID_SEED = $(SEED)
+test $(CHECK) $(CHECK_FULL): export ACQUIRED_SEED = $(SEED)
+# With -short, rapid runs a fifth of these.
+test $(CHECK) $(CHECK_FULL): export RAPID_CHECKS = 25
+
+# run-tests runs the target's part of .ci/tests. It lists the tests that skipped or failed and the slowest
+# ones, and keeps all results in dist/checks.
+define run-tests
+@mkdir -p dist/checks
+@bin/gotestsum --format pkgname-and-test-fails --format-hide-empty-pkg --jsonfile dist/checks/$@.json --raw-command -- .ci/tests $(@:check-%=%)
+@echo "The slowest tests:"
+@bin/gotestsum tool slowest --num 20 --jsonfile dist/checks/$@.json
+endef
 
 # help lists the targets that have a ## comment, below the ### headings.
 help:
 	@awk -F ':.*## ' '/^### / { print gap substr($$0, 5); gap = "\n" } /^[a-z0-9-]+:.*## / { printf "  %-23s%s\n", $$1, $$2 }' Makefile
 
 ### Everyday
-.PHONY: demo build cluster test check vet generate docs-site package clean
+.PHONY: demo build cluster test check check-full vet generate docs-site package clean
 
 demo: build ## a project gets an allocation, runs out, and asks for more
 	sh cmd/acquired/demo.sh bin/acquired
@@ -57,23 +68,24 @@ build: ## build bin/acquired
 cluster: build ## three agents on loopback, to play with; ends with ctrl-C
 	sh cmd/acquired/cluster.sh bin/acquired
 
-# With -short, rapid runs a fifth of these.
-test: export RAPID_CHECKS = 25
-# The slowest packages start first.
-test: PACKAGES = ./server ./fsm/ledger $(filter-out $(END_TO_END),$(shell go list -e -find ./...))
+test: PACKAGES = $(QUICK_PACKAGES)
 test: ## run the quick tests, without other programs or root; PACKAGES=./fsm/acl selects some
 	@echo "Running the quick tests. The first run compiles them, which takes a few minutes."
-	@$(TOOL) go test $(QUICK) -vet=off -cpu 1 -parallel 4 $(PACKAGES)
+	@$(TOOL) go test $(QUICK) -vet=off -timeout 30m -cpu 1 -parallel 4 $(PACKAGES)
 
-check: ## everything that CI checks; continues after a failure
-	@$(MAKE) --no-print-directory --keep-going format generated vet python docs-check apidiff race
+check: ## what every change must pass; continues after a failure
+	@.ci/stages $(foreach part,$(CHECK),'make -s $(part)')
 
-# With the flags of the race target, which then finds its packages compiled. Unlike go tool, go run
-# shares packages with other builds.
+check-full: ## the slower checks that make check leaves out; each part is also a target, listed below
+	@.ci/stages $(foreach part,$(CHECK_FULL),'make -s $(part)')
+
+# Unlike go tool, go run shares packages with other builds. Only the race detector builds race_test.go.
 vet: ## vet and staticcheck
-	$(TOOL) go vet $(RACE) ./...
-	$(TOOL) go run -exec "env \"GOFLAGS=$$GOFLAGS $(RACE)\"" honnef.co/go/tools/cmd/staticcheck ./...
-	cd jepsen/versus && $(TOOL) go vet $(RACE) ./...
+	$(TOOL) go vet ./...
+	$(TOOL) go run honnef.co/go/tools/cmd/staticcheck ./...
+	$(TOOL) go vet server/race_test.go
+	$(TOOL) go run honnef.co/go/tools/cmd/staticcheck server/race_test.go
+	cd jepsen/versus && $(TOOL) go vet ./...
 
 generate: ## generate the protobuf code, and the API and command references
 	cd proto && go run ./generate
@@ -146,7 +158,7 @@ test-active-directory: ## sync and log in against Samba as Active Directory; nee
 test-s3-stores: ## the tests of stores and drives on MinIO, SeaweedFS, Garage and Ceph, which must be installed
 	ACQUIRED_STORES='minio seaweedfs garage ceph' ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -p 1 -timeout 60m ./server/internal/blob ./jepsen/estate/buckets ./jepsen/estate/drive
 
-test-released-verbs: ## every verb of every released command line against today's server; needs root and the programs in .ci/run
+test-released-verbs: ## every verb of every released command line against today's server; needs root and make programs
 	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -run '^TestEveryVerb$$' -timeout 30m -v ./jepsen/released -args -every-verb
 
 test-job-results: ## 400 jobs whose worker is killed, store stopped or quota filled at a random point, from SEED
@@ -188,13 +200,13 @@ bench-restart: ## time and memory of reopening a node with 10 million transfers
 	go test -run '^TestReopen$$' -timeout 60m -v ./jepsen/scenarios -args -reopen 1000000,10000000
 
 ### Parts of make check
-.PHONY: race format generated python apidiff docs-check compiled tools
+.PHONY: $(CHECK) compiled tools
 
-race: export RAPID_CHECKS = 25
-# By default, each test binary sleeps for a second at its end.
-race: export GORACE = atexit_sleep_ms=10
-race: compiled tools ## all tests, with the race detector where there are goroutines; names those that skip
-	bin/gotestsum --format pkgname-and-test-fails --format-hide-empty-pkg --raw-command -- sh .ci/all-tests $(SEED) $(RACE)
+check-tests: compiled tools ## the tests of the first tier; names those that skip
+	$(run-tests)
+
+race: tools ## the race detector, on the packages that own concurrency or on PACKAGES; needs gcc
+	$(run-tests)
 
 format: ## fail if a file is not formatted
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt -w on these"; exit 1; }
@@ -210,6 +222,10 @@ python: ## lint and type-check the Python client and examples, and build the cli
 		/usr/bin/python3 -m build --no-isolation $$dir >/dev/null && ls $$dir/dist && rm -r $$dir; \
 	else echo "SKIP the build of client/python: python3-build, -setuptools or -wheel is not installed"; fi
 
+ci-lint: ## lint the scripts in .ci and the GitHub workflow, with shellcheck and actionlint
+	@if command -v shellcheck >/dev/null && command -v actionlint >/dev/null; then shellcheck $$(grep -rl '^#!' .ci) && actionlint; \
+	else echo "SKIP the checks of .ci and .github: shellcheck or actionlint is not installed"; fi
+
 apidiff: tools ## fail if an exported Go name of the last release was changed or removed, or a package is newly importable
 	sh .ci/apidiff $(RELEASED)
 
@@ -224,14 +240,44 @@ compiled:
 tools:
 	$(TOOL) go -C .ci/tools build -o ../../bin/ tool
 
+### Parts of make check-full
+.PHONY: $(CHECK_FULL)
+
+check-all-races: compiled tools ## the race detector on every package whose tests run goroutines of the product; needs gcc
+	$(run-tests)
+
+check-scenarios: compiled tools ## real agents and workers under faults, and a generated centre
+	$(run-tests)
+
+check-estate: compiled tools ## the Slurm connector, logins, buckets, backups and mail, with real servers
+	$(run-tests)
+
+check-browser: compiled tools ## the console's everyday tasks in Chromium
+	$(run-tests)
+
+check-releases: compiled tools ## the binaries of all earlier releases, and make release
+	$(run-tests)
+
+check-dates: compiled tools ## the demo and the billing scripts on 1 January, 29 February and a 31st, or on DATES
+	$(run-tests)
+
+# -exec true links each test without running it.
+check-platforms: ## compile the quick tests for macOS and Linux on arm64
+	@echo darwin/arm64 && GOOS=darwin GOARCH=arm64 $(TOOL) go test $(QUICK) -vet=off -exec true $(QUICK_PACKAGES)
+	@echo linux/arm64 && GOOS=linux GOARCH=arm64 $(TOOL) go test $(QUICK) -vet=off -exec true $(QUICK_PACKAGES)
+
 ### Maintenance
-.PHONY: release playwright screens
+.PHONY: release programs playwright screens
 
 release: ## tag HEAD as a Go module: MODULE=example.org/team/acquired VERSION=v0.2.0
 	sh cmd/acquired/packaging/release.sh "$(MODULE)" "$(VERSION)"
 
+programs: ## install the programs that the checks use; needs root, Debian 12 and micromamba
+	.ci/install
+	$(MAKE) --no-print-directory playwright
+
 playwright: ## install what drives the browser in tests; needs Node.js 20
-	npm ci --engine-strict --no-audit --no-fund --prefix cmd/acquired/testdata/browser
+	npm ci --prefer-offline --engine-strict --no-audit --no-fund --prefix cmd/acquired/testdata/browser
 
 screens: playwright ## draw the pages, with Debian's chromium, into dist/screens and docs/screens
 	mkdir -p dist/screens docs/screens

@@ -39,9 +39,9 @@ func Need(t testing.TB, programs ...string) {
 func Missing(t testing.TB, what string) {
 	t.Helper()
 	if os.Getenv("ACQUIRED_NEED_PROGRAMS") != "" {
-		t.Fatalf("%s is missing: see .ci/run", what)
+		t.Fatalf("%s is missing: see .ci/install", what)
 	}
-	t.Skipf("%s is missing: see .ci/run", what)
+	t.Skipf("%s is missing: see .ci/install", what)
 }
 
 // A Server is a program that one of the scripts starts.
