@@ -306,5 +306,5 @@ var (
 	auditPaths = regexp.MustCompile(`^\.lines\[\d+\]\.accounts$`)
 	// indexID is an id that is made from the index of a log entry, and idField a field that holds one.
 	indexID = regexp.MustCompile(`^string \d+\.\d+$`)
-	idField = regexp.MustCompile(`\.(id|ids\[\d+\]|job|version)$`)
+	idField = regexp.MustCompile(`\.(id|ids\[\d+\]|job|jobs\[\d+\]|version)$`)
 )
