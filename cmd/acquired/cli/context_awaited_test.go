@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"os"
 	"testing"
+	"time"
 
 	"acquired/client/contextfile"
 )
@@ -30,6 +32,9 @@ func TestAwaitContext(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer done()
+	if err := os.Chtimes(contexts.announcement(), time.Now(), time.Now()); err != nil { // jepsen/ondate does not move the kernel's clock
+		t.Fatal(err)
+	}
 	ended, end := context.WithTimeout(t.Context(), 2*announcedIn)
 	defer end()
 	if _, _ = current.awaitContext(ended); ended.Err() == nil {

@@ -41,6 +41,9 @@ func TestWhichWorkspacesAreSwept(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if err := os.Chtimes(w.root, time.Now(), time.Now()); err != nil { // jepsen/ondate does not move the kernel's clock
+			t.Fatal(err)
+		}
 		if !test.alive {
 			// Closing would not do: a process that another test is starting may share the descriptor.
 			if err := syscall.Flock(int(w.lock.Fd()), syscall.LOCK_UN); err != nil {
