@@ -116,7 +116,10 @@ func (u *users) submitterAccount(ctx context.Context, name string) (a account, e
 // findUser asks getent and id where they exist: a static program sees only the users in /etc/passwd, not
 // those of LDAP or SSSD.
 func findUser(ctx context.Context, name string) (*syscall.Credential, map[string]string, error) {
-	entry, err := exec.CommandContext(ctx, "getent", "passwd", "--", name).Output()
+	if strings.HasPrefix(name, "-") { // Alpine's getent does not accept "--"
+		return nil, nil, errors.New("a user's name cannot start with a hyphen")
+	}
+	entry, err := exec.CommandContext(ctx, "getent", "passwd", name).Output()
 	if errors.Is(err, exec.ErrNotFound) {
 		return findLocalUser(name)
 	}

@@ -41,8 +41,10 @@ func TestUserFlagFindsUsersOfADirectory(t *testing.T) {
 			t.Errorf("--user %s: got %+v, %v, %v, want batch-jobs with its groups and home", name, ids, variables, err)
 		}
 	}
-	if ids, _, err := lookUpUser("batch"); err == nil {
-		t.Errorf("--user batch: got %+v, want an error", ids)
+	for _, name := range []string{"batch", "--"} {
+		if ids, _, err := lookUpUser(name); err == nil {
+			t.Errorf("--user %s: got %+v, want an error", name, ids)
+		}
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"acquired/cmd/acquired/cli"
 )
@@ -23,6 +24,9 @@ const uidLocks = "/var/run/acquired-uids.lock"
 
 // maxUID is the last id that all programs can handle.
 const maxUID = 1<<31 - 1
+
+// lookupTimeout limits how long a directory that hangs can keep other jobs from getting or releasing an id.
+const lookupTimeout = 30 * time.Second
 
 // publicDirectories are where any user can leave files.
 var publicDirectories = []string{"/tmp", "/var/tmp", "/dev/shm", "/run/lock"}
@@ -104,6 +108,8 @@ func (u *uidRange) lock(id uint32, kind int16) error {
 
 // isKnownID reports whether a user or a group has the id. Like findUser, it asks getent.
 func isKnownID(ctx context.Context, id uint32) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
 	const statusNotFound = 2
 	for _, database := range []string{"passwd", "group"} {
 		getent := exec.CommandContext(ctx, "getent", database, fmt.Sprint(id))
