@@ -208,30 +208,36 @@ check-tests: compiled tools ## the tests of the first tier; names those that ski
 race: tools ## the race detector, on the packages that own concurrency or on PACKAGES; needs gcc
 	$(run-tests)
 
-format: ## fail if a file is not formatted
-	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt -w on these"; exit 1; }
+# missing reports that a check's program is not installed. Like the tests, it fails with ACQUIRED_NEED_PROGRAMS.
+missing = echo "SKIP $@: $(1) is not installed"; test -z "$$ACQUIRED_NEED_PROGRAMS"
 
-generated: generate ## fail if the committed generated files are not up to date
-	git diff --exit-code -- proto docs/reference client/python
-	@! git ls-files --others --exclude-standard -- proto docs/reference client/python | grep .
+format: ## fail if a file is not formatted
+	@files=$$(gofmt -l .) && { test -z "$$files" || { echo "$$files"; echo "run gofmt -w on these"; exit 1; }; }
+
+# This compares the files before and after, so uncommitted edits do not count as differences.
+CHECKSUMS = find proto docs/reference client/python -type f -exec cksum {} + | sort -k 3
+generated: ## fail if make generate changes a file
+	@mkdir -p dist/checks && $(CHECKSUMS) >dist/checks/generated.sums
+	@$(MAKE) --no-print-directory generate
+	@$(CHECKSUMS) | diff dist/checks/generated.sums - || { echo "these files were out of date, and have been generated again: commit them"; exit 1; }
 
 python: ## lint and type-check the Python client and examples, and build the client, with flake8, mypy and setuptools
 	@if command -v flake8 >/dev/null && command -v mypy >/dev/null; then cd client/python && flake8 . ../../docs/examples && mypy; \
-	else echo "SKIP the checks of client/python: flake8 or mypy is not installed"; fi
+	else $(call missing,flake8 or mypy); fi
 	@if /usr/bin/python3 -c 'import build, setuptools, wheel' 2>/dev/null; then dir=$$(mktemp -d) && cp -r client/python/. $$dir && \
 		/usr/bin/python3 -m build --no-isolation $$dir >/dev/null && ls $$dir/dist && rm -r $$dir; \
-	else echo "SKIP the build of client/python: python3-build, -setuptools or -wheel is not installed"; fi
+	else $(call missing,python3-build or python3-setuptools or python3-wheel); fi
 
 ci-lint: ## lint the scripts in .ci and the GitHub workflow, with shellcheck and actionlint
 	@if command -v shellcheck >/dev/null && command -v actionlint >/dev/null; then shellcheck $$(grep -rl '^#!' .ci) && actionlint; \
-	else echo "SKIP the checks of .ci and .github: shellcheck or actionlint is not installed"; fi
+	else $(call missing,shellcheck or actionlint); fi
 
 apidiff: tools ## fail if an exported Go name of the last release was changed or removed, or a package is newly importable
 	sh .ci/apidiff $(RELEASED)
 
-docs-check:
+docs-check: ## fail if the manual does not build as a site
 	@if command -v mkdocs >/dev/null; then $(MAKE) --no-print-directory docs-site; \
-	else echo "SKIP the build of the documentation site: mkdocs is not installed"; fi
+	else $(call missing,mkdocs); fi
 
 # Several tests build the program. If two began at once, each would compile all of it.
 compiled:
@@ -243,10 +249,10 @@ tools:
 ### Parts of make check-full
 .PHONY: $(CHECK_FULL)
 
-check-all-races: compiled tools ## the race detector on every package whose tests run goroutines of the product; needs gcc
+check-all-races: compiled tools ## the race detector on the server, the client and the packages of the command line; needs gcc
 	$(run-tests)
 
-check-scenarios: compiled tools ## real agents and workers under faults, and a generated centre
+check-scenarios: compiled tools ## real agents and workers under faults, and a generated centre; needs gcc
 	$(run-tests)
 
 check-estate: compiled tools ## the Slurm connector, logins, buckets, backups and mail, with real servers
@@ -274,7 +280,6 @@ release: ## tag HEAD as a Go module: MODULE=example.org/team/acquired VERSION=v0
 
 programs: ## install the programs that the checks use; needs root, Debian 12 and micromamba
 	.ci/install
-	$(MAKE) --no-print-directory playwright
 
 playwright: ## install what drives the browser in tests; needs Node.js 20
 	npm ci --prefer-offline --engine-strict --no-audit --no-fund --prefix cmd/acquired/testdata/browser
