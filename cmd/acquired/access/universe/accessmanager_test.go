@@ -19,7 +19,7 @@ import (
 )
 
 // recorded is where answers of Access Manager are kept, beside the repository.
-const recorded = "../../../../shared/data/access-manager"
+const recorded = "../../../../../shared/data/access-manager"
 
 // TestAccessManagerUniverses loads each recorded universe and compares what its
 // callers may do with what was recorded of them.

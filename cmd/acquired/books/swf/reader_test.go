@@ -274,7 +274,7 @@ func TestSmallLog(t *testing.T) {
 
 func TestRealLog(t *testing.T) {
 	t.Parallel()
-	file, err := os.Open("../../../../shared/data/nasa-ipsc-1993.swf.gz")
+	file, err := os.Open("../../../../../shared/data/nasa-ipsc-1993.swf.gz")
 	if errors.Is(err, os.ErrNotExist) {
 		t.Skip("the log of the NASA iPSC/860 is not at hand:", err)
 	}
