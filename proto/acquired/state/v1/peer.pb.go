@@ -25,7 +25,13 @@ const (
 type HelloRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The caller's site. Absent from releases before format 5.
-	Site          *Site `protobuf:"bytes,60,opt,name=site,proto3" json:"site,omitempty"`
+	Site *Site `protobuf:"bytes,60,opt,name=site,proto3" json:"site,omitempty"`
+	// The disks that the caller knows. Absent from releases before format 6, like the next two fields.
+	Disks *DiskReport `protobuf:"bytes,61,opt,name=disks,proto3" json:"disks,omitempty"`
+	// Where other nodes reach the caller.
+	Address string `protobuf:"bytes,62,opt,name=address,proto3" json:"address,omitempty"`
+	// The caller runs Raft, and calls this node as a member of its configuration.
+	CallsMember   bool `protobuf:"varint,63,opt,name=calls_member,json=callsMember,proto3" json:"calls_member,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -67,6 +73,146 @@ func (x *HelloRequest) GetSite() *Site {
 	return nil
 }
 
+func (x *HelloRequest) GetDisks() *DiskReport {
+	if x != nil {
+		return x.Disks
+	}
+	return nil
+}
+
+func (x *HelloRequest) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *HelloRequest) GetCallsMember() bool {
+	if x != nil {
+		return x.CallsMember
+	}
+	return false
+}
+
+// A DiskReport has the newest data directory that a node has heard of for each node, including its own.
+type DiskReport struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The site that the disks belong to. Zero if the sender has not joined, or its site has no id.
+	Site uint64 `protobuf:"varint,1,opt,name=site,proto3" json:"site,omitempty"`
+	// By node id.
+	Nodes         map[string]*Disk `protobuf:"bytes,2,rep,name=nodes,proto3" json:"nodes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DiskReport) Reset() {
+	*x = DiskReport{}
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DiskReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DiskReport) ProtoMessage() {}
+
+func (x *DiskReport) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DiskReport.ProtoReflect.Descriptor instead.
+func (*DiskReport) Descriptor() ([]byte, []int) {
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *DiskReport) GetSite() uint64 {
+	if x != nil {
+		return x.Site
+	}
+	return 0
+}
+
+func (x *DiskReport) GetNodes() map[string]*Disk {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
+// A Disk identifies a node's data directory and its progress. Disks are ordered by number, and then by index.
+type Disk struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Rises each time that the node joins with an empty directory.
+	Number uint64 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	// The directory has held the committed entries up to this index.
+	Index uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	// The sender will still know this number after a crash.
+	Saved         bool `protobuf:"varint,3,opt,name=saved,proto3" json:"saved,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Disk) Reset() {
+	*x = Disk{}
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Disk) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Disk) ProtoMessage() {}
+
+func (x *Disk) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Disk.ProtoReflect.Descriptor instead.
+func (*Disk) Descriptor() ([]byte, []int) {
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Disk) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *Disk) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *Disk) GetSaved() bool {
+	if x != nil {
+		return x.Saved
+	}
+	return false
+}
+
 // A Site is one Raft cluster among those that share a name and a CA: the original, or a rebuilt one.
 type Site struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -90,7 +236,7 @@ type Site struct {
 
 func (x *Site) Reset() {
 	*x = Site{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[1]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -102,7 +248,7 @@ func (x *Site) String() string {
 func (*Site) ProtoMessage() {}
 
 func (x *Site) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[1]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -115,7 +261,7 @@ func (x *Site) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Site.ProtoReflect.Descriptor instead.
 func (*Site) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{1}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Site) GetId() uint64 {
@@ -208,6 +354,8 @@ type HelloResponse struct {
 	NeedsSnapshot bool `protobuf:"varint,24,opt,name=needs_snapshot,json=needsSnapshot,proto3" json:"needs_snapshot,omitempty"`
 	// Absent from releases before format 5.
 	Site *Site `protobuf:"bytes,60,opt,name=site,proto3" json:"site,omitempty"`
+	// Absent from releases before format 6.
+	Disks *DiskReport `protobuf:"bytes,61,opt,name=disks,proto3" json:"disks,omitempty"`
 	// How old its state may be. Absent when it has none to serve, and from releases
 	// that do not know.
 	AgeMilliseconds *uint64 `protobuf:"varint,21,opt,name=age_milliseconds,json=ageMilliseconds,proto3,oneof" json:"age_milliseconds,omitempty"`
@@ -227,7 +375,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[2]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -239,7 +387,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[2]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -252,7 +400,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{2}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *HelloResponse) GetId() string {
@@ -374,6 +522,13 @@ func (x *HelloResponse) GetSite() *Site {
 	return nil
 }
 
+func (x *HelloResponse) GetDisks() *DiskReport {
+	if x != nil {
+		return x.Disks
+	}
+	return nil
+}
+
 func (x *HelloResponse) GetAgeMilliseconds() uint64 {
 	if x != nil && x.AgeMilliseconds != nil {
 		return *x.AgeMilliseconds
@@ -426,7 +581,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[3]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -438,7 +593,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[3]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -451,7 +606,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{3}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ReadIndexRequest) GetTerm() uint64 {
@@ -472,7 +627,7 @@ type ReadIndexResponse struct {
 
 func (x *ReadIndexResponse) Reset() {
 	*x = ReadIndexResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[4]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -484,7 +639,7 @@ func (x *ReadIndexResponse) String() string {
 func (*ReadIndexResponse) ProtoMessage() {}
 
 func (x *ReadIndexResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[4]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -497,7 +652,7 @@ func (x *ReadIndexResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexResponse.ProtoReflect.Descriptor instead.
 func (*ReadIndexResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{4}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ReadIndexResponse) GetIndex() uint64 {
@@ -522,7 +677,7 @@ type ConfirmTermRequest struct {
 
 func (x *ConfirmTermRequest) Reset() {
 	*x = ConfirmTermRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[5]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -534,7 +689,7 @@ func (x *ConfirmTermRequest) String() string {
 func (*ConfirmTermRequest) ProtoMessage() {}
 
 func (x *ConfirmTermRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[5]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -547,7 +702,7 @@ func (x *ConfirmTermRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmTermRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmTermRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{5}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{7}
 }
 
 type ConfirmTermResponse struct {
@@ -559,7 +714,7 @@ type ConfirmTermResponse struct {
 
 func (x *ConfirmTermResponse) Reset() {
 	*x = ConfirmTermResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[6]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -571,7 +726,7 @@ func (x *ConfirmTermResponse) String() string {
 func (*ConfirmTermResponse) ProtoMessage() {}
 
 func (x *ConfirmTermResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[6]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -584,7 +739,7 @@ func (x *ConfirmTermResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmTermResponse.ProtoReflect.Descriptor instead.
 func (*ConfirmTermResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{6}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ConfirmTermResponse) GetTerm() uint64 {
@@ -603,7 +758,7 @@ type HashAtRequest struct {
 
 func (x *HashAtRequest) Reset() {
 	*x = HashAtRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[7]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -615,7 +770,7 @@ func (x *HashAtRequest) String() string {
 func (*HashAtRequest) ProtoMessage() {}
 
 func (x *HashAtRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[7]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -628,7 +783,7 @@ func (x *HashAtRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashAtRequest.ProtoReflect.Descriptor instead.
 func (*HashAtRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{7}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *HashAtRequest) GetIndex() uint64 {
@@ -648,7 +803,7 @@ type HashAtResponse struct {
 
 func (x *HashAtResponse) Reset() {
 	*x = HashAtResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[8]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -660,7 +815,7 @@ func (x *HashAtResponse) String() string {
 func (*HashAtResponse) ProtoMessage() {}
 
 func (x *HashAtResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[8]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -673,7 +828,7 @@ func (x *HashAtResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashAtResponse.ProtoReflect.Descriptor instead.
 func (*HashAtResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{8}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *HashAtResponse) GetIndex() uint64 {
@@ -704,7 +859,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[9]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -716,7 +871,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[9]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -729,7 +884,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{9}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *JoinRequest) GetAddress() string {
@@ -761,7 +916,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[10]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -773,7 +928,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[10]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -786,7 +941,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{10}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{12}
 }
 
 type PeerLeaveRequest struct {
@@ -797,7 +952,7 @@ type PeerLeaveRequest struct {
 
 func (x *PeerLeaveRequest) Reset() {
 	*x = PeerLeaveRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[11]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -809,7 +964,7 @@ func (x *PeerLeaveRequest) String() string {
 func (*PeerLeaveRequest) ProtoMessage() {}
 
 func (x *PeerLeaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[11]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -822,7 +977,7 @@ func (x *PeerLeaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerLeaveRequest.ProtoReflect.Descriptor instead.
 func (*PeerLeaveRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{13}
 }
 
 type PeerLeaveResponse struct {
@@ -833,7 +988,7 @@ type PeerLeaveResponse struct {
 
 func (x *PeerLeaveResponse) Reset() {
 	*x = PeerLeaveResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[12]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -845,7 +1000,7 @@ func (x *PeerLeaveResponse) String() string {
 func (*PeerLeaveResponse) ProtoMessage() {}
 
 func (x *PeerLeaveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[12]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -858,7 +1013,7 @@ func (x *PeerLeaveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerLeaveResponse.ProtoReflect.Descriptor instead.
 func (*PeerLeaveResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 type SealingKeysRequest struct {
@@ -869,7 +1024,7 @@ type SealingKeysRequest struct {
 
 func (x *SealingKeysRequest) Reset() {
 	*x = SealingKeysRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[13]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -881,7 +1036,7 @@ func (x *SealingKeysRequest) String() string {
 func (*SealingKeysRequest) ProtoMessage() {}
 
 func (x *SealingKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[13]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -894,7 +1049,7 @@ func (x *SealingKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealingKeysRequest.ProtoReflect.Descriptor instead.
 func (*SealingKeysRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 type SealingKeysResponse struct {
@@ -907,7 +1062,7 @@ type SealingKeysResponse struct {
 
 func (x *SealingKeysResponse) Reset() {
 	*x = SealingKeysResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[14]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -919,7 +1074,7 @@ func (x *SealingKeysResponse) String() string {
 func (*SealingKeysResponse) ProtoMessage() {}
 
 func (x *SealingKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[14]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -932,7 +1087,7 @@ func (x *SealingKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealingKeysResponse.ProtoReflect.Descriptor instead.
 func (*SealingKeysResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SealingKeysResponse) GetIds() []string {
@@ -950,7 +1105,7 @@ type ClockRequest struct {
 
 func (x *ClockRequest) Reset() {
 	*x = ClockRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[15]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -962,7 +1117,7 @@ func (x *ClockRequest) String() string {
 func (*ClockRequest) ProtoMessage() {}
 
 func (x *ClockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[15]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -975,7 +1130,7 @@ func (x *ClockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockRequest.ProtoReflect.Descriptor instead.
 func (*ClockRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 type ClockResponse struct {
@@ -990,7 +1145,7 @@ type ClockResponse struct {
 
 func (x *ClockResponse) Reset() {
 	*x = ClockResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[16]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1002,7 +1157,7 @@ func (x *ClockResponse) String() string {
 func (*ClockResponse) ProtoMessage() {}
 
 func (x *ClockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[16]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1015,7 +1170,7 @@ func (x *ClockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockResponse.ProtoReflect.Descriptor instead.
 func (*ClockResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ClockResponse) GetUnixNanos() int64 {
@@ -1043,7 +1198,7 @@ type RecordRequest struct {
 
 func (x *RecordRequest) Reset() {
 	*x = RecordRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[17]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1055,7 +1210,7 @@ func (x *RecordRequest) String() string {
 func (*RecordRequest) ProtoMessage() {}
 
 func (x *RecordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[17]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1068,7 +1223,7 @@ func (x *RecordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRequest.ProtoReflect.Descriptor instead.
 func (*RecordRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RecordRequest) GetCommand() string {
@@ -1093,7 +1248,7 @@ type RecordResponse struct {
 
 func (x *RecordResponse) Reset() {
 	*x = RecordResponse{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[18]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1105,7 +1260,7 @@ func (x *RecordResponse) String() string {
 func (*RecordResponse) ProtoMessage() {}
 
 func (x *RecordResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[18]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1118,7 +1273,7 @@ func (x *RecordResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordResponse.ProtoReflect.Descriptor instead.
 func (*RecordResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 type ForwardRequest struct {
@@ -1131,7 +1286,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[19]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1143,7 +1298,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_state_v1_peer_proto_msgTypes[19]
+	mi := &file_acquired_state_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1156,7 +1311,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_acquired_state_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ForwardRequest) GetCommands() []*Command {
@@ -1170,9 +1325,24 @@ var File_acquired_state_v1_peer_proto protoreflect.FileDescriptor
 
 const file_acquired_state_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1cacquired/state/v1/peer.proto\x12\x11acquired.state.v1\x1a\x1bacquired/state/v1/log.proto\x1a\x17acquired/v1/batch.proto\";\n" +
+	"\x1cacquired/state/v1/peer.proto\x12\x11acquired.state.v1\x1a\x1bacquired/state/v1/log.proto\x1a\x17acquired/v1/batch.proto\"\xad\x01\n" +
 	"\fHelloRequest\x12+\n" +
-	"\x04site\x18< \x01(\v2\x17.acquired.state.v1.SiteR\x04site\"\x87\x02\n" +
+	"\x04site\x18< \x01(\v2\x17.acquired.state.v1.SiteR\x04site\x123\n" +
+	"\x05disks\x18= \x01(\v2\x1d.acquired.state.v1.DiskReportR\x05disks\x12\x18\n" +
+	"\aaddress\x18> \x01(\tR\aaddress\x12!\n" +
+	"\fcalls_member\x18? \x01(\bR\vcallsMember\"\xb3\x01\n" +
+	"\n" +
+	"DiskReport\x12\x12\n" +
+	"\x04site\x18\x01 \x01(\x04R\x04site\x12>\n" +
+	"\x05nodes\x18\x02 \x03(\v2(.acquired.state.v1.DiskReport.NodesEntryR\x05nodes\x1aQ\n" +
+	"\n" +
+	"NodesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12-\n" +
+	"\x05value\x18\x02 \x01(\v2\x17.acquired.state.v1.DiskR\x05value:\x028\x01\"J\n" +
+	"\x04Disk\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x14\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x14\n" +
+	"\x05saved\x18\x03 \x01(\bR\x05saved\"\x87\x02\n" +
 	"\x04Site\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12$\n" +
 	"\x0eformed_with_id\x18\x02 \x01(\bR\fformedWithId\x12!\n" +
@@ -1183,7 +1353,7 @@ const file_acquired_state_v1_peer_proto_rawDesc = "" +
 	"\ttook_over\x18\x05 \x01(\bR\btookOver\x12\x14\n" +
 	"\x05drill\x18\x06 \x01(\bR\x05drill\x12\x1c\n" +
 	"\taddresses\x18\a \x03(\tR\taddresses\x125\n" +
-	"\tsuccessor\x18\b \x01(\v2\x17.acquired.state.v1.SiteR\tsuccessor\"\xdb\x05\n" +
+	"\tsuccessor\x18\b \x01(\v2\x17.acquired.state.v1.SiteR\tsuccessor\"\x90\x06\n" +
 	"\rHelloResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
@@ -1204,7 +1374,8 @@ const file_acquired_state_v1_peer_proto_rawDesc = "" +
 	"gossipKeys\x12 \n" +
 	"\vauthorities\x18\x17 \x03(\tR\vauthorities\x12%\n" +
 	"\x0eneeds_snapshot\x18\x18 \x01(\bR\rneedsSnapshot\x12+\n" +
-	"\x04site\x18< \x01(\v2\x17.acquired.state.v1.SiteR\x04site\x12.\n" +
+	"\x04site\x18< \x01(\v2\x17.acquired.state.v1.SiteR\x04site\x123\n" +
+	"\x05disks\x18= \x01(\v2\x1d.acquired.state.v1.DiskReportR\x05disks\x12.\n" +
 	"\x10age_milliseconds\x18\x15 \x01(\x04H\x00R\x0fageMilliseconds\x88\x01\x01\x12\x16\n" +
 	"\x06behind\x18\x16 \x01(\bR\x06behind\x12\x18\n" +
 	"\astandby\x18( \x01(\bR\astandby\x12%\n" +
@@ -1270,61 +1441,68 @@ func file_acquired_state_v1_peer_proto_rawDescGZIP() []byte {
 	return file_acquired_state_v1_peer_proto_rawDescData
 }
 
-var file_acquired_state_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_acquired_state_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_acquired_state_v1_peer_proto_goTypes = []any{
 	(*HelloRequest)(nil),        // 0: acquired.state.v1.HelloRequest
-	(*Site)(nil),                // 1: acquired.state.v1.Site
-	(*HelloResponse)(nil),       // 2: acquired.state.v1.HelloResponse
-	(*ReadIndexRequest)(nil),    // 3: acquired.state.v1.ReadIndexRequest
-	(*ReadIndexResponse)(nil),   // 4: acquired.state.v1.ReadIndexResponse
-	(*ConfirmTermRequest)(nil),  // 5: acquired.state.v1.ConfirmTermRequest
-	(*ConfirmTermResponse)(nil), // 6: acquired.state.v1.ConfirmTermResponse
-	(*HashAtRequest)(nil),       // 7: acquired.state.v1.HashAtRequest
-	(*HashAtResponse)(nil),      // 8: acquired.state.v1.HashAtResponse
-	(*JoinRequest)(nil),         // 9: acquired.state.v1.JoinRequest
-	(*JoinResponse)(nil),        // 10: acquired.state.v1.JoinResponse
-	(*PeerLeaveRequest)(nil),    // 11: acquired.state.v1.PeerLeaveRequest
-	(*PeerLeaveResponse)(nil),   // 12: acquired.state.v1.PeerLeaveResponse
-	(*SealingKeysRequest)(nil),  // 13: acquired.state.v1.SealingKeysRequest
-	(*SealingKeysResponse)(nil), // 14: acquired.state.v1.SealingKeysResponse
-	(*ClockRequest)(nil),        // 15: acquired.state.v1.ClockRequest
-	(*ClockResponse)(nil),       // 16: acquired.state.v1.ClockResponse
-	(*RecordRequest)(nil),       // 17: acquired.state.v1.RecordRequest
-	(*RecordResponse)(nil),      // 18: acquired.state.v1.RecordResponse
-	(*ForwardRequest)(nil),      // 19: acquired.state.v1.ForwardRequest
-	(*Command)(nil),             // 20: acquired.state.v1.Command
-	(*v1.BatchResponse)(nil),    // 21: acquired.v1.BatchResponse
+	(*DiskReport)(nil),          // 1: acquired.state.v1.DiskReport
+	(*Disk)(nil),                // 2: acquired.state.v1.Disk
+	(*Site)(nil),                // 3: acquired.state.v1.Site
+	(*HelloResponse)(nil),       // 4: acquired.state.v1.HelloResponse
+	(*ReadIndexRequest)(nil),    // 5: acquired.state.v1.ReadIndexRequest
+	(*ReadIndexResponse)(nil),   // 6: acquired.state.v1.ReadIndexResponse
+	(*ConfirmTermRequest)(nil),  // 7: acquired.state.v1.ConfirmTermRequest
+	(*ConfirmTermResponse)(nil), // 8: acquired.state.v1.ConfirmTermResponse
+	(*HashAtRequest)(nil),       // 9: acquired.state.v1.HashAtRequest
+	(*HashAtResponse)(nil),      // 10: acquired.state.v1.HashAtResponse
+	(*JoinRequest)(nil),         // 11: acquired.state.v1.JoinRequest
+	(*JoinResponse)(nil),        // 12: acquired.state.v1.JoinResponse
+	(*PeerLeaveRequest)(nil),    // 13: acquired.state.v1.PeerLeaveRequest
+	(*PeerLeaveResponse)(nil),   // 14: acquired.state.v1.PeerLeaveResponse
+	(*SealingKeysRequest)(nil),  // 15: acquired.state.v1.SealingKeysRequest
+	(*SealingKeysResponse)(nil), // 16: acquired.state.v1.SealingKeysResponse
+	(*ClockRequest)(nil),        // 17: acquired.state.v1.ClockRequest
+	(*ClockResponse)(nil),       // 18: acquired.state.v1.ClockResponse
+	(*RecordRequest)(nil),       // 19: acquired.state.v1.RecordRequest
+	(*RecordResponse)(nil),      // 20: acquired.state.v1.RecordResponse
+	(*ForwardRequest)(nil),      // 21: acquired.state.v1.ForwardRequest
+	nil,                         // 22: acquired.state.v1.DiskReport.NodesEntry
+	(*Command)(nil),             // 23: acquired.state.v1.Command
+	(*v1.BatchResponse)(nil),    // 24: acquired.v1.BatchResponse
 }
 var file_acquired_state_v1_peer_proto_depIdxs = []int32{
-	1,  // 0: acquired.state.v1.HelloRequest.site:type_name -> acquired.state.v1.Site
-	1,  // 1: acquired.state.v1.Site.successor:type_name -> acquired.state.v1.Site
-	1,  // 2: acquired.state.v1.HelloResponse.site:type_name -> acquired.state.v1.Site
-	20, // 3: acquired.state.v1.ForwardRequest.commands:type_name -> acquired.state.v1.Command
-	0,  // 4: acquired.state.v1.Peer.Hello:input_type -> acquired.state.v1.HelloRequest
-	3,  // 5: acquired.state.v1.Peer.ReadIndex:input_type -> acquired.state.v1.ReadIndexRequest
-	5,  // 6: acquired.state.v1.Peer.ConfirmTerm:input_type -> acquired.state.v1.ConfirmTermRequest
-	7,  // 7: acquired.state.v1.Peer.HashAt:input_type -> acquired.state.v1.HashAtRequest
-	9,  // 8: acquired.state.v1.Peer.Join:input_type -> acquired.state.v1.JoinRequest
-	11, // 9: acquired.state.v1.Peer.Leave:input_type -> acquired.state.v1.PeerLeaveRequest
-	13, // 10: acquired.state.v1.Peer.SealingKeys:input_type -> acquired.state.v1.SealingKeysRequest
-	15, // 11: acquired.state.v1.Peer.Clock:input_type -> acquired.state.v1.ClockRequest
-	17, // 12: acquired.state.v1.Peer.Record:input_type -> acquired.state.v1.RecordRequest
-	19, // 13: acquired.state.v1.Peer.Forward:input_type -> acquired.state.v1.ForwardRequest
-	2,  // 14: acquired.state.v1.Peer.Hello:output_type -> acquired.state.v1.HelloResponse
-	4,  // 15: acquired.state.v1.Peer.ReadIndex:output_type -> acquired.state.v1.ReadIndexResponse
-	6,  // 16: acquired.state.v1.Peer.ConfirmTerm:output_type -> acquired.state.v1.ConfirmTermResponse
-	8,  // 17: acquired.state.v1.Peer.HashAt:output_type -> acquired.state.v1.HashAtResponse
-	10, // 18: acquired.state.v1.Peer.Join:output_type -> acquired.state.v1.JoinResponse
-	12, // 19: acquired.state.v1.Peer.Leave:output_type -> acquired.state.v1.PeerLeaveResponse
-	14, // 20: acquired.state.v1.Peer.SealingKeys:output_type -> acquired.state.v1.SealingKeysResponse
-	16, // 21: acquired.state.v1.Peer.Clock:output_type -> acquired.state.v1.ClockResponse
-	18, // 22: acquired.state.v1.Peer.Record:output_type -> acquired.state.v1.RecordResponse
-	21, // 23: acquired.state.v1.Peer.Forward:output_type -> acquired.v1.BatchResponse
-	14, // [14:24] is the sub-list for method output_type
-	4,  // [4:14] is the sub-list for method input_type
-	4,  // [4:4] is the sub-list for extension type_name
-	4,  // [4:4] is the sub-list for extension extendee
-	0,  // [0:4] is the sub-list for field type_name
+	3,  // 0: acquired.state.v1.HelloRequest.site:type_name -> acquired.state.v1.Site
+	1,  // 1: acquired.state.v1.HelloRequest.disks:type_name -> acquired.state.v1.DiskReport
+	22, // 2: acquired.state.v1.DiskReport.nodes:type_name -> acquired.state.v1.DiskReport.NodesEntry
+	3,  // 3: acquired.state.v1.Site.successor:type_name -> acquired.state.v1.Site
+	3,  // 4: acquired.state.v1.HelloResponse.site:type_name -> acquired.state.v1.Site
+	1,  // 5: acquired.state.v1.HelloResponse.disks:type_name -> acquired.state.v1.DiskReport
+	23, // 6: acquired.state.v1.ForwardRequest.commands:type_name -> acquired.state.v1.Command
+	2,  // 7: acquired.state.v1.DiskReport.NodesEntry.value:type_name -> acquired.state.v1.Disk
+	0,  // 8: acquired.state.v1.Peer.Hello:input_type -> acquired.state.v1.HelloRequest
+	5,  // 9: acquired.state.v1.Peer.ReadIndex:input_type -> acquired.state.v1.ReadIndexRequest
+	7,  // 10: acquired.state.v1.Peer.ConfirmTerm:input_type -> acquired.state.v1.ConfirmTermRequest
+	9,  // 11: acquired.state.v1.Peer.HashAt:input_type -> acquired.state.v1.HashAtRequest
+	11, // 12: acquired.state.v1.Peer.Join:input_type -> acquired.state.v1.JoinRequest
+	13, // 13: acquired.state.v1.Peer.Leave:input_type -> acquired.state.v1.PeerLeaveRequest
+	15, // 14: acquired.state.v1.Peer.SealingKeys:input_type -> acquired.state.v1.SealingKeysRequest
+	17, // 15: acquired.state.v1.Peer.Clock:input_type -> acquired.state.v1.ClockRequest
+	19, // 16: acquired.state.v1.Peer.Record:input_type -> acquired.state.v1.RecordRequest
+	21, // 17: acquired.state.v1.Peer.Forward:input_type -> acquired.state.v1.ForwardRequest
+	4,  // 18: acquired.state.v1.Peer.Hello:output_type -> acquired.state.v1.HelloResponse
+	6,  // 19: acquired.state.v1.Peer.ReadIndex:output_type -> acquired.state.v1.ReadIndexResponse
+	8,  // 20: acquired.state.v1.Peer.ConfirmTerm:output_type -> acquired.state.v1.ConfirmTermResponse
+	10, // 21: acquired.state.v1.Peer.HashAt:output_type -> acquired.state.v1.HashAtResponse
+	12, // 22: acquired.state.v1.Peer.Join:output_type -> acquired.state.v1.JoinResponse
+	14, // 23: acquired.state.v1.Peer.Leave:output_type -> acquired.state.v1.PeerLeaveResponse
+	16, // 24: acquired.state.v1.Peer.SealingKeys:output_type -> acquired.state.v1.SealingKeysResponse
+	18, // 25: acquired.state.v1.Peer.Clock:output_type -> acquired.state.v1.ClockResponse
+	20, // 26: acquired.state.v1.Peer.Record:output_type -> acquired.state.v1.RecordResponse
+	24, // 27: acquired.state.v1.Peer.Forward:output_type -> acquired.v1.BatchResponse
+	18, // [18:28] is the sub-list for method output_type
+	8,  // [8:18] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_acquired_state_v1_peer_proto_init() }
@@ -1333,14 +1511,14 @@ func file_acquired_state_v1_peer_proto_init() {
 		return
 	}
 	file_acquired_state_v1_log_proto_init()
-	file_acquired_state_v1_peer_proto_msgTypes[2].OneofWrappers = []any{}
+	file_acquired_state_v1_peer_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_state_v1_peer_proto_rawDesc), len(file_acquired_state_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
