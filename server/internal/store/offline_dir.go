@@ -1,0 +1,251 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+
+	"acquired/proto/fault"
+)
+
+// stoppedDir is the data directory of a stopped node. It may be the only good copy, on a disk that is
+// full or read-only, so nothing in it is created or opened for writing.
+type stoppedDir struct {
+	data   dataDir
+	states stateDir
+
+	owner      owner
+	site       siteRecord
+	snapshot   snapshotRecord
+	committed  uint64 // the index of the commit mark
+	quarantine string
+	incomplete bool
+}
+
+// openStoppedDir locks the directory, and reads everything but the state and the log.
+func openStoppedDir(path string) (*stoppedDir, error) {
+	d := &stoppedDir{data: dataDir{path: path}}
+	if err := d.checkIsDataDir(); err != nil {
+		return nil, err
+	}
+	if err := d.lock(); err != nil {
+		return nil, err
+	}
+	if err := d.readRecords(); err != nil {
+		d.close()
+		return nil, fmt.Errorf("data directory %s cannot be saved: %w", path, err)
+	}
+	return d, nil
+}
+
+func (d *stoppedDir) checkIsDataDir() error {
+	path := d.data.path
+	entries, err := os.ReadDir(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fault.NotFound.New("data directory %s does not exist", path)
+	case err != nil:
+		return fmt.Errorf("data directory: %w", err)
+	case len(entries) == 0:
+		return fault.Invalid.New("data directory %s is empty: is its disk mounted?", path)
+	case d.has(identityFile):
+		return nil
+	case d.has(filepath.Join("data", identityFile)):
+		return fault.Invalid.New("%s is not a data directory: did you mean %s?", path, d.data.in("data"))
+	}
+	return fault.Invalid.New("%s is not a data directory: it has no %s", path, identityFile)
+}
+
+// has is true for a file that cannot be examined, so that reading it reports why.
+func (d *stoppedDir) has(name string) bool {
+	_, err := os.Stat(d.data.in(name))
+	return !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, unix.ENOTDIR)
+}
+
+// lock keeps an agent from starting. The lock is shared, because NFS grants an exclusive one only to writers.
+func (d *stoppedDir) lock() error {
+	file, err := os.Open(d.data.in(lockFile))
+	if errors.Is(err, fs.ErrNotExist) { // an agent would have created it
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	err = unix.Flock(int(file.Fd()), unix.LOCK_SH|unix.LOCK_NB)
+	if err == nil {
+		d.data.lock = file
+		return nil
+	}
+	file.Close()
+	if errors.Is(err, unix.EWOULDBLOCK) {
+		return fault.Conflict.New("data directory %s is in use by another process: stop the node first", d.data.path)
+	}
+	return fmt.Errorf("lock data directory %s: %w", d.data.path, err)
+}
+
+func (d *stoppedDir) close() {
+	if d.data.lock != nil {
+		d.data.close()
+	}
+}
+
+func (d *stoppedDir) readRecords() error {
+	if err := d.readJSON(identityFile, &d.owner); err != nil {
+		return err
+	}
+	if err := d.readJSON(siteFile, &d.site); err != nil {
+		return err
+	}
+	reason, err := os.ReadFile(d.data.in(quarantineFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	d.quarantine = string(reason)
+	d.incomplete = d.has(incompleteFile)
+	if !d.has(logFolder) && !d.has(oldLogFile) {
+		return errors.New("it is damaged: the log is missing")
+	}
+	if err := d.readCommitMark(); err != nil {
+		return err
+	}
+	return d.readCurrentState()
+}
+
+// readJSON leaves the value unchanged if the file does not exist.
+func (d *stoppedDir) readJSON(name string, value any) error {
+	if !d.has(name) {
+		return nil
+	}
+	content, err := os.ReadFile(d.data.in(name))
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(content, value); err != nil {
+		return fmt.Errorf("%s is damaged: %w", name, err)
+	}
+	return nil
+}
+
+func (d *stoppedDir) readCommitMark() error {
+	if !d.has(commitMarkFile) {
+		return nil
+	}
+	file, err := os.Open(d.data.in(commitMarkFile))
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	d.committed, _, err = (&commitMark{file: file}).read()
+	return err
+}
+
+func (d *stoppedDir) readCurrentState() error {
+	current := filepath.Join(stateFolder, currentFile)
+	if !d.has(current) {
+		return fmt.Errorf("it is damaged: %s is missing", current)
+	}
+	content, err := os.ReadFile(d.data.in(current))
+	if err != nil {
+		return err
+	}
+	name := string(content)
+	if !filepath.IsLocal(name) || !d.has(filepath.Join(stateFolder, name, engineFolder)) {
+		return fmt.Errorf("it is damaged: the state that %s names is missing", current)
+	}
+	d.states.path, d.states.name = d.data.in(stateFolder), name
+	d.snapshot, _, err = d.states.record()
+	return err
+}
+
+// makeScratch creates a private directory in parent, which must be outside the data directory.
+func (d *stoppedDir) makeScratch(parent string) (string, error) {
+	parent = cmp.Or(parent, os.TempDir())
+	if d.contains(parent) {
+		return "", fault.Invalid.New("%s is inside the data directory: save the snapshot elsewhere", parent)
+	}
+	scratch, err := os.MkdirTemp(parent, "acquired-snapshot-")
+	if err != nil {
+		return "", fmt.Errorf("create a temporary directory: %w", err)
+	}
+	return scratch, nil
+}
+
+// contains compares files instead of names, which may lead through symbolic links.
+func (d *stoppedDir) contains(dir string) bool {
+	own, err := os.Stat(d.data.path)
+	if err != nil {
+		return false
+	}
+	var child fs.FileInfo
+	for ; ; dir += "/.." {
+		info, err := os.Stat(dir)
+		if err != nil || os.SameFile(info, child) { // the root is its own parent
+			return false
+		}
+		if os.SameFile(info, own) {
+			return true
+		}
+		child = info
+	}
+}
+
+// copyTo copies the log, and the engine of the current state.
+func (d *stoppedDir) copyTo(ctx context.Context, to *dataDir) error {
+	if d.has(oldLogFile) {
+		if err := copyFile(ctx, d.data.in(oldLogFile), to.in(oldLogFile)); err != nil {
+			return err
+		}
+	}
+	if d.has(logFolder) {
+		if err := copyFiles(ctx, d.data.in(logFolder), to.in(logFolder)); err != nil {
+			return err
+		}
+	}
+	return copyFiles(ctx, d.states.engine(d.states.current()), to.in(engineFolder))
+}
+
+// copyFiles copies the files of a directory into a new one. Unlike os.CopyFS, it follows symbolic links,
+// through which the original could otherwise be changed.
+func copyFiles(ctx context.Context, from, to string) error {
+	entries, err := os.ReadDir(from)
+	if err != nil {
+		return err
+	}
+	if err := os.Mkdir(to, 0o700); err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		if entry.IsDir() { // such as lost+found
+			continue
+		}
+		if err := copyFile(ctx, filepath.Join(from, entry.Name()), filepath.Join(to, entry.Name())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func copyFile(ctx context.Context, from, to string) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	source, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	target, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(target, source)
+	return errors.Join(err, target.Close())
+}

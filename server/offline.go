@@ -1,0 +1,23 @@
+package server
+
+import (
+	"context"
+	"io"
+
+	"acquired/server/internal/store"
+)
+
+// DataDirReport describes the data directory that SnapshotDataDir has saved.
+type DataDirReport = store.DataDirReport
+
+// SnapshotDataDir writes a snapshot of everything in the data directory of a stopped node, including the
+// log entries that the node did not know to be committed. It requires no keys.
+//
+// It locks dir, and never changes it. The log is replayed into a copy, which is verified before anything
+// is written. That copy is made in tempDir, or in os.TempDir if tempDir is "".
+//
+// Damage and storage failures are returned as errors. If the storage engine is the one to meet them,
+// its goroutines and open files remain until the process exits.
+func SnapshotDataDir(ctx context.Context, dir, tempDir string, to io.Writer) (DataDirReport, error) {
+	return store.SnapshotDataDir(ctx, dir, tempDir, to)
+}
