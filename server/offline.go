@@ -14,7 +14,7 @@ type DataDirReport = store.DataDirReport
 // log entries that the node did not know to be committed. It requires no keys.
 //
 // It locks dir, and never changes it. The log is replayed into a copy, which is verified before anything
-// is written. That copy is made in tempDir, or in os.TempDir if tempDir is "".
+// is written. That copy is made in tempDir, which should be outside dir; "" means os.TempDir.
 //
 // Damage and storage failures are returned as errors. If the storage engine is the one to meet them,
 // its goroutines and open files remain until the process exits.

@@ -119,19 +119,29 @@ func snapshotInspectCommand(g *cli.Globals) *cobra.Command {
 }
 
 func snapshotSaveCommand(g *cli.Globals) *cobra.Command {
-	return &cobra.Command{
+	var dataDir string
+	cmd := &cobra.Command{
 		Use:         "save FILE",
 		Short:       "Back up the cluster's state to a new file",
 		Annotations: help.Everyday(),
-		Example:     `  acquired cluster snapshot save backup.tar`,
-		Long:        "save writes FILE.partial-N, verifies it and renames it to FILE, so FILE is always a complete snapshot.\nFILE - is the standard output, which is complete only if save exits with 0.",
-		Args:        cli.Arguments(1, 1, "FILE"),
+		Example: `  acquired cluster snapshot save backup.tar
+  acquired cluster snapshot save survivor.tar --data /var/lib/acquired/node1/data`,
+		Long: `save writes FILE.partial-N, verifies it and renames it to FILE, so FILE is always a complete snapshot.
+FILE - is the standard output, which is complete only if save exits with 0.
+
+With --data, it saves every write on a stopped node's disk, and needs no cluster, context or keys.
+It leaves that directory unchanged, and works on a copy beside FILE (in $TMPDIR for -).
+Among several nodes, choose the one with the highest last term, and then the highest last index.`,
+		Args: cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "-" && cli.IsTerminal(cmd.OutOrStdout()) {
 				return cli.Usage("the standard output is a terminal: redirect it, or name a file")
 			}
 			if args[0] != "-" && cli.FileExists(args[0]) {
 				return fault.Exists.New("%s exists", args[0])
+			}
+			if cmd.Flags().Changed("data") {
+				return saveDataDir(cmd, g, dataDir, args[0])
 			}
 			c, err := g.Connect(cmd.Context())
 			if err != nil {
@@ -148,9 +158,16 @@ func snapshotSaveCommand(g *cli.Globals) *cobra.Command {
 			return g.Output.Show(cmd.OutOrStdout(), cli.Say(s, "Saved and verified %s, with the state at index %d", s.File, s.Index))
 		},
 	}
+	cmd.Flags().StringVar(&dataDir, "data", "", "save the data `directory` of a stopped node (offline)")
+	return cmd
 }
 
 func saveSnapshot(ctx context.Context, api pb.ClusterClient, path string) (snapshot, error) {
+	return writeSnapshot(path, func(to io.Writer) error { return receiveSnapshot(ctx, api, to) })
+}
+
+// writeSnapshot creates the file only if write produces a complete snapshot.
+func writeSnapshot(path string, write func(io.Writer) error) (snapshot, error) {
 	// Each save has its own partial file, so that overlapping ones cannot damage each other's.
 	dir, prefix := filepath.Dir(path), filepath.Base(path)+".partial-"
 	file, err := os.CreateTemp(dir, prefix+"*")
@@ -158,7 +175,7 @@ func saveSnapshot(ctx context.Context, api pb.ClusterClient, path string) (snaps
 		return snapshot{}, &cli.UsageError{Err: err}
 	}
 	defer os.Remove(file.Name())
-	if err := durable.Close(file, receiveSnapshot(ctx, api, file)); err != nil {
+	if err := durable.Close(file, write(file)); err != nil {
 		return snapshot{}, err
 	}
 	s, err := inspectSnapshot(file.Name(), "")

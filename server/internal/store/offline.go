@@ -25,7 +25,7 @@ import (
 // DataDirReport describes the data directory that a snapshot was saved from.
 type DataDirReport struct {
 	// LastTerm and LastIndex identify the last log entry. Among the survivors of one cluster, the one
-	// with the highest term, and then the highest index, has every committed entry that any of them has.
+	// with the highest term, and then the highest index, has the newest log.
 	LastTerm, LastIndex uint64
 	// Unconfirmed is the number of entries in the snapshot that the node did not know to be committed.
 	// Their writes were either acknowledged, or had an unknown outcome.
@@ -45,9 +45,9 @@ func SnapshotDataDir(ctx context.Context, dir, tempDir string, to io.Writer) (Da
 		return DataDirReport{}, err
 	}
 	defer source.close()
-	scratch, err := source.makeScratch(tempDir)
+	scratch, err := os.MkdirTemp(tempDir, "acquired-snapshot-")
 	if err != nil {
-		return DataDirReport{}, err
+		return DataDirReport{}, fmt.Errorf("create a temporary directory: %w", err)
 	}
 	defer os.RemoveAll(scratch)
 

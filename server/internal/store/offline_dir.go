@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -163,38 +162,6 @@ func (d *stoppedDir) readCurrentState() error {
 	d.states.path, d.states.name = d.data.in(stateFolder), name
 	d.snapshot, _, err = d.states.record()
 	return err
-}
-
-// makeScratch creates a private directory in parent, which must be outside the data directory.
-func (d *stoppedDir) makeScratch(parent string) (string, error) {
-	parent = cmp.Or(parent, os.TempDir())
-	if d.contains(parent) {
-		return "", fault.Invalid.New("%s is inside the data directory: save the snapshot elsewhere", parent)
-	}
-	scratch, err := os.MkdirTemp(parent, "acquired-snapshot-")
-	if err != nil {
-		return "", fmt.Errorf("create a temporary directory: %w", err)
-	}
-	return scratch, nil
-}
-
-// contains compares files instead of names, which may lead through symbolic links.
-func (d *stoppedDir) contains(dir string) bool {
-	own, err := os.Stat(d.data.path)
-	if err != nil {
-		return false
-	}
-	var child fs.FileInfo
-	for ; ; dir += "/.." {
-		info, err := os.Stat(dir)
-		if err != nil || os.SameFile(info, child) { // the root is its own parent
-			return false
-		}
-		if os.SameFile(info, own) {
-			return true
-		}
-		child = info
-	}
 }
 
 // copyTo copies the log, and the engine of the current state.
