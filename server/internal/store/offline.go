@@ -58,7 +58,7 @@ func SnapshotDataDir(ctx context.Context, dir, tempDir string, to io.Writer) (Da
 	if err := catchFatal(func(fatal func(error)) error { return c.build(ctx, fatal) }); err != nil {
 		return DataDirReport{}, fmt.Errorf("data directory %s cannot be saved: %w", dir, err)
 	}
-	if err := c.writeArchive(ctx, to); err != nil {
+	if err := catchFatal(func(func(error)) error { return c.writeArchive(ctx, to) }); err != nil {
 		return DataDirReport{}, err
 	}
 	return c.report, nil

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -107,7 +108,7 @@ func (d *stoppedDir) readRecords() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	d.quarantine = string(reason)
+	d.quarantine = strings.TrimSpace(string(reason))
 	d.incomplete = d.has(incompleteFile)
 	if !d.has(logFolder) && !d.has(oldLogFile) {
 		return errors.New("it is damaged: the log is missing")
