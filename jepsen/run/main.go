@@ -136,9 +136,9 @@ func parseFlags() (o *options, err error) {
 	}
 	if !o.standby {
 		asked := len(o.faults)
-		o.faults = slices.DeleteFunc(o.faults, func(f nemesis.Fault) bool { return f.Name == nemesis.WithStandby || f.Name == nemesis.Rebuild })
+		o.faults = slices.DeleteFunc(o.faults, func(f nemesis.Fault) bool { return f.Name == nemesis.WithStandby })
 		if *faults != "all" && len(o.faults) < asked {
-			return nil, fmt.Errorf("the faults %s and %s require -standby", nemesis.WithStandby, nemesis.Rebuild)
+			return nil, fmt.Errorf("the fault %s requires -standby", nemesis.WithStandby)
 		}
 	}
 	o.seed = cmp.Or(o.seed, 1+rand.Uint64N(1e9))

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/metadata"
@@ -14,7 +15,7 @@ import (
 	"acquired/proto/fault"
 )
 
-// Rebuild is the name of the fault that replaces the cluster with one rebuilt from its standby. It forks
+// Rebuild is the name of the fault that replaces the cluster with one rebuilt from one disk. It forks
 // the history that the workloads' models check, so it comes after their audit, with accounts of its own.
 const Rebuild = "rebuild"
 
@@ -38,24 +39,27 @@ func (n *Nemesis) RunRebuild(ctx context.Context) error {
 	return nil
 }
 
-// rebuild cuts the power of all voters, rebuilds from the standby, and brings the voters back: first
-// behind a partition, where both sites must acknowledge writes, and then without it.
+// rebuild cuts the power of all nodes, rebuilds from the standby or a voter, and brings the others back:
+// first behind a partition, where both sites must acknowledge writes, and then without it.
 func (n *Nemesis) rebuild(ctx context.Context) (effect, error) {
-	standby := n.Cluster.Standby()
-	voters := n.Cluster.Nodes[:len(n.Cluster.Nodes)-1]
 	if err := n.openRebuildAccounts(ctx); err != nil {
 		return effect{}, err
 	}
-	outage, err := n.cutPower(ctx, voters...)
+	saved, paid, err := n.loseSite(ctx)
 	if err != nil {
 		return effect{}, err
 	}
-	apart := &testbed.Rule{Loss: 1, Match: func(from, to int) bool { return from == standby.Number || to == standby.Number }}
+	rebuilt := saved.node
+	old := slices.DeleteFunc(slices.Clone(n.Cluster.Nodes), func(node *testbed.Node) bool { return node == rebuilt })
+	apart := &testbed.Rule{Loss: 1, Match: func(from, to int) bool { return from == rebuilt.Number || to == rebuilt.Number }}
 	n.Cluster.Network.Add(apart)
-	if err := n.followRunbook(ctx); err != nil {
+	if err := n.followRunbook(ctx, saved); err != nil {
 		return effect{}, err
 	}
-	if err := outage.heal(ctx); err != nil {
+	if err := n.checkRebuilt(ctx, rebuilt, paid); err != nil {
+		return effect{}, err
+	}
+	if err := restart(old...)(ctx); err != nil {
 		return effect{}, err
 	}
 	for _, node := range n.Cluster.Nodes {
@@ -65,31 +69,30 @@ func (n *Nemesis) rebuild(ctx context.Context) (effect, error) {
 	}
 
 	n.Cluster.Network.Remove(apart)
-	stoppedAfter, late, err := n.watchOldSite(ctx, voters, meetingTime)
+	stoppedAfter, late, err := n.watchOldSite(ctx, rebuilt, old, meetingTime)
 	if err != nil {
 		return effect{}, err
 	}
 
-	// The old voters must remember, without anyone to remind them.
+	// The old nodes must remember, without anyone to remind them.
 	n.Cluster.Network.Add(apart)
-	outage, err = n.cutPower(ctx, voters...)
+	outage, err := n.cutPower(ctx, old...)
 	if err != nil {
 		return effect{}, err
 	}
 	if err := outage.heal(ctx); err != nil {
 		return effect{}, err
 	}
-	if err := n.checkOldPayments(ctx, voters, len(voters)+late); err != nil {
+	if err := n.checkOldPayments(ctx, old, paid.acknowledged+len(old)+late); err != nil {
 		return effect{}, err
 	}
-	if _, _, err := n.watchOldSite(ctx, voters, 0); err != nil {
+	if _, _, err := n.watchOldSite(ctx, rebuilt, old, 0); err != nil {
 		return effect{}, err
 	}
-	const proof = "both sites wrote while apart; %.1fs after the link returned only %s did, also after another power loss"
-	return effect{proof: fmt.Sprintf(proof, stoppedAfter.Seconds(), standby.ID)}, nil
+	const proof = "from %s (unconfirmed entries: %d); both sites wrote while apart; %.1fs after the link returned only the new one did, also after another power loss"
+	return effect{proof: fmt.Sprintf(proof, rebuilt.ID, saved.Unconfirmed, stoppedAfter.Seconds())}, nil
 }
 
-// openRebuildAccounts returns once the standby has the accounts.
 func (n *Nemesis) openRebuildAccounts(ctx context.Context) error {
 	for _, args := range [][]string{
 		{"ledger", "create-asset", "SITE", "--scale", "0"},
@@ -100,7 +103,7 @@ func (n *Nemesis) openRebuildAccounts(ctx context.Context) error {
 			return err
 		}
 	}
-	return n.await(ctx, func(ctx context.Context) error { return n.readLatest(ctx, n.Cluster.Standby()) })
+	return nil
 }
 
 func (n *Nemesis) patientCommand(ctx context.Context, args ...string) error {
@@ -108,19 +111,15 @@ func (n *Nemesis) patientCommand(ctx context.Context, args ...string) error {
 	return err
 }
 
-// followRunbook does what docs/runbooks/rebuild-from-a-standby.md says.
-func (n *Nemesis) followRunbook(ctx context.Context) error {
-	standby, file := n.Cluster.Standby(), n.Cluster.Path("standby.tar")
-	if _, err := n.snapshotCommand(ctx, "save", file, "--read", "any"); err != nil {
+// followRunbook restores the survivor's snapshot into a new cluster on its machine, and takes over.
+func (n *Nemesis) followRunbook(ctx context.Context, saved survivor) error {
+	if err := saved.node.StartAsNewCluster(); err != nil {
 		return err
 	}
-	if err := standby.StartAsNewCluster(); err != nil {
+	if err := n.await(ctx, func(ctx context.Context) error { return n.readLatest(ctx, saved.node) }); err != nil {
 		return err
 	}
-	if err := n.await(ctx, func(ctx context.Context) error { return n.readLatest(ctx, standby) }); err != nil {
-		return err
-	}
-	if _, err := n.snapshotCommand(ctx, "restore", file, "--yes"); err != nil {
+	if _, err := n.snapshotCommand(ctx, "restore", saved.file, "--yes"); err != nil {
 		return err
 	}
 	return n.patientCommand(ctx, "cluster", "resume", "--take-over")
@@ -139,14 +138,14 @@ func (n *Nemesis) awaitPayment(ctx context.Context, node *testbed.Node) error {
 	return n.await(ctx, func(ctx context.Context) error { return n.pay(ctx, node) })
 }
 
-// watchOldSite writes at every node until the old voters have acknowledged nothing for watchTime. It
+// watchOldSite writes at every node until the old ones have acknowledged nothing for watchTime. It
 // returns when they last did, which must be within the grace period, and how often.
-func (n *Nemesis) watchOldSite(ctx context.Context, voters []*testbed.Node, grace time.Duration) (last time.Duration, acknowledged int, err error) {
+func (n *Nemesis) watchOldSite(ctx context.Context, rebuilt *testbed.Node, old []*testbed.Node, grace time.Duration) (last time.Duration, acknowledged int, err error) {
 	for began := time.Now(); time.Since(began) < last+watchTime; time.Sleep(pollInterval) {
-		if err := n.awaitPayment(ctx, n.Cluster.Standby()); err != nil {
+		if err := n.awaitPayment(ctx, rebuilt); err != nil {
 			return 0, 0, promised(ctx, fmt.Errorf("the rebuilt cluster acknowledges no write: %w", err))
 		}
-		for _, node := range voters {
+		for _, node := range old {
 			err := n.pay(ctx, node)
 			if errors.Is(err, fault.Unavailable) {
 				continue
@@ -157,29 +156,37 @@ func (n *Nemesis) watchOldSite(ctx context.Context, voters []*testbed.Node, grac
 			last = time.Since(began)
 			acknowledged++
 			if last > grace {
-				return 0, 0, Broken{fmt.Errorf("both sites acknowledge writes: the old voter %s still did after %.0fs", node.ID, last.Seconds())}
+				return 0, 0, Broken{fmt.Errorf("both sites acknowledge writes: the old node %s still did after %.0fs", node.ID, last.Seconds())}
 			}
 		}
 	}
 	return last, acknowledged, nil
 }
 
-// checkOldPayments requires that an operator can read every acknowledged payment at one of the old voters.
-func (n *Nemesis) checkOldPayments(ctx context.Context, voters []*testbed.Node, acknowledged int) error {
-	most := 0
-	for _, node := range voters {
-		var found int
-		err := n.await(ctx, func(ctx context.Context) error {
-			ctx = metadata.AppendToOutgoingContext(ctx, "acquired-read", "any")
-			res, err := pb.NewLedgerClient(n.conn(node)).Balance(ctx, &pb.BalanceRequest{Path: rebuildPayee})
-			if err != nil {
-				return fmt.Errorf("the operator cannot read at %s: %w", node.ID, err)
-			}
-			_, err = fmt.Sscan(res.CreditsPosted, &found)
-			return err
-		})
+// countPayments returns how many payments the node shows at a read level.
+func (n *Nemesis) countPayments(ctx context.Context, node *testbed.Node, level string) (found int, err error) {
+	err = n.await(ctx, func(ctx context.Context) error {
+		ctx = metadata.AppendToOutgoingContext(ctx, "acquired-read", level)
+		res, err := pb.NewLedgerClient(n.conn(node)).Balance(ctx, &pb.BalanceRequest{Path: rebuildPayee})
+		if errors.Is(fault.FromGRPC(err), fault.NotFound) { // the node has lost even the account
+			return nil
+		}
 		if err != nil {
-			return promised(ctx, err)
+			return fmt.Errorf("the operator cannot read at %s: %w", node.ID, err)
+		}
+		_, err = fmt.Sscan(res.CreditsPosted, &found)
+		return err
+	})
+	return found, promised(ctx, err)
+}
+
+// checkOldPayments requires that an operator can read every acknowledged payment at one of the old nodes.
+func (n *Nemesis) checkOldPayments(ctx context.Context, old []*testbed.Node, acknowledged int) error {
+	most := 0
+	for _, node := range old {
+		found, err := n.countPayments(ctx, node, "any")
+		if err != nil {
+			return err
 		}
 		most = max(most, found)
 	}

@@ -38,7 +38,7 @@ type Config struct {
 	Dir string
 	// Now is the clock of the run.
 	Now func() time.Duration
-	// Crashed is called when an agent exits unexpectedly.
+	// Crashed is called when an agent exits unexpectedly, or reports a quarantine.
 	Crashed func(error)
 }
 
@@ -185,7 +185,7 @@ func (c *Cluster) addNode(number int, logDir string) (err error) {
 // for seconds needs a snapshot.
 func (n *Node) configure() error {
 	return n.editConfig(func(config map[string]any) {
-		config["data"] = n.Disk.path("data")
+		config["data"] = n.Disk.DataDir()
 		if n.cluster.sharedFiles {
 			config["files"] = map[string]string{"folder": n.cluster.Path("files")}
 			config["https"] = map[string]string{"listen": hostAddress(n.Number) + ":7404"}
@@ -194,7 +194,7 @@ func (n *Node) configure() error {
 	})
 }
 
-// StartAsNewCluster restarts a standby without its data, as the only voter of an empty cluster.
+// StartAsNewCluster restarts a node without its data, as the only voter of an empty cluster.
 func (n *Node) StartAsNewCluster() error {
 	n.Kill()
 	if err := n.Disk.Wipe(); err != nil {

@@ -114,5 +114,8 @@ func (d *Disk) Free() error {
 	return root.Sync() // ext4 reuses blocks only after a commit of its journal
 }
 
+// DataDir returns the data directory of the node.
+func (d *Disk) DataDir() string { return d.path("data") }
+
 // Wipe deletes the data directory of the node.
-func (d *Disk) Wipe() error { return os.RemoveAll(d.path("data")) }
+func (d *Disk) Wipe() error { return os.RemoveAll(d.DataDir()) }

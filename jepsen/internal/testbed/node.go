@@ -106,6 +106,10 @@ func (n *Node) logLine(a *agent, line string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.lines = append(n.lines, line)
+	// No fault damages a disk or brings back an old one, so this is wrong even if the agent may exit.
+	if strings.Contains(line, "quarantined: ") || strings.Contains(line, "is in quarantine") {
+		n.cluster.crashed(&Crash{Node: n.ID, Status: "its current disk is in quarantine", Log: line})
+	}
 	if !strings.Contains(line, `msg="leadership changed"`) {
 		return
 	}
