@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"sync"
 
 	"acquired/fsm/command"
 	"acquired/fsm/system"
@@ -16,6 +17,8 @@ import (
 type clusterService struct {
 	pb.UnimplementedClusterServer
 	node *Node
+	// removing is held during a removal, so that two cannot each count on the other's node for a quorum.
+	removing sync.Mutex
 }
 
 // mayObserve and mayAdminister ask the access evaluator, of the newest state
@@ -27,6 +30,16 @@ func (s *clusterService) mayObserve(ctx context.Context) error {
 
 func (s *clusterService) mayAdminister(ctx context.Context) error {
 	_, err := rpc.ReadLocal(ctx, s.node.rpc, system.Administer, &pb.StatusRequest{})
+	return err
+}
+
+// mayChange is mayAdminister for a call that goes on to write. Clients use the first index of a response
+// for their next reads, so that must be the index of the write.
+func (s *clusterService) mayChange(ctx context.Context) error {
+	_, index, err := s.node.rpc.QueryLocal(ctx, system.Administer.Definition, &pb.StatusRequest{})
+	if err != nil {
+		call.SetIndex(ctx, index)
+	}
 	return err
 }
 
@@ -66,30 +79,51 @@ func (s *clusterService) Admit(ctx context.Context, req *pb.AdmitRequest) (*pb.A
 
 // Leave is Remove for a node that is well: it answers, and it is told to end.
 func (s *clusterService) Leave(ctx context.Context, req *pb.LeaveRequest) (*pb.LeaveResponse, error) {
-	if err := s.mayAdminister(ctx); err != nil {
-		return nil, err
-	}
-	if s.node.store.CheckReachable(ctx, req.Id) != nil {
-		return nil, fault.Conflict.New("node %q does not answer: remove it instead", req.Id)
-	}
-	if _, err := s.Remove(ctx, &pb.RemoveRequest{Id: req.Id}); err != nil {
+	if _, err := s.removeNode(ctx, &pb.RemoveRequest{Id: req.Id}, true); err != nil {
 		return nil, err
 	}
 	return &pb.LeaveResponse{}, nil
 }
 
 func (s *clusterService) Remove(ctx context.Context, req *pb.RemoveRequest) (*pb.RemoveResponse, error) {
-	if err := s.mayAdminister(ctx); err != nil {
+	return s.removeNode(ctx, req, false)
+}
+
+// removeNode succeeds only once the cluster no longer needs the node.
+func (s *clusterService) removeNode(ctx context.Context, req *pb.RemoveRequest, mustAnswer bool) (*pb.RemoveResponse, error) {
+	if err := s.mayChange(ctx); err != nil {
 		return nil, err
 	}
-	if err := s.node.store.CheckRemoval(ctx, req); err != nil {
+	if !s.removing.TryLock() {
+		return nil, fault.Unserved(fault.Definite, "another removal is in progress")
+	}
+	defer s.removing.Unlock()
+	n := s.node
+	if err := n.store.CheckRemoval(ctx, req, mustAnswer); err != nil {
 		return nil, err
 	}
-	res, err := rpc.Propose(ctx, s.node.rpc, system.RemoveNode, req)
+	if req.Id == n.config.Node {
+		return s.removeLeader(ctx, req)
+	}
+	res, err := rpc.Propose(ctx, n.rpc, system.RemoveNode, req)
 	if err != nil {
 		return nil, err
 	}
-	s.node.store.RemoveExpelledNodes(ctx)
+	if err := n.store.FinishRemoval(ctx, req.Id); err != nil {
+		return nil, err
+	}
+	return res, nil
+}
+
+// removeLeader has the next leader remove this node. If none takes over, the node stays a full member.
+func (s *clusterService) removeLeader(ctx context.Context, req *pb.RemoveRequest) (*pb.RemoveResponse, error) {
+	if _, err := s.node.store.TransferLeader(ctx, &pb.TransferLeaderRequest{}); err != nil {
+		return nil, fault.Unserved(fault.Definite, "node %s was not removed, because it must first hand over the leadership: %v", req.Id, err)
+	}
+	res := &pb.RemoveResponse{}
+	if err := s.node.rpc.HandOn(ctx, pb.Cluster_Remove_FullMethodName, req, res); err != nil {
+		return nil, err
+	}
 	return res, nil
 }
 
@@ -103,7 +137,7 @@ func (s *clusterService) TransferLeader(ctx context.Context, req *pb.TransferLea
 // ReplaceRootKey makes another root key, which the first sealing key of this node
 // opens, and seals all secrets anew. Every member must have that sealing key.
 func (s *clusterService) ReplaceRootKey(ctx context.Context, req *pb.ReplaceRootKeyRequest) (*pb.ReplaceRootKeyResponse, error) {
-	if err := s.mayAdminister(ctx); err != nil {
+	if err := s.mayChange(ctx); err != nil {
 		return nil, err
 	}
 	n := s.node
@@ -133,11 +167,12 @@ func (s *clusterService) PreviewRootKey(ctx context.Context, req *pb.PreviewRoot
 }
 
 func (s *clusterService) Upgrade(ctx context.Context, _ *pb.UpgradeRequest) (*pb.UpgradeResponse, error) {
-	if err := s.mayAdminister(ctx); err != nil {
+	if err := s.mayChange(ctx); err != nil {
 		return nil, err
 	}
 	if err := s.node.store.Upgrade(ctx); err != nil {
 		return nil, err
 	}
+	call.SetIndex(ctx, s.node.store.Position().Index)
 	return &pb.UpgradeResponse{Format: system.Format}, nil
 }

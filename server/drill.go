@@ -63,7 +63,7 @@ func (w *outsideWork) stopLocked() {
 // BeginDrill refuses a cluster that may be in use, where a drill would stop the service and the
 // restore that follows would replace its data.
 func (s *clusterService) BeginDrill(ctx context.Context, req *pb.BeginDrillRequest) (*pb.BeginDrillResponse, error) {
-	if err := s.mayAdminister(ctx); err != nil {
+	if err := s.mayChange(ctx); err != nil {
 		return nil, err
 	}
 	n := s.node
@@ -107,34 +107,6 @@ func (n *Node) prepareDrill(ctx context.Context, backup kv.Engine) error {
 			"to use it anyway, restore it with --drill, and then run `acquired cluster resume`")
 	}
 	return nil
-}
-
-// Resume ends the drill first, because taking a store over writes to it.
-func (s *clusterService) Resume(ctx context.Context, req *pb.ResumeRequest) (*pb.ResumeResponse, error) {
-	if req.Supersede && !req.TakeOver {
-		return nil, fault.Invalid.New("supersede requires take_over")
-	}
-	n := s.node
-	resumed, err := rpc.Propose(ctx, n.rpc, system.Resume, req)
-	if err != nil {
-		return nil, err
-	}
-	res := &pb.ResumeResponse{Index: resumed.Index, EndedDrill: resumed.EndedDrill, Released: resumed.Released, Discarded: resumed.Discarded}
-	if err := n.raiseGeneration(ctx, req, res); err != nil {
-		return nil, err
-	}
-	if !req.TakeOver {
-		res.Paused = n.pausedParts(ctx, false)
-		return res, nil
-	}
-	for _, service := range n.services {
-		if service.TakeOver != nil {
-			taken, paused := service.TakeOver(ctx)
-			res.TakenOver = append(res.TakenOver, taken...)
-			res.Paused = append(res.Paused, paused...)
-		}
-	}
-	return res, nil
 }
 
 func (s *clusterService) Paused(ctx context.Context, req *pb.PausedRequest) (*pb.PausedResponse, error) {

@@ -163,9 +163,9 @@ func TestGenerationStopsTheOldSite(t *testing.T) {
 func TestGenerationSparesAServingOriginal(t *testing.T) {
 	testSites(t, 1, func(t *testing.T, s *sites) {
 		rehearsal := s.rebuild("site2", s.backup)
-		res := s.takeOver(rehearsal, false)
-		if res.Generation != 0 || !strings.Contains(res.GenerationWarning, "node1") {
-			t.Errorf("got %v, want only a warning about node1", res)
+		_, err := rehearsal.Cluster.Resume(t.Context(), &pb.ResumeRequest{TakeOver: true})
+		if !errors.Is(err, fault.Conflict) || !strings.Contains(err.Error(), "node1") {
+			t.Errorf("got %v, want a conflict that names node1", err)
 		}
 		claim := metadata.AppendToOutgoingContext(t.Context(), "acquired-generation", "9999999999999")
 		if _, err := pay(claim, s.Dial(), "claimed", "/account/a", "1.00"); !errors.Is(err, fault.Unavailable) {

@@ -260,8 +260,8 @@ func TestStuckLeaderEnds(t *testing.T) {
 		seed(t, c, "/account/a")
 		stuck := followerOf(t, cluster, c)
 		cluster.Node(stuck).StickTransfer()
-		if _, err := c.Cluster.TransferLeader(t.Context(), &pb.TransferLeaderRequest{Id: stuck}); err != nil {
-			t.Fatal(err)
+		if _, err := c.Cluster.TransferLeader(t.Context(), &pb.TransferLeaderRequest{Id: stuck}); err == nil {
+			t.Error("a transfer to a node that cannot write has succeeded")
 		}
 		select {
 		case id := <-ended:

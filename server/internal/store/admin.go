@@ -9,8 +9,6 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
 
-	"acquired/fsm/command"
-	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -132,60 +130,14 @@ func (s *Store) Hashes(ctx context.Context) (*pb.HashResponse, error) {
 	return res, nil
 }
 
-// CheckReachable returns an error if the node does not answer.
-func (s *Store) CheckReachable(ctx context.Context, id string) error {
-	if id == s.config.Node {
-		return nil
-	}
-	_, err := s.peers.hello(ctx, id)
-	return err
-}
-
-// CheckRemoval refuses to remove a node that is not a member, or that the cluster needs for a quorum.
-func (s *Store) CheckRemoval(ctx context.Context, req *pb.RemoveRequest) error {
-	r := s.raft.Load()
-	if r == nil {
-		return call.NotFormed()
-	}
-	configuration := r.GetConfiguration().Configuration()
-	if member, _ := memberOf(configuration, req.Id); !member {
-		return fault.NotFound.New("no node %q in the cluster", req.Id)
-	}
-	return s.checkQuorumWithout(ctx, configuration, req)
-}
-
-// checkQuorumWithout refuses to take out a node when those that would be left
-// could not decide anything.
-func (s *Store) checkQuorumWithout(ctx context.Context, configuration raft.Configuration, req *pb.RemoveRequest) error {
-	view := s.machine.View(command.Caller{})
-	defer view.Close()
-	var left []string
-	for _, server := range configuration.Servers {
-		id := string(server.ID)
-		if server.Suffrage == raft.Voter && id != req.Id && !system.Removed(view, id) {
-			left = append(left, id)
-		}
-	}
-	if len(left) == 0 {
-		return fault.Conflict.New("node %s is the only voter: nobody would be left", req.Id)
-	}
-	others := slices.DeleteFunc(slices.Clone(left), func(id string) bool { return id == s.config.Node })
-	answering := len(s.peers.helloAll(ctx, others)) + len(left) - len(others)
-	if quorum := len(left)/2 + 1; answering < quorum && !req.Force {
-		return fault.Conflict.New("without node %s, %d of %d voters answer and %d are needed: the cluster would stop; use force to do it anyway",
-			req.Id, answering, len(left), quorum)
-	}
-	return nil
-}
-
-// TransferLeader hands the leadership to the named node, or to the most up-to-date one, and waits for the election.
+// TransferLeader hands the leadership to the named node, or to the most up-to-date one, and waits until it serves.
 func (s *Store) TransferLeader(ctx context.Context, req *pb.TransferLeaderRequest) (*pb.TransferLeaderResponse, error) {
 	r := s.raft.Load()
 	if r == nil {
 		return nil, call.NotFormed()
 	}
 	if req.Id == s.config.Node {
-		return &pb.TransferLeaderResponse{Leader: req.Id}, nil
+		return s.confirmLeader(ctx, req.Id)
 	}
 	if req.Id != "" {
 		if err := s.checkTarget(ctx, r, req.Id); err != nil {
@@ -204,13 +156,38 @@ func (s *Store) TransferLeader(ctx context.Context, req *pb.TransferLeaderReques
 		// Whom the leader chose can lose the election, for want of the newest entries.
 		return nil, fault.Unserved(fault.Definite, "leadership was offered, and node %s won the election", leader)
 	}
-	return &pb.TransferLeaderResponse{Leader: leader}, nil
+	return s.confirmLeader(ctx, leader)
+}
+
+// leaderPoll is how often a transfer checks on the new leader.
+const leaderPoll = 10 * time.Millisecond
+
+// confirmLeader waits until the node has committed an entry as the leader, and a quorum confirms its term.
+func (s *Store) confirmLeader(ctx context.Context, id string) (*pb.TransferLeaderResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, membershipTimeout)
+	defer cancel()
+	poll := time.NewTicker(leaderPoll)
+	defer poll.Stop()
+	for {
+		_, err := s.reads.index(ctx)
+		if s.LeaderID() != id {
+			return nil, fault.Unserved(fault.Unknown, "node %s has lost the leadership", id)
+		}
+		if err == nil {
+			return &pb.TransferLeaderResponse{Leader: id}, nil
+		}
+		select {
+		case <-poll.C:
+		case <-ctx.Done():
+			return nil, fault.Unserved(fault.Unknown, "node %s was elected, but does not serve yet: %v", id, err)
+		}
+	}
 }
 
 // leaderAfter waits for the leader of a term after the one given, which may be this
 // node again.
 func (s *Store) leaderAfter(ctx context.Context, term uint64) (string, error) {
-	poll := time.NewTicker(10 * time.Millisecond)
+	poll := time.NewTicker(leaderPoll)
 	defer poll.Stop()
 	for {
 		r, leader := s.raft.Load(), s.LeaderID()

@@ -3,7 +3,9 @@ package store
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strconv"
+	"time"
 
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
@@ -55,14 +57,35 @@ func (s *Store) AwaitsTakeOver() bool {
 	return record.Site.AwaitsTakeOver && !record.Drill
 }
 
-// RaiseGeneration makes this site supersede all others. If another one is serving, this may be a
-// rehearsal: without force, it then changes nothing, and returns the address of a node of that site.
-func (s *Store) RaiseGeneration(ctx context.Context, force bool) (serving string, err error) {
-	req := &statev1.RaiseGenerationRequest{Principal: string(call.Of(ctx).Caller.Principal)}
+// OtherSites is the result of a search for other clusters with this one's name and CA.
+type OtherSites struct {
+	// Serving is the address of a node of a site that accepts writes, or empty.
+	Serving           string
+	highestGeneration uint64
+}
+
+// FindOriginal searches for the sites that a take-over would supersede. It also works in a drill.
+func (s *Store) FindOriginal(ctx context.Context) (OtherSites, error) {
+	addresses := s.searchAddresses()
+	if record := s.refreshSite(); record.Drill { // a drill calls nobody of its own accord
+		own := s.siteAddresses()
+		addresses = slices.Concat(record.Site.FormerAddresses, s.Addresses())
+		addresses = slices.DeleteFunc(addresses, func(address string) bool { return slices.Contains(own, address) })
+		slices.Sort(addresses)
+		addresses = slices.Compact(addresses)
+	}
+	found := s.surveySites(ctx, addresses, searchTimeout)
+	if ctx.Err() != nil {
+		return found, fault.Unserved(fault.Definite, "the call ended during the search for the original cluster, which takes up to %s", searchTimeout)
+	}
+	return found, nil
+}
+
+func (s *Store) surveySites(ctx context.Context, addresses []string, timeout time.Duration) (found OtherSites) {
 	answering := make(map[uint64]int) // by site
-	for _, answer := range s.greetAll(ctx, s.searchAddresses(), searchTimeout) {
+	for _, answer := range s.greetAll(ctx, addresses, timeout) {
 		site := siteOf(answer)
-		req.HighestSeen = max(req.HighestSeen, site.Generation, site.Successor.GetGeneration())
+		found.highestGeneration = max(found.highestGeneration, site.Generation, site.Successor.GetGeneration())
 		if site.Successor != nil || site.Drill {
 			continue
 		}
@@ -70,20 +93,28 @@ func (s *Store) RaiseGeneration(ctx context.Context, force bool) (serving string
 			answering[site.Id]++
 		}
 		if answer.Leader != "" || answering[site.Id] > 1 { // several voters may be holding an election
-			serving = answer.Address
+			found.Serving = answer.Address
 		}
 	}
-	if ctx.Err() != nil {
-		return "", fault.Unserved(fault.Definite, "the call ended during the search for the original cluster, which takes up to %s", searchTimeout)
-	}
-	if serving != "" && !force {
-		return serving, nil
-	}
+	return found
+}
+
+// RaiseGeneration makes this site supersede all others.
+func (s *Store) RaiseGeneration(ctx context.Context, others OtherSites) error {
+	req := &statev1.RaiseGenerationRequest{Principal: string(call.Of(ctx).Caller.Principal), HighestSeen: others.highestGeneration}
 	if err := s.ProposeSystem(system.RaiseGeneration.Name, req); err != nil {
-		return "", err
+		return err
 	}
 	s.saveSite()
 	s.log.LogAttrs(ctx, slog.LevelInfo, "generation raised", slog.Uint64("generation", s.Generation()))
-	s.greetAll(ctx, s.searchAddresses(), helloTimeout)
-	return "", nil
+	return nil
+}
+
+// AnnounceTakeOver tells the other sites if this one has taken over. It returns the address of a node
+// that keeps serving all the same, or "".
+func (s *Store) AnnounceTakeOver(ctx context.Context) (serving string) {
+	if !s.refreshSite().Site.TookOver {
+		return ""
+	}
+	return s.surveySites(ctx, s.searchAddresses(), helloTimeout).Serving
 }

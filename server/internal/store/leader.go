@@ -95,7 +95,7 @@ func (s *Store) lead(ctx context.Context) {
 			s.yielded = time.Now()
 			s.stepDownForClock(ctx)
 		}
-		s.RemoveExpelledNodes(ctx)
+		s.removeExpelledNodes(ctx)
 		s.promoteNonvoters(ctx)
 		if !s.awaitRound(ctx, ticker.C) {
 			return
@@ -134,6 +134,24 @@ func (s *Store) hasBacklog() bool {
 	defer view.Close()
 	at, ok := s.due.of(view)
 	return ok && at <= view.Time+1 && system.CurrentFormat(view) >= shortStepFormat
+}
+
+// AdvanceBacklog does up to maxSteps steps of the background work that is due, without waiting for the
+// leader's next round.
+func (s *Store) AdvanceBacklog(ctx context.Context, maxSteps int) error {
+	for range maxSteps {
+		view := s.machine.View(command.Caller{})
+		at, ok := fsm.Due(view)
+		isDue := ok && at <= view.Time
+		view.Close()
+		if !isDue || ctx.Err() != nil {
+			break
+		}
+		if err := s.ProposeSystem(system.Tick.Name, &statev1.TickRequest{}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *Store) tick(ctx context.Context) {
@@ -191,46 +209,6 @@ func (s *Store) isTickDue() bool {
 	now := s.clock.Now()
 	at, ok := s.due.of(view)
 	return ok && at <= now.UnixNano() || now.Sub(time.Unix(0, view.Time)) >= clock.MaxIdle
-}
-
-// RemoveExpelledNodes removes the nodes that the state marks as removed from the configuration, and
-// notifies them. A removed leader transfers leadership first.
-func (s *Store) RemoveExpelledNodes(ctx context.Context) {
-	view := s.machine.View(command.Caller{})
-	removed := system.RemovedNodes(view)
-	view.Close()
-	r := s.raft.Load()
-	for _, id := range removed {
-		member, _ := memberOf(r.GetConfiguration().Configuration(), id)
-		switch {
-		case !member:
-			continue
-		case id == s.config.Node:
-			err := s.transferLeadership(ctx, "")
-			s.log.LogAttrs(ctx, slog.LevelInfo, "leadership handed over before leaving", slog.Any("error", err))
-			return
-		}
-		s.membership.Lock()
-		err := s.awaitConfigChange(r.RemoveServer(raft.ServerID(id), 0, membershipTimeout))
-		s.membership.Unlock()
-		s.log.LogAttrs(ctx, slog.LevelInfo, "node taken out", slog.String("node", id), slog.Any("error", err))
-		if err == nil {
-			s.dismiss(ctx, id)
-		}
-	}
-}
-
-// dismiss notifies a node, which may be dead, that it is no longer a member.
-func (s *Store) dismiss(ctx context.Context, id string) {
-	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
-	defer cancel()
-	client, err := s.peers.peer(id)
-	if err == nil {
-		_, err = client.Leave(ctx, &statev1.PeerLeaveRequest{})
-	}
-	if err != nil {
-		s.log.LogAttrs(ctx, slog.LevelInfo, "the node that was taken out does not answer", slog.String("node", id), slog.Any("error", err))
-	}
 }
 
 // watchMembership looks for the cluster when no leader calls, because the node may have been

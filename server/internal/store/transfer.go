@@ -54,7 +54,7 @@ func (s *Store) transferLeadership(ctx context.Context, to string) error {
 func (s *Store) successor(ctx context.Context) (best string) {
 	var voters []string
 	for _, member := range s.raft.Load().GetConfiguration().Configuration().Servers {
-		if id := string(member.ID); member.Suffrage == raft.Voter && id != s.config.Node && !s.transfers.missed[id] {
+		if id := string(member.ID); member.Suffrage == raft.Voter && id != s.config.Node && !s.transfers.missed[id] && !s.wasRemoved(id) {
 			voters = append(voters, id)
 		}
 	}
