@@ -198,11 +198,13 @@ func leaveCommand(g *cli.Globals) *cobra.Command {
 		Short:       "Remove a running node from the cluster and stop it",
 		Annotations: help.Everyday(),
 		Example:     `  acquired cluster leave node3`,
-		Args:        cli.Arguments(1, 1, "ID"),
+		Long: `leave returns once the remaining nodes have committed the change, so you can then switch the machine
+off. A leader first hands over its leadership. It is safe to repeat the command.`,
+		Args: cli.Arguments(1, 1, "ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				_, err := c.Cluster.Leave(ctx, &pb.LeaveRequest{Id: args[0]})
-				return leftNode{args[0]}, hintMembers(err)
+				return leftNode{args[0]}, hintRemoval(err, args[0])
 			})
 		},
 	}
@@ -222,12 +224,14 @@ func removeCommand(g *cli.Globals) *cobra.Command {
 		Use:     "remove ID",
 		Short:   "Remove an unreachable node from the cluster",
 		Example: `  acquired cluster remove node3`,
-		Args:    cli.Arguments(1, 1, "ID"),
+		Long: `remove returns once a majority of the remaining voters has committed the change. If they cannot, it
+fails, even with --force. It is safe to repeat the command.`,
+		Args: cli.Arguments(1, 1, "ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				answer, err := c.Cluster.Remove(ctx, &pb.RemoveRequest{Id: args[0], Force: force})
 				if err != nil {
-					return nil, hintMembers(err)
+					return nil, hintRemoval(err, args[0])
 				}
 				return removedNode{args[0], answer.Index}, nil
 			})
@@ -257,3 +261,11 @@ func transferLeaderCommand(g *cli.Globals) *cobra.Command {
 }
 
 var hintMembers = cli.HintList("acquired cluster members")
+
+// hintRemoval says what to do if the cluster may still need the node.
+func hintRemoval(err error, id string) error {
+	if errors.Is(err, fault.Unavailable) && fault.OutcomeOf(err) == fault.Unknown {
+		return cli.WithHint(err, "the cluster may still need %s: start any voters that are down, and repeat the command until it succeeds", id)
+	}
+	return hintMembers(err)
+}

@@ -25,3 +25,20 @@ func TestHashVerify(t *testing.T) {
 		}
 	}
 }
+
+func TestVerifyTakeOver(t *testing.T) {
+	t.Parallel()
+	tests := []struct {
+		res *pb.ResumeResponse
+		ok  bool
+	}{
+		{&pb.ResumeResponse{Generation: 1, TakenOver: []string{"main"}}, true},
+		{&pb.ResumeResponse{GenerationWarning: "the original cluster is still serving"}, false},
+		{&pb.ResumeResponse{Paused: []*pb.PausedPart{{Kind: "store"}}}, false},
+	}
+	for _, test := range tests {
+		if err := verifyTakeOver(test.res); (err == nil) != test.ok {
+			t.Errorf("%v: got %v, want ok %t", test.res, err, test.ok)
+		}
+	}
+}

@@ -34,7 +34,8 @@ A rebuilt cluster can only read the stores of the cluster that saved the snapsho
 them writable here, and read-only there. It exits with status 1 if any store stays read-only.
 
 --take-over also raises a rebuilt cluster's generation, which stops the original's nodes for good once
-the two can reach each other. If the original is serving right now, that requires --supersede.`,
+the two can reach each other. If the original is serving right now, that requires --supersede: without
+it, resume changes nothing and exits with status 1.`,
 		Example: `  acquired cluster resume --dry-run
   acquired cluster resume --discard notifications
   acquired cluster resume --take-over`,
@@ -56,13 +57,16 @@ the two can reach each other. If the original is serving right now, that require
 				res, err = c.Cluster.Resume(ctx, req)
 				return cli.Answer{Message: res.ProtoReflect(), Print: printResumed}, err
 			})
-			if warning := res.GetGenerationWarning(); warning != "" {
-				fmt.Fprintln(cmd.ErrOrStderr(), "Warning:", warning)
+			if err != nil {
+				return err
 			}
-			if err == nil && req.TakeOver && len(res.Paused) > 0 {
-				return fault.Conflict.New("could not take over %s", cli.Count(len(res.Paused), "store"))
+			if req.TakeOver {
+				return verifyTakeOver(res)
 			}
-			return err
+			if res.GenerationWarning != "" {
+				fmt.Fprintln(cmd.ErrOrStderr(), "Warning:", res.GenerationWarning)
+			}
+			return nil
 		},
 	}
 	cmd.Flags().BoolVar(&req.TakeOver, "take-over", false, "take over the stores that belong to another cluster")
@@ -71,6 +75,17 @@ the two can reach each other. If the original is serving right now, that require
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list what waits, and change nothing")
 	cmd.Flags().StringSliceVar(&req.Discard, "discard", nil, "give up held work of this `KIND`: jobs are cancelled, and notifications deleted")
 	return cmd
+}
+
+// verifyTakeOver returns an error if the original still serves, or a store stays read-only.
+func verifyTakeOver(res *pb.ResumeResponse) error {
+	if res.GenerationWarning != "" {
+		return fault.Conflict.New("%s", res.GenerationWarning)
+	}
+	if len(res.Paused) > 0 {
+		return fault.Conflict.New("could not take over %s", cli.Count(len(res.Paused), "store"))
+	}
+	return nil
 }
 
 func listPaused(ctx context.Context, c *client.Client) (cli.Shape, error) {
