@@ -8,6 +8,9 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -15,27 +18,42 @@ import (
 	"acquired/server/engine"
 )
 
-// commitMarkFile is in the data directory of a standby.
-const commitMarkFile = "committed"
+const (
+	commitMarkFile = "committed"
+	// commitMarkSize is that of the index, the term and their checksum.
+	commitMarkSize = 8 + 8 + 4
+	// commitSyncInterval is how far a power cut can set the mark of a voter back.
+	commitSyncInterval = time.Second
+)
 
-// commitMark is the newest entry that a standby knows to be committed.
+// entryID identifies a log entry.
+type entryID struct{ index, term uint64 }
+
+// commitMark is the newest entry that the node knows to be committed, which Raft forgets at a restart.
 //
-// The state is flushed rarely. After a crash, a node applies the rest of its log again once a leader
-// says that it is committed. A standby must do that when all voters are gone, so it makes each commit
-// index durable before it applies the entries.
-type commitMark struct{ file *os.File }
+// The state is flushed rarely. With the mark, a node gets back what it had applied without waiting for
+// a leader, and notices a leader that would overwrite it. A mark that is missing or old is safe.
+type commitMark struct {
+	file    *os.File
+	writing sync.Mutex
+	newest  atomic.Pointer[entryID]
+}
 
-// commitMarkSize is that of the index, the term and their checksum.
-const commitMarkSize = 8 + 8 + 4
+func (m *commitMark) load() entryID { return *m.newest.Load() }
 
-func (m *commitMark) write(entry *raft.Log) error {
-	record := binary.BigEndian.AppendUint64(make([]byte, 0, commitMarkSize), entry.Index)
-	record = binary.BigEndian.AppendUint64(record, entry.Term)
-	record = binary.BigEndian.AppendUint32(record, crc32.ChecksumIEEE(record))
-	if _, err := m.file.WriteAt(record, 0); err != nil {
-		return err
+// advance reports whether the entry is newer than the mark. After a restart, Raft repeats older ones.
+func (m *commitMark) advance(to entryID) (bool, error) {
+	m.writing.Lock()
+	defer m.writing.Unlock()
+	if to.index <= m.load().index {
+		return false, nil
 	}
-	return m.file.Sync()
+	m.newest.Store(&to)
+	record := binary.BigEndian.AppendUint64(make([]byte, 0, commitMarkSize), to.index)
+	record = binary.BigEndian.AppendUint64(record, to.term)
+	record = binary.BigEndian.AppendUint32(record, crc32.ChecksumIEEE(record))
+	_, err := m.file.WriteAt(record, 0)
+	return true, err
 }
 
 // read returns zeros if the file is empty or damaged.
@@ -52,24 +70,56 @@ func (m *commitMark) read() (index, term uint64, err error) {
 	return binary.BigEndian.Uint64(record), binary.BigEndian.Uint64(record[8:]), nil
 }
 
-// openCommitMark brings the state of a standby back to where it was before a crash.
-func (s *Store) openCommitMark() error {
-	if !s.config.Standby {
-		return nil
+// markCommitted advances the mark. A standby syncs it at once, because no write waits for a standby.
+func (s *Store) markCommitted(entry entryID) {
+	advanced, err := s.committed.advance(entry)
+	if advanced && err == nil && s.config.Standby {
+		err = s.committed.file.Sync()
 	}
-	file, err := os.OpenFile(s.data.in(commitMarkFile), os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		s.fatal(fmt.Errorf("record the commit index: %w", err))
+	}
+}
+
+// syncCommitMark makes the mark durable in the background, until the node stops.
+func (s *Store) syncCommitMark() {
+	ticker := time.NewTicker(commitSyncInterval)
+	defer ticker.Stop()
+	var synced entryID
+	for {
+		select {
+		case <-ticker.C:
+		case <-s.life.Done():
+			return
+		}
+		mark := s.committed.load()
+		if mark == synced {
+			continue
+		}
+		if err := s.committed.file.Sync(); err != nil {
+			s.fatal(fmt.Errorf("sync the commit index: %w", err))
+		}
+		synced = mark
+	}
+}
+
+// openCommitMark reads the mark. One without a log is left over from data that somebody has deleted.
+func (s *Store) openCommitMark() error {
+	flags := os.O_CREATE | os.O_RDWR
+	if s.phase() == phaseFresh {
+		flags |= os.O_TRUNC
+	}
+	file, err := os.OpenFile(s.data.in(commitMarkFile), flags, 0o600)
 	if err != nil {
 		return err
 	}
-	s.committed = &commitMark{file}
-	if err := durable.SyncFolder(s.data.path); err != nil {
+	s.committed = &commitMark{file: file}
+	if err := errors.Join(file.Sync(), durable.SyncFolder(s.data.path)); err != nil {
 		return err
 	}
 	index, term, err := s.committed.read()
-	if err != nil {
-		return err
-	}
-	return s.replayThrough(index, term)
+	s.committed.newest.Store(&entryID{index, term})
+	return err
 }
 
 // replayThrough applies the log up to a committed entry. If the log has that entry, all entries before

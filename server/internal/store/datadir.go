@@ -22,7 +22,7 @@ import (
 //	log/         the log, the term and the vote
 //	raft.db      the same, as format 1 has it
 //	state/       see stateDir
-//	committed    on a standby: see commitMark
+//	committed    see commitMark
 //	temporary/   emptied at every start
 //	quarantine   why the node must not serve any more, if it must not
 type dataDir struct {
@@ -39,6 +39,8 @@ const (
 	temporary      = "temporary"
 	quarantineFile = "quarantine"
 )
+
+const quarantineRunbook = "docs/runbooks/quarantined-node.md"
 
 // owner is the content of node.json.
 type owner struct {
@@ -66,7 +68,7 @@ func openDataDir(path string, own owner) (d *dataDir, err error) {
 		return nil, fault.Conflict.New("data directory %s is in use by another process", path)
 	}
 	if reason, err := os.ReadFile(d.in(quarantineFile)); err == nil {
-		return nil, fault.Conflict.New("data directory %s is in quarantine: %s; move it away and start the node again: it rejoins and copies the state of the others", path, reason)
+		return nil, fault.Conflict.New("data directory %s is in quarantine: %s; see %s", path, reason, quarantineRunbook)
 	}
 	if err := d.checkIdentity(own); err != nil {
 		return nil, err

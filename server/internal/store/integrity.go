@@ -143,10 +143,12 @@ const reachTimeout = 2 * helloTimeout
 
 // quarantine ends the node for good: its data must not be served again.
 func (s *Store) quarantine(reason error) {
-	if err := s.data.quarantine(reason.Error()); err != nil {
-		s.log.LogAttrs(s.life, slog.LevelError, "write the quarantine mark", slog.Any("error", err))
-	}
-	s.fatal(fmt.Errorf("quarantined: %w", reason))
+	s.quarantineOnce.Do(func() {
+		if err := s.data.quarantine(reason.Error()); err != nil {
+			s.log.LogAttrs(s.life, slog.LevelError, "write the quarantine mark", slog.Any("error", err))
+		}
+	})
+	s.fatal(fmt.Errorf("quarantined: %w; see %s", reason, quarantineRunbook))
 }
 
 // scrub reads the whole state slowly, to find disk corruption before the data is needed. It

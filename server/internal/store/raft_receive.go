@@ -59,6 +59,7 @@ func (r *receiver) run() {
 	for {
 		select {
 		case rpc := <-incoming:
+			r.store.stopIfContradicted(rpc)
 			switch request := rpc.Command.(type) {
 			case *raft.AppendEntriesRequest:
 				if r.correctAppend(request) {
@@ -108,6 +109,11 @@ func (r *receiver) correctAppend(request *raft.AppendEntriesRequest) bool {
 	if snapshot, ok, err := r.store.states.record(); err == nil && ok {
 		if r.store.contradictsSnapshot(request, snapshot) {
 			return false
+		}
+		// No entry may follow a snapshot for minutes, and only applying one would advance the mark.
+		previous := entryID{request.PrevLogEntry, request.PrevLogTerm}
+		if previous == (entryID{snapshot.Index, snapshot.Term}) && previous.index <= leaderCommit {
+			r.store.markCommitted(previous)
 		}
 		skipSnapshotted(request, leaderCommit, snapshot)
 	}

@@ -27,6 +27,7 @@ func (s *Store) reconcileLog() error {
 	if err != nil {
 		return err
 	}
+	end, committed := max(last.Index, record.Index), s.committed.load().index
 	var problem string
 	switch applied := s.machine.Position().Index; {
 	case first > record.Index+1:
@@ -36,6 +37,8 @@ func (s *Store) reconcileLog() error {
 	// A state that came from another node can be ahead of its snapshot record, and of the log.
 	case last.Index > 0 && applied > last.Index && s.states.current() == firstState:
 		problem = fmt.Sprintf("the log ends at entry %d, and the state has applied %d", last.Index, applied)
+	case committed > end:
+		problem = fmt.Sprintf("the log ends at entry %d, and it once had the committed entry %d", end, committed)
 	default:
 		return nil
 	}

@@ -30,10 +30,9 @@ const flushAfter = 2 * time.Second
 // []fsm.Result.
 func (r replica) ApplyBatch(logs []*raft.Log) []any {
 	defer r.stopOnPanic()
-	if mark := r.store.committed; mark != nil && len(logs) > 0 {
-		if err := mark.write(logs[len(logs)-1]); err != nil {
-			r.store.fatal(fmt.Errorf("record the commit index: %w", err))
-		}
+	if len(logs) > 0 {
+		last := logs[len(logs)-1]
+		r.store.markCommitted(entryID{last.Index, last.Term})
 	}
 	responses := make([]any, len(logs))
 	for i, log := range logs {

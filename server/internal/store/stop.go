@@ -6,6 +6,8 @@ import (
 	"log/slog"
 
 	"github.com/hashicorp/raft"
+
+	"acquired/server/durable"
 )
 
 // HandOver gives the leadership to another node, if this one has it.
@@ -69,7 +71,7 @@ func (s *Store) CloseStorage() error {
 		errs = append(errs, s.logs.Close())
 	}
 	if s.committed != nil {
-		errs = append(errs, s.committed.file.Close())
+		errs = append(errs, durable.Close(s.committed.file, nil))
 	}
 	if s.machine != nil {
 		s.machine.Close()

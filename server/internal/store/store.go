@@ -48,7 +48,9 @@ type Store struct {
 	applied   progress
 	unflushed time.Duration // spent applying entries since the last flush; see flushAfter
 	fresh     freshness
-	committed *commitMark // nil unless the node is a standby
+	committed *commitMark
+
+	quarantineOnce sync.Once
 
 	snapshots *snapshots
 	replacing chan struct{} // holds a token while the state is replaced or the log is cut
@@ -104,8 +106,9 @@ func (s *Store) Open() error {
 	if err := s.openStorage(); err != nil {
 		return err
 	}
-	if err := s.openCommitMark(); err != nil {
-		return fmt.Errorf("standby: %w", err)
+	mark := s.committed.load()
+	if err := s.replayThrough(mark.index, mark.term); err != nil {
+		return err
 	}
 	if err := s.openSite(); err != nil {
 		return err
@@ -193,6 +196,9 @@ func (s *Store) openStorage() (err error) {
 		Fatal: s.fatal, ObserveWrite: s.metrics.wrote,
 	})
 	if err == nil {
+		err = s.openCommitMark()
+	}
+	if err == nil {
 		err = s.reconcileLog()
 	}
 	if errors.Is(err, logstore.ErrDamaged) {
@@ -254,6 +260,7 @@ func (s *Store) startRaft(bootstrap bool) error {
 	}
 	s.raft.Store(r)
 	go transport.run() // not in n.running: Raft needs its messages until it is shut down
+	s.running.Go(s.syncCommitMark)
 	s.running.Go(s.watchAge)
 	s.running.Go(s.watchMembers)
 	s.running.Go(func() { s.watchLeadership(r.LeaderCh()) })
