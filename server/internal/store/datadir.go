@@ -17,8 +17,8 @@ import (
 // A data directory:
 //
 //	lock         held while a process uses the directory
-//	node.json    whose it is
-//	site.json    its generation, and whether it is superseded: see siteRecord
+//	node.json    whose it is, and its disk number
+//	site.json    its generation, and the other nodes' addresses and disks: see siteRecord
 //	log/         the log, the term and the vote
 //	raft.db      the same, as format 1 has it
 //	state/       see stateDir
@@ -28,6 +28,8 @@ import (
 type dataDir struct {
 	path string
 	lock *os.File
+	// admission is what node.json said when the directory was opened.
+	admission admission
 }
 
 const (
@@ -42,7 +44,21 @@ const (
 
 const quarantineRunbook = "docs/runbooks/quarantined-node.md"
 
-// owner is the content of node.json.
+// dirIdentity is the content of node.json.
+type dirIdentity struct {
+	owner
+	admission
+}
+
+// admission says when and where an empty directory joined. It is zero for one that founded its cluster.
+type admission struct {
+	// Disk is the Number of its diskVersion.
+	Disk uint64 `json:"disk,omitempty"`
+	// Site is the cluster's site id, which a new directory must know before it has a state.
+	Site uint64 `json:"site,omitempty"`
+}
+
+// owner is the node that a directory belongs to.
 type owner struct {
 	Cluster string `json:"cluster"`
 	Node    string `json:"node"`
@@ -84,24 +100,29 @@ func (d *dataDir) in(name string) string { return filepath.Join(d.path, name) }
 func (d *dataDir) checkIdentity(own owner) error {
 	b, err := os.ReadFile(d.in(identityFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		b, err := json.Marshal(own)
-		if err != nil {
-			return err
-		}
-		return writeFile(d.in(identityFile), b)
+		return d.writeIdentity(own, admission{})
 	}
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	var found owner
+	var found dirIdentity
 	if err := json.Unmarshal(b, &found); err != nil {
 		return fault.Conflict.New("data directory %s: %s is damaged: %v", d.path, identityFile, err)
 	}
-	if found != own {
+	if found.owner != own {
 		return fault.Conflict.New("data directory %s is of node %s in cluster %s, not of node %s in cluster %s",
 			d.path, found.Node, found.Cluster, own.Node, own.Cluster)
 	}
+	d.admission = found.admission
 	return nil
+}
+
+func (d *dataDir) writeIdentity(own owner, a admission) error {
+	content, err := json.Marshal(dirIdentity{own, a})
+	if err != nil {
+		return err
+	}
+	return writeFile(d.in(identityFile), content)
 }
 
 // quarantine marks the directory: no process serves from it any more.

@@ -112,6 +112,11 @@ func (s *Store) nodesChanged() <-chan struct{} {
 // startEmpty starts raft on an empty disk. The node gives no vote in any term up to the
 // one given: it may have voted in it before it lost its disk.
 func (s *Store) startEmpty(bootstrap bool, term uint64) error {
+	if bootstrap {
+		if err := s.admitDisk(admission{}); err != nil {
+			return err
+		}
+	}
 	err := errors.Join(
 		s.logs.SetUint64(currentTerm, 0), // of a first configuration that was not written whole
 		s.logs.Set(lastCandidate, []byte(s.config.Node)),
@@ -198,15 +203,28 @@ func (s *Store) joinThrough(ctx context.Context, member string, answers map[stri
 		if err = s.join(ctx, answer.Leader, true); err != nil {
 			continue
 		}
-		// The term is asked for afterwards: the leader took the node in in this one
-		// at the latest.
-		leader, err := s.peers.hello(ctx, answer.Leader)
-		if err != nil {
-			return 0, fault.FromGRPC(err)
-		}
-		return leader.Term, nil
+		return s.announceDisk(ctx, answer.Leader, answers)
 	}
 	return 0, err
+}
+
+// announceDisk numbers the directory that the leader has just taken in, and tells the leader and the
+// nodes that have answered. It returns the leader's term, which is no earlier than that of the Join.
+func (s *Store) announceDisk(ctx context.Context, leader string, answers map[string]*statev1.HelloResponse) (term uint64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, membershipTimeout)
+	defer cancel()
+	if answers[leader], err = s.peers.hello(ctx, leader); err != nil {
+		return 0, fault.FromGRPC(err)
+	}
+	if err := s.admitDisk(admission{Disk: s.nextDiskNumber(answers), Site: answers[leader].Site.GetId()}); err != nil {
+		return 0, err
+	}
+	// If nobody knew the number, an earlier disk could take the node's place, and be evicted by this one later.
+	if _, err := s.peers.hello(ctx, leader); err != nil {
+		return 0, fault.FromGRPC(err)
+	}
+	s.peers.helloAll(ctx, slices.Collect(maps.Keys(answers)))
+	return answers[leader].Term, nil
 }
 
 func (s *Store) join(ctx context.Context, leader string, empty bool) error {

@@ -39,6 +39,7 @@ type member struct {
 // watchMembers asks the other members how they are, for the log and for metrics, as often as
 // a follower must hear its leader.
 func (s *Store) watchMembers() {
+	defer s.saveSite()
 	ticker := time.NewTicker(s.config.Timing.Heartbeat)
 	defer ticker.Stop()
 	for {

@@ -19,8 +19,15 @@ type peerService struct {
 }
 
 func (p *peerService) Hello(ctx context.Context, req *statev1.HelloRequest) (*statev1.HelloResponse, error) {
-	p.store.meetSite(call.Of(ctx).Node, req.Site)
-	return p.store.hello(), nil
+	s, caller := p.store, call.Of(ctx).Node
+	s.meetSite(caller, req.Site)
+	s.compareDisks(caller, req.Disks)
+	return s.hello(), nil
+}
+
+// helloRequest returns what this node says when it greets another.
+func (s *Store) helloRequest() *statev1.HelloRequest {
+	return &statev1.HelloRequest{Site: s.describeSite(), Disks: s.reportDisks()}
 }
 
 func (s *Store) hello() *statev1.HelloResponse {
@@ -32,6 +39,7 @@ func (s *Store) hello() *statev1.HelloResponse {
 		Standby: s.config.Standby, ClusterFormat: s.machine.Position().Format, HttpsUrl: s.config.HTTPSURL(),
 	}
 	res.Site = s.describeSite()
+	res.Disks = s.reportDisks()
 	res.DiskLow = s.space.low.Load()
 	own := s.config.Credentials
 	res.CertificateExpiresUnix, res.Authorities, res.GossipKeys = own.Expires().Unix(), own.Authorities(), s.gossipKeys()

@@ -79,7 +79,7 @@ func (p *peers) hello(ctx context.Context, id string) (*statev1.HelloResponse, e
 	if err != nil {
 		return nil, err
 	}
-	answer, err := client.Hello(ctx, &statev1.HelloRequest{Site: p.store.describeSite()})
+	answer, err := client.Hello(ctx, p.store.helloRequest())
 	if err != nil {
 		return nil, err
 	}

@@ -3,8 +3,11 @@ package store
 import (
 	"context"
 	"log/slog"
+	"slices"
 
 	"github.com/hashicorp/raft"
+
+	statev1 "acquired/proto/acquired/state/v1"
 )
 
 // promoteNonvoters gives a vote to non-voters that have caught up, and are no standbys.
@@ -25,8 +28,35 @@ func (s *Store) promoteNonvoters(ctx context.Context) {
 		if err != nil || answer.Unsound || answer.Standby || answer.Applied+promotionLag < applied {
 			continue
 		}
-		s.promote(ctx, member)
+		if answer.Phase != phaseFresh && s.isDiskRemembered(ctx, string(member.ID), answer.Disks) {
+			s.promote(ctx, member)
+		}
 	}
+}
+
+// isDiskRemembered reports whether a majority of the voters has saved the disk number in a non-voter's
+// report. An earlier disk of that node then cannot be part of a majority without meeting a witness.
+func (s *Store) isDiskRemembered(ctx context.Context, id string, report *statev1.DiskReport) bool {
+	number := report.GetNodes()[id].GetNumber()
+	if number == 0 { // there is nothing to remember
+		return true
+	}
+	voters, err := s.voters(s.raft.Load())
+	if err != nil {
+		return false
+	}
+	others := slices.DeleteFunc(slices.Clone(voters), func(voter string) bool { return voter == s.config.Node })
+	answers := s.peers.helloAll(ctx, others)
+	answers[s.config.Node] = s.hello()
+	witnesses := 0
+	for _, answer := range answers {
+		known := answer.Disks.GetNodes()[id]
+		isOlderRelease := answer.Disks == nil
+		if isOlderRelease || known.GetNumber() == number && known.GetSaved() {
+			witnesses++
+		}
+	}
+	return witnesses > len(voters)/2
 }
 
 // promote makes a non-voter a voter, unless it has left or become a standby meanwhile.

@@ -36,6 +36,8 @@ type siteRecord struct {
 	Drill       bool
 	// Members are the addresses at which the other members last answered, by id.
 	Members map[string]string
+	// Disks are the newest that this node has heard of, by the id of the other node.
+	Disks map[string]diskVersion
 	// Successor is nil unless the node is superseded.
 	Successor *successor
 }
@@ -51,12 +53,13 @@ type siteState struct {
 	foreign map[string]foreignNode // by address
 
 	saving sync.Mutex
-	saved  siteRecord
+	saved  atomic.Pointer[siteRecord]
 }
 
 func newSiteState() *siteState {
 	state := &siteState{foreign: make(map[string]foreignNode)}
 	state.record.Store(&siteRecord{})
+	state.saved.Store(&siteRecord{})
 	state.current, state.end = context.WithCancel(context.Background())
 	return state
 }
@@ -84,7 +87,7 @@ func (s *Store) openSite() error {
 	if err := json.Unmarshal(content, &record); err != nil {
 		return fault.Conflict.New("data directory %s: %s is damaged: %v", s.data.path, siteFile, err)
 	}
-	s.site.saved = record
+	s.site.saved.Store(&record)
 	s.site.record.Store(&record)
 	if record.Successor != nil {
 		s.site.end()
@@ -97,8 +100,8 @@ func (s *Store) openSite() error {
 func (s *Store) saveSite() {
 	s.site.saving.Lock()
 	defer s.site.saving.Unlock()
-	record := *s.refreshSite()
-	if reflect.DeepEqual(record, s.site.saved) {
+	record := s.refreshSite()
+	if reflect.DeepEqual(record, s.site.saved.Load()) {
 		return
 	}
 	content, err := json.Marshal(record)
@@ -106,10 +109,10 @@ func (s *Store) saveSite() {
 		err = writeFile(s.data.in(siteFile), content)
 	}
 	if err != nil {
-		s.log.LogAttrs(s.life, slog.LevelWarn, "the generation was not saved", slog.Any("error", err))
+		s.log.LogAttrs(s.life, slog.LevelWarn, "site.json was not saved", slog.Any("error", err))
 		return
 	}
-	s.site.saved = record
+	s.site.saved.Store(record)
 }
 
 // refreshSite brings the record up to date with the state, unless a crash has set the state back.

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"maps"
 	"net"
@@ -15,6 +16,7 @@ import (
 
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 	"acquired/server/pki"
 )
 
@@ -87,41 +89,44 @@ func (s *Store) greetAll(ctx context.Context, addresses []string, timeout time.D
 	answers := make([]*statev1.HelloResponse, len(addresses))
 	var group sync.WaitGroup
 	for i, address := range addresses {
-		group.Go(func() { answers[i] = s.greet(ctx, address) })
+		group.Go(func() {
+			answer, isForeign, _ := s.greet(ctx, address, s.helloRequest())
+			if isForeign {
+				answers[i] = answer
+			}
+		})
 	}
 	group.Wait()
 	return slices.DeleteFunc(answers, func(answer *statev1.HelloResponse) bool { return answer == nil })
 }
 
-// greet says Hello to whichever node is at the address. It returns nil unless a node of another site answers.
-func (s *Store) greet(ctx context.Context, address string) *statev1.HelloResponse {
+// greet says Hello to whichever node is at the address, over a new connection.
+func (s *Store) greet(ctx context.Context, address string, req *statev1.HelloRequest) (answer *statev1.HelloResponse, isForeign bool, err error) {
 	conn, err := grpc.NewClient("passthrough:///site",
 		grpc.WithTransportCredentials(newPeerCreds(s.config.Credentials, "")),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return s.config.DialFunc(ctx, address) }),
 	)
 	if err != nil {
-		return nil
+		return nil, false, err
 	}
 	defer conn.Close()
 	var from peer.Peer
-	answer, err := statev1.NewPeerClient(conn).Hello(ctx, &statev1.HelloRequest{Site: s.describeSite()}, grpc.Peer(&from))
+	answer, err = statev1.NewPeerClient(conn).Hello(ctx, req, grpc.Peer(&from))
 	if err != nil {
-		return nil
+		return nil, false, fault.FromGRPC(err)
 	}
 	who, err := pki.IdentityOf(from.AuthInfo.(credentials.TLSInfo).State.PeerCertificates[0])
 	if err != nil || who.Role != pki.RoleNode {
-		return nil
+		return nil, false, fmt.Errorf("%s does not have the certificate of a node", address)
 	}
-	if !s.noteAnswer(who.Name, answer) {
-		return nil
-	}
-	return answer
+	return answer, s.noteAnswer(who.Name, answer), nil
 }
 
 // noteAnswer takes in the answer of an authenticated node, and reports whether it belongs to another site.
 func (s *Store) noteAnswer(node string, answer *statev1.HelloResponse) (isForeign bool) {
 	site := siteOf(answer)
 	s.meetSite(node, site)
+	s.compareDisks(node, answer.Disks)
 	isForeign = s.site.record.Load().isForeign(site)
 
 	s.site.mu.Lock()
@@ -157,8 +162,8 @@ func (state *siteState) isForeignAddress(address string) bool {
 	return ok && time.Since(node.at) <= foreignMemory
 }
 
-// dialRaft is dial for Raft, whose messages name no site. They could overwrite the log of a node that
-// has a member's id at another site, so the node is asked first.
+// dialRaft is dial for Raft, whose messages name no site and no disk. They must not reach a node of
+// another site, or pass between a stale disk and its witness, so the nodes greet each other first.
 func (s *Store) dialRaft(ctx context.Context, id string) (net.Conn, error) {
 	address, ok := s.AddressOf(id)
 	if !ok {
@@ -168,10 +173,13 @@ func (s *Store) dialRaft(ctx context.Context, id string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	foreign := s.greetAll(ctx, []string{address}, helloTimeout)
-	if len(foreign) > 0 || s.site.isForeignAddress(address) {
+	_, isForeign, err := s.greet(ctx, address, s.helloRequest())
+	if isForeign {
+		err = foreignError(id)
+	}
+	if err != nil {
 		conn.Close()
-		return nil, foreignError(id)
+		return nil, err
 	}
 	return conn, nil
 }

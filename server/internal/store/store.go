@@ -50,6 +50,7 @@ type Store struct {
 	fresh     freshness
 	committed *commitMark
 
+	ownDisk        atomic.Pointer[ownDisk] // nil until the directory has joined
 	quarantineOnce sync.Once
 
 	snapshots *snapshots
@@ -111,6 +112,9 @@ func (s *Store) Open() error {
 		return err
 	}
 	if err := s.openSite(); err != nil {
+		return err
+	}
+	if err := s.openOwnDisk(); err != nil {
 		return err
 	}
 	if err := s.openAge(); err != nil {

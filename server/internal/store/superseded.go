@@ -92,8 +92,8 @@ func (s *Store) CheckCurrentForRead(c *call.Info) error {
 // WhileCurrent returns a context that ends when the node is superseded.
 func (s *Store) WhileCurrent() context.Context { return s.site.current }
 
-// askFormerMembers runs before Raft starts. If a member was rebuilt while this node was down, the node
-// finds out before it can acknowledge a write.
+// askFormerMembers runs before Raft starts. If the cluster was rebuilt while this node was down, or its
+// disk is stale, the node finds out before it can vote or acknowledge a write.
 func (s *Store) askFormerMembers() {
 	members := s.refreshSite().Members
 	s.greetAll(s.life, slices.Collect(maps.Values(members)), helloTimeout)
