@@ -79,6 +79,9 @@ type Timing struct {
 	// DiskStall is how long a write to the log may take before the node ends
 	// itself, so that another may lead: 10 s.
 	DiskStall time.Duration
+	// Discovery is how long a node that could lead alone first listens for a larger cluster that it
+	// belongs to: three heartbeats with gossip, and otherwise none. Negative is none.
+	Discovery time.Duration
 }
 
 // Limits bound a node's load. Zero fields use the documented defaults.

@@ -68,7 +68,8 @@ func (s *Store) storedTerm(key []byte) (uint64, error) {
 // raft does not start before one of these holds:
 //
 //   - a cluster runs: its leader took the node in, as a non-voter;
-//   - all initial nodes say for certain that they have no log: they form a cluster.
+//   - all initial nodes say for certain that they have no log, and so do all nodes that have
+//     called this one as a member: the initial nodes form a cluster.
 //
 // A node that hears of neither waits.
 func (s *Store) form(ctx context.Context) error {
@@ -157,6 +158,11 @@ func (s *Store) tryToForm(ctx context.Context) (bootstrap bool, term uint64, err
 	if len(s.config.InitialNodes) == 0 || s.config.Standby {
 		return false, 0, errors.New("no node of the cluster answers" + describeSilence(silent))
 	}
+	for _, id := range s.callers.ids() {
+		if answers[id] == nil {
+			return false, 0, fmt.Errorf("node %s has called this node as a member of its cluster, and does not answer now (%v); if that cluster is gone for good, restart this node", id, silent[id])
+		}
+	}
 	for _, id := range s.config.InitialNodes {
 		answer, ok := answers[id]
 		switch {
@@ -177,19 +183,6 @@ func describeSilence(silent map[string]error) string {
 	}
 	id := slices.Min(slices.Collect(maps.Keys(silent)))
 	return fmt.Sprintf("; %s: %v", id, silent[id])
-}
-
-// knownNodes are the other nodes that the configuration or gossip names.
-func (s *Store) knownNodes() []string {
-	ids := slices.Clone(s.config.InitialNodes)
-	if s.gossip != nil {
-		for _, node := range s.gossip.Nodes() {
-			ids = append(ids, node.ID)
-		}
-	}
-	slices.Sort(ids)
-	ids = slices.Compact(ids)
-	return slices.DeleteFunc(ids, func(id string) bool { return id == s.config.Node })
 }
 
 // joinThrough asks the leader that the nodes name to take this node in, and gives

@@ -50,6 +50,7 @@ func (s *Store) watchMembers() {
 			return
 		}
 		s.rememberMembers(ids, answers)
+		s.callers.forget(s.wasRemoved)
 		s.saveSite()
 		for _, answer := range answers {
 			if answer.NeedsSnapshot {

@@ -22,12 +22,13 @@ func (p *peerService) Hello(ctx context.Context, req *statev1.HelloRequest) (*st
 	s, caller := p.store, call.Of(ctx).Node
 	s.meetSite(caller, req.Site)
 	s.compareDisks(caller, req.Disks)
+	s.noteCaller(caller, req)
 	return s.hello(), nil
 }
 
 // helloRequest returns what this node says when it greets another.
 func (s *Store) helloRequest() *statev1.HelloRequest {
-	return &statev1.HelloRequest{Site: s.describeSite(), Disks: s.reportDisks()}
+	return &statev1.HelloRequest{Site: s.describeSite(), Disks: s.reportDisks(), Address: s.address}
 }
 
 func (s *Store) hello() *statev1.HelloResponse {

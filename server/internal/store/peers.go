@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -79,7 +78,7 @@ func (p *peers) hello(ctx context.Context, id string) (*statev1.HelloResponse, e
 	if err != nil {
 		return nil, err
 	}
-	answer, err := client.Hello(ctx, p.store.helloRequest())
+	answer, err := client.Hello(ctx, p.store.helloRequestTo(id))
 	if err != nil {
 		return nil, err
 	}
@@ -157,26 +156,6 @@ func (p *peers) close() {
 		conn.Close()
 	}
 	p.conns = nil
-}
-
-// AddressOf gives where a node is, as gossip or the configuration says. It is a
-// hint: the certificate proves that the one who answers there is the node.
-func (s *Store) AddressOf(id string) (string, bool) {
-	if id == s.config.Node {
-		return s.address, true
-	}
-	if s.gossip != nil {
-		if address, ok := s.gossip.Address(id); ok {
-			if s.site.isForeignAddress(address) { // another site has a node with this id
-				address = cmp.Or(s.site.record.Load().Members[id], address)
-			}
-			return address, true
-		}
-	}
-	if s.config.Peers == nil {
-		return "", false
-	}
-	return s.config.Peers(id)
 }
 
 // Addresses returns the addresses of this node and of the others that it knows.

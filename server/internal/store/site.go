@@ -34,6 +34,8 @@ type siteRecord struct {
 	Site        system.Site
 	PredatesIDs bool
 	Drill       bool
+	// Address is where this node last ran.
+	Address string
 	// Members are the addresses at which the other members last answered, by id.
 	Members map[string]string
 	// Disks are the newest that this node has heard of, by the id of the other node.
@@ -180,7 +182,7 @@ func (s *Store) rememberMembers(ids []string, answers map[string]*statev1.HelloR
 				members[id] = record.Members[id]
 			}
 		}
-		record.Members = members
+		record.Address, record.Members = s.address, members
 	})
 }
 

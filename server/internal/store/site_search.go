@@ -173,7 +173,7 @@ func (s *Store) dialRaft(ctx context.Context, id string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, isForeign, err := s.greet(ctx, address, s.helloRequest())
+	_, isForeign, err := s.greet(ctx, address, s.helloRequestTo(id))
 	if isForeign {
 		err = foreignError(id)
 	}

@@ -73,6 +73,7 @@ type Store struct {
 	address    string         // where other nodes reach this one
 	gossip     *gossip.Gossip // nil when there is none
 	peers      *peers
+	callers    callerTable
 	peerHealth peerHealth
 	site       *siteState
 	space      diskSpace
@@ -149,14 +150,17 @@ func (s *Store) RegisterPeerService(to grpc.ServiceRegistrar) {
 // Clock returns the clock of the cluster.
 func (s *Store) Clock() *clock.Clock { return s.clock }
 
-// Join starts raft: at once for a node that was a member before, and
-// otherwise in the background, as soon as it may.
+// Join starts Raft for a node that was a member before, or forms a cluster of one. Any other node
+// starts it in the background, as soon as it may.
 func (s *Store) Join() error {
 	s.running.Go(s.watchDisk)
 	s.running.Go(s.scrub)
 	s.running.Go(s.readKeys)
 	s.askFormerMembers()
 	s.running.Go(s.searchSites)
+	if s.couldLeadAlone() {
+		s.listenForCluster()
+	}
 	if s.CheckCurrent() != nil {
 		s.retireWhenSuperseded()
 		return nil

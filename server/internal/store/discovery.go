@@ -1,0 +1,139 @@
+package store
+
+import (
+	"cmp"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	statev1 "acquired/proto/acquired/state/v1"
+	"acquired/server/gossip"
+)
+
+// A node finds the others through gossip, through their calls, and at the addresses in site.json. Gossip
+// alone is not enough: it starts from a fixed list, whose nodes may all be down or have moved.
+
+// callerTable has the addresses of the nodes of this cluster that have called since the process started.
+type callerTable struct {
+	mu        sync.Mutex
+	addresses map[string]string // by id
+}
+
+func (t *callerTable) add(id, address string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.addresses == nil {
+		t.addresses = make(map[string]string)
+	}
+	t.addresses[id] = address
+}
+
+func (t *callerTable) address(id string) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.addresses[id]
+}
+
+func (t *callerTable) ids() []string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Sorted(maps.Keys(t.addresses))
+}
+
+func (t *callerTable) forget(matches func(id string) bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	maps.DeleteFunc(t.addresses, func(id, _ string) bool { return matches(id) })
+}
+
+// helloRequestTo is helloRequest for a node that is called by its id.
+func (s *Store) helloRequestTo(id string) *statev1.HelloRequest {
+	req := s.helloRequest()
+	req.CallsMember = s.CheckCurrent() == nil && slices.Contains(s.members(), id)
+	return req
+}
+
+// noteCaller keeps the address of a node that says Hello, if it belongs to this node's cluster. An
+// empty directory has no site, so its cluster is the one that calls it as a member.
+func (s *Store) noteCaller(id string, req *statev1.HelloRequest) {
+	isPeer := req.CallsMember
+	if s.ownDisk.Load() != nil {
+		wasReplaced := req.Disks.GetNodes()[id].GetNumber() < s.site.record.Load().Disks[id].Number
+		isPeer = s.trustsReport(id, req.Disks) && !wasReplaced
+	}
+	if isPeer && id != s.config.Node {
+		s.callers.add(id, req.Address)
+	}
+}
+
+// AddressOf returns where a node is. It is only a hint: the certificate proves who answers there.
+func (s *Store) AddressOf(id string) (string, bool) {
+	if id == s.config.Node {
+		return s.address, true
+	}
+	gossiped := s.gossipedNode(id)
+	if gossiped.Alive && !s.site.isForeignAddress(gossiped.Address) { // another site may have a node with this id
+		return gossiped.Address, true
+	}
+	if s.config.Peers != nil {
+		if address, ok := s.config.Peers(id); ok {
+			return address, true
+		}
+	}
+	address := cmp.Or(s.callers.address(id), s.site.record.Load().Members[id], gossiped.Address)
+	return address, address != ""
+}
+
+// gossipedNode returns the zero value if gossip has not heard of the node.
+func (s *Store) gossipedNode(id string) gossip.Node {
+	if s.gossip != nil {
+		for _, node := range s.gossip.Nodes() {
+			if node.ID == id {
+				return node
+			}
+		}
+	}
+	return gossip.Node{}
+}
+
+// knownNodes returns the other nodes that are configured, gossiped or remembered, or that have called.
+func (s *Store) knownNodes() []string {
+	ids := slices.AppendSeq(s.callers.ids(), maps.Keys(s.site.record.Load().Members))
+	ids = slices.DeleteFunc(ids, s.wasRemoved)
+	ids = append(ids, s.config.InitialNodes...)
+	if s.gossip != nil {
+		for _, node := range s.gossip.Nodes() {
+			ids = append(ids, node.ID)
+		}
+	}
+	slices.Sort(ids)
+	ids = slices.Compact(ids)
+	return slices.DeleteFunc(ids, func(id string) bool { return id == s.config.Node })
+}
+
+// listenForCluster delays a node that could lead alone. Its cluster may have grown since its
+// configuration was written or its disk was copied, and only a call from a member can tell it so.
+func (s *Store) listenForCluster() {
+	patience := s.config.Timing.Discovery
+	if patience == 0 && s.gossip != nil {
+		patience = 3 * s.config.Timing.Heartbeat
+	}
+	if patience > 0 {
+		s.log.LogAttrs(s.life, slog.LevelInfo, "listening for other members before starting alone", slog.Duration("for", patience))
+		time.Sleep(patience)
+	}
+}
+
+// couldLeadAlone reports whether the node knows of no other whose consent it needs.
+func (s *Store) couldLeadAlone() bool {
+	if s.config.Standby {
+		return false
+	}
+	if s.phase() == phaseFresh {
+		return len(s.config.InitialNodes) == 1
+	}
+	record := s.refreshSite()
+	return record.Site.ID != 0 && len(record.Members) == 0
+}
