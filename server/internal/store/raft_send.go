@@ -34,7 +34,19 @@ func (s sender) AppendEntries(id raft.ServerID, target raft.ServerAddress, args 
 	if s.isPastTerm(args.Term) {
 		return raft.ErrLeadershipLost
 	}
-	return s.RaftTransport.AppendEntries(id, target, args, resp)
+	isHeartbeat := args.PrevLogEntry == 0
+	if len(args.Entries) > 0 || isHeartbeat {
+		return s.RaftTransport.AppendEntries(id, target, args, resp)
+	}
+	if last, ok := s.store.idle.recall(id, args); ok {
+		*resp = last
+		return nil
+	}
+	err := s.RaftTransport.AppendEntries(id, target, args, resp)
+	if err == nil && resp.Success {
+		s.store.idle.remember(id, args, resp, s.store.config.Timing.Heartbeat/10)
+	}
+	return err
 }
 
 // InstallSnapshot implements raft.Transport.

@@ -63,6 +63,7 @@ type Store struct {
 	tuning    sync.Mutex                // serializes changes of Raft's settings
 	transport *raft.NetworkTransport
 	raftConns *raftConns
+	idle      idleAppends
 	hungUp    chan struct{} // holds a token after a Raft connection has closed
 	refused   func(net.Addr, error)
 	batcher   *batcher // of commands for the log
