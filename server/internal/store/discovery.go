@@ -2,7 +2,6 @@ package store
 
 import (
 	"cmp"
-	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -113,22 +112,22 @@ func (s *Store) knownNodes() []string {
 	return slices.DeleteFunc(ids, func(id string) bool { return id == s.config.Node })
 }
 
-// listenForCluster delays a node that could lead alone. Its cluster may have grown since its
-// configuration was written or its disk was copied, and only a call from a member can tell it so.
-func (s *Store) listenForCluster() {
-	patience := s.config.Timing.Discovery
-	if patience == 0 && s.gossip != nil {
-		patience = 3 * s.config.Timing.Heartbeat
+// discoveryTime returns how long the node listens before it starts Raft. If it could lead alone, its
+// cluster may have grown since its configuration was written or its disk was copied, and only a call
+// from a member can tell it so.
+func (s *Store) discoveryTime() time.Duration {
+	if !s.couldLeadAlone() {
+		return 0
 	}
-	if patience > 0 {
-		s.log.LogAttrs(s.life, slog.LevelInfo, "listening for other members before starting alone", slog.Duration("for", patience))
-		time.Sleep(patience)
+	if s.gossip == nil {
+		return s.config.Timing.Discovery
 	}
+	return cmp.Or(s.config.Timing.Discovery, 3*s.config.Timing.Heartbeat)
 }
 
 // couldLeadAlone reports whether the node knows of no other whose consent it needs.
 func (s *Store) couldLeadAlone() bool {
-	if s.config.Standby {
+	if s.config.Standby || s.CheckCurrent() != nil {
 		return false
 	}
 	if s.phase() == phaseFresh {

@@ -159,8 +159,8 @@ func (s *Store) tryToForm(ctx context.Context) (bootstrap bool, term uint64, err
 		return false, 0, errors.New("no node of the cluster answers" + describeSilence(silent))
 	}
 	for _, id := range s.callers.ids() {
-		if answers[id] == nil {
-			return false, 0, fmt.Errorf("node %s has called this node as a member of its cluster, and does not answer now (%v); if that cluster is gone for good, restart this node", id, silent[id])
+		if address := s.callers.address(id); answers[id].GetAddress() != address {
+			return false, 0, fmt.Errorf("node %s at %s has called this node as a member of its cluster, and does not answer now; if that cluster is gone for good, restart this node", id, address)
 		}
 	}
 	for _, id := range s.config.InitialNodes {

@@ -151,38 +151,55 @@ func (s *Store) RegisterPeerService(to grpc.ServiceRegistrar) {
 // Clock returns the clock of the cluster.
 func (s *Store) Clock() *clock.Clock { return s.clock }
 
-// Join starts Raft for a node that was a member before, or forms a cluster of one. Any other node
-// starts it in the background, as soon as it may.
+// Join starts Raft: at once if the node has nobody to wait for, and otherwise in the background.
 func (s *Store) Join() error {
 	s.running.Go(s.watchDisk)
 	s.running.Go(s.scrub)
 	s.running.Go(s.readKeys)
 	s.askFormerMembers()
 	s.running.Go(s.searchSites)
-	if s.couldLeadAlone() {
-		s.listenForCluster()
-	}
-	if s.CheckCurrent() != nil {
-		s.retireWhenSuperseded()
-		return nil
-	}
 	// The votes that a node gave are with its log. A state alone is not a member.
-	switch at := s.machine.Position().Index; {
-	case s.phase() != phaseFresh:
-		return s.startRaft(false)
-	case at > 0:
+	if at := s.machine.Position().Index; at > 0 && s.phase() == phaseFresh && s.CheckCurrent() == nil {
 		return fault.Conflict.New("data directory %s has a state at index %d and no log: move it away and start the node again: it rejoins and copies the state of the others",
 			s.config.DataDir, at)
 	}
-	if len(s.config.InitialNodes) == 1 && len(s.knownNodes()) == 0 {
-		return s.startEmpty(true, 0)
+	patience := s.discoveryTime()
+	if patience <= 0 {
+		return s.enterCluster()
 	}
-	s.running.Go(func() {
-		if err := s.form(s.life); err != nil && s.life.Err() == nil {
-			s.fatal(err)
+	s.log.LogAttrs(s.life, slog.LevelInfo, "listening for other members before starting alone", slog.Duration("for", patience))
+	s.startInBackground(func(ctx context.Context) error {
+		select {
+		case <-time.After(patience):
+			return s.enterCluster()
+		case <-ctx.Done():
+			return ctx.Err()
 		}
 	})
 	return nil
+}
+
+func (s *Store) enterCluster() error {
+	switch {
+	case s.CheckCurrent() != nil:
+		s.retireWhenSuperseded()
+	case s.phase() != phaseFresh:
+		return s.startRaft(false)
+	case len(s.config.InitialNodes) == 1 && len(s.knownNodes()) == 0:
+		return s.startEmpty(true, 0)
+	default:
+		s.startInBackground(s.form)
+	}
+	return nil
+}
+
+// startInBackground runs a step of the start, and exits the process if it fails.
+func (s *Store) startInBackground(step func(context.Context) error) {
+	s.running.Go(func() {
+		if err := step(s.life); err != nil && s.life.Err() == nil {
+			s.fatal(err)
+		}
+	})
 }
 
 func (s *Store) openStorage() (err error) {
