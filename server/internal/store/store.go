@@ -78,7 +78,7 @@ type Store struct {
 	peerHealth peerHealth
 	site       *siteState
 	space      diskSpace
-	membership sync.Mutex // serializes changes of the configuration
+	membership slowLock // serializes changes of the configuration
 	writes     writeGate
 	leftOnce   sync.Once
 	clock      *clock.Clock
@@ -94,6 +94,7 @@ func New(config Config, node call.Lifetime) *Store {
 		clock: clock.New(config.Clock), replacing: make(chan struct{}, 1), hungUp: make(chan struct{}, 1),
 	}
 	s.site = newSiteState()
+	s.membership = newSlowLock()
 	s.transfers.turn = make(chan struct{}, 1)
 	s.applied.index = func() uint64 { return s.machine.Index() }
 	s.retention.limits = config.Limits
