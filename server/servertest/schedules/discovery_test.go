@@ -1,0 +1,74 @@
+package schedules
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"acquired/client"
+)
+
+// inGrownRoom plays a test on a cluster that grew from one node to three. That first node has crashed,
+// and lists only itself as an initial node. image is its disk from before the others joined.
+func inGrownRoom(t *testing.T, play func(t *testing.T, r *room, image *disk, paid payments)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRoom(t, 1, false)
+		founder := r.leader()
+		image := r.image(founder.disk)
+		r.start(r.newDisk("node2", "node2"))
+		r.start(r.newDisk("node3", "node3"))
+		r.awaitVoters(3)
+		paid := r.payAndSettle(founder)
+		r.crash(founder)
+		r.stopGossip()
+		time.Sleep(time.Minute) // the others retry as slowly as they ever do
+		play(t, r, image, paid)
+	})
+}
+
+func TestEmptyFounderRejoins(t *testing.T) {
+	inGrownRoom(t, func(t *testing.T, r *room, _ *disk, paid payments) {
+		r.wantPayments(r.start(r.newDisk("node1", "node1")), client.Latest, paid)
+	})
+}
+
+func TestEmptyFounderWaitsForANodeThatHasCalled(t *testing.T) {
+	inGrownRoom(t, func(t *testing.T, r *room, _ *disk, paid payments) {
+		others := r.running()
+		founder := r.start(r.newDisk("node1", "node1"))
+		time.Sleep(discovery - instant)
+		r.crash(others...)
+		time.Sleep(electionTime)
+		for _, m := range others {
+			r.start(m.disk)
+		}
+		r.wantPayments(founder, client.Latest, paid)
+	})
+}
+
+func TestImageOfTheFounderDoesNotLeadAlone(t *testing.T) {
+	inGrownRoom(t, func(t *testing.T, r *room, image *disk, _ payments) {
+		founder := r.startOffline(image)
+		if _, err := r.pay(founder, time.Second/2); err == nil {
+			t.Error("the old image has acknowledged a payment")
+		}
+		r.Heal(founder.host)
+		r.wantQuarantine(founder, "the data directory is out of date")
+	})
+}
+
+func TestMovedNodesFindEachOtherWithoutGossip(t *testing.T) {
+	inRoom(t, func(t *testing.T, r *room, _, first, second *machine) {
+		r.stopGossip()
+		for _, m := range []*machine{first, second} {
+			r.stop(m)
+			m.host = r.newHost()
+			r.payAndSettle(r.start(m.disk))
+			r.awaitVoters(3)
+		}
+		r.crash(r.running()...)
+		r.start(first.disk)
+		r.payAndSettle(r.start(second.disk))
+	})
+}
