@@ -109,31 +109,48 @@ func (c *HTTPSConfig) proxies() (*proxy.Trusted, error) {
 	return trusted, nil
 }
 
+// parsedHTTPS is a valid HTTPSConfig.
+type parsedHTTPS struct {
+	site, files *url.URL
+	proxies     *proxy.Trusted
+	crossOrigin func(http.Handler) http.Handler
+}
+
+// parse has all checks of the configuration, so that Start and Config.Check agree.
+func (c *HTTPSConfig) parse() (*parsedHTTPS, error) {
+	site, err := c.site()
+	if err != nil {
+		return nil, err
+	}
+	files, err := c.filesSite(site)
+	if err != nil {
+		return nil, err
+	}
+	proxies, err := c.proxies()
+	if err != nil {
+		return nil, err
+	}
+	crossOrigin, err := c.crossOrigin()
+	if err != nil {
+		return nil, err
+	}
+	return &parsedHTTPS{site, files, proxies, crossOrigin}, nil
+}
+
 // startHTTPS serves the REST API, the console and health checks.
 func (n *Node) startHTTPS(ctx context.Context) error {
 	c := n.config.HTTPS
 	if c == nil {
 		return nil
 	}
-	site, err := c.site()
+	parsed, err := c.parse()
 	if err != nil {
 		return err
 	}
-	files, err := c.filesSite(site)
-	if err != nil {
-		return err
-	}
-	proxies, err := c.proxies()
-	if err != nil {
-		return err
-	}
-	crossOrigin, err := c.crossOrigin()
-	if err != nil {
-		return err
-	}
+	site, files, proxies := parsed.site, parsed.files, parsed.proxies
 	n.webCertificate.Store(c.Certificate)
 	mux := http.NewServeMux()
-	mux.Handle("/v1/", crossOrigin(byCertificate(n.rpc.REST())))
+	mux.Handle("/v1/", parsed.crossOrigin(byCertificate(n.rpc.REST())))
 	providers := byCertificate(abacus.Routes(n.apiAs, n.rpc.Clock().Now))
 	mux.Handle("/v1/metering/", providers)
 	mux.Handle("/abacus/", providers)

@@ -44,6 +44,15 @@ type Config struct {
 
 const keySize = 32
 
+// Check returns an error if Start would refuse the configuration. It resolves host names, but does not listen.
+func (c Config) Check(ctx context.Context) error {
+	if err := c.check(); err != nil {
+		return err
+	}
+	_, _, err := c.endpoints(ctx)
+	return err
+}
+
 func (c Config) check() error {
 	if err := checkNode(c.Node); err != nil {
 		return err

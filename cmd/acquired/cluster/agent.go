@@ -32,10 +32,10 @@ const stopTimeout = 30 * time.Second
 // AgentCommand is "agent", which runs a node.
 func AgentCommand() *cobra.Command {
 	var config string
-	var dev bool
+	var dev, check bool
 	var flags devFlags
 	cmd := &cobra.Command{
-		Use:         "agent --config FILE | --dev [--sample]",
+		Use:         "agent --config FILE [--check] | --dev [--sample]",
 		Short:       "Run a node",
 		Annotations: help.Everyday(),
 		Example: `  acquired agent --dev --sample
@@ -46,6 +46,9 @@ It exits with status 4 if it cannot trust its storage or its state.
 
 Environment variables override agent.yaml: ACQUIRED_GOSSIP_JOIN=a:7401,b:7401 sets gossip.join.
 
+--check validates agent.yaml, its key files and the environment, and exits. It opens no port and
+writes nothing, so you can run it beside a running node.
+
 --dev runs a single-node trial cluster that needs no configuration. With --sample, it is a centre
 with a year of generated history, and a login for each role.`,
 		Args: cli.Arguments(0, 0, "no arguments"),
@@ -55,6 +58,9 @@ with a year of generated history, and a login for each role.`,
 			}
 			if dev == (config != "") {
 				return cli.WithHint(cli.Usage("agent takes either --config FILE or --dev"), "acquired agent --help")
+			}
+			if dev && check {
+				return cli.Usage("--check is for --config: --dev has no configuration to check")
 			}
 			if dev {
 				flags.basePortGiven = cmd.Flags().Changed("base-port")
@@ -70,6 +76,13 @@ with a year of generated history, and a login for each role.`,
 			if err != nil {
 				return err
 			}
+			if check {
+				if err := c.check(cmd.Context(), cmd.ErrOrStderr()); err != nil {
+					return err
+				}
+				_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is valid\n", config)
+				return err
+			}
 			return c.run(cmd.Context(), cmd.ErrOrStderr(), func(node *server.Node) error {
 				if err := c.followFiles(cmd.Context(), node, cmd.ErrOrStderr()); err != nil {
 					return err
@@ -79,6 +92,7 @@ with a year of generated history, and a login for each role.`,
 		},
 	}
 	cmd.Flags().StringVar(&config, "config", "", "the agent.yaml of the node (default: $ACQUIRED_CONFIG)")
+	cmd.Flags().BoolVar(&check, "check", false, "validate the configuration without starting the node")
 	cmd.Flags().BoolVar(&dev, "dev", false, "run one node on loopback, with a generated configuration")
 	cmd.Flags().BoolVar(&flags.sample, "sample", false, "with --dev: start with a sample centre, and print a login for each role")
 	cmd.Flags().IntVar(&flags.basePort, "base-port", defaultBasePort, "with --dev: the node's first port")
@@ -97,6 +111,7 @@ func (c AgentConfig) run(ctx context.Context, logTo io.Writer, started func(*ser
 	if err != nil {
 		return err
 	}
+	c.warnOfLoopback(ctx, log, net.DefaultResolver.LookupNetIP)
 	traces, err := c.tracer(ctx, log)
 	if err != nil {
 		return err
@@ -107,17 +122,8 @@ func (c AgentConfig) run(ctx context.Context, logTo io.Writer, started func(*ser
 	left := make(chan struct{})
 	config.Left = func() { close(left) }
 	node, err := server.Start(ctx, config)
-	if errors.Is(err, fault.Invalid) {
-		return &cli.UsageError{Err: err}
-	}
-	if errors.Is(err, syscall.EADDRINUSE) {
-		return cli.WithHint(err, "another program uses the address: choose other ports with --base-port, for --dev, or in agent.yaml")
-	}
-	if errors.Is(err, syscall.EADDRNOTAVAIL) {
-		return cli.WithHint(err, "this machine does not have the address: listen at one that it has, or at 0.0.0.0, and set advertise to the address at which others reach it")
-	}
 	if err != nil {
-		return fmt.Errorf("start node %s: %w", c.Node, err)
+		return c.explainStartError("start", err)
 	}
 	if started != nil {
 		err = started(node)
@@ -140,6 +146,20 @@ func (c AgentConfig) run(ctx context.Context, logTo io.Writer, started func(*ser
 		}
 	}
 	return err
+}
+
+// explainStartError gives the error of a start or check its exit status and hint.
+func (c AgentConfig) explainStartError(action string, err error) error {
+	if errors.Is(err, fault.Invalid) {
+		return &cli.UsageError{Err: err}
+	}
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return cli.WithHint(err, "another program uses the address: choose other ports with --base-port, for --dev, or in agent.yaml")
+	}
+	if errors.Is(err, syscall.EADDRNOTAVAIL) {
+		return cli.WithHint(err, "this machine does not have the address: listen at one that it has, or at 0.0.0.0, and set advertise to the address at which others reach it")
+	}
+	return fmt.Errorf("%s node %s: %w", action, c.Node, err)
 }
 
 // server gives the configuration of the node, with the files it names read.
