@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"errors"
 	"net"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/proto/fault"
 	"acquired/server/pki"
 )
 
@@ -90,6 +92,16 @@ func (f *clusterFolder) addConfig(path string) error {
 	return nil
 }
 
+// node returns a node's configuration. It ignores copies in directories with other names.
+func (f *clusterFolder) node(id string) (AgentConfig, bool) {
+	for _, c := range f.Nodes {
+		if c.Node == id && filepath.Base(c.folder) == id {
+			return c, true
+		}
+	}
+	return AgentConfig{}, false
+}
+
 // addNode makes the folder of a node that joins, with the settings and keys of the members.
 func (f *clusterFolder) addNode(folder string, at nodeAddresses, standby bool, members []profile) (joinedNode, error) {
 	as := membership{gossip: append(slices.Clone(f.gossip), at.gossip), standby: standby}
@@ -100,5 +112,8 @@ func (f *clusterFolder) addNode(folder string, at nodeAddresses, standby bool, m
 		return joinedNode{}, err
 	}
 	err = cli.MakeFolder(folder, func(folder string) error { return writeNode(folder, node.config, f.Authority, node.files) })
+	if errors.Is(err, fault.Exists) {
+		return joinedNode{}, notEmptyError(folder)
+	}
 	return joinedNode{ID: at.id, Config: filepath.Join(folder, "agent.yaml"), copied: copied, warnings: node.warnings}, err
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -12,6 +13,7 @@ import (
 	"acquired/cmd/acquired/access/universe"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/help"
+	"acquired/proto/fault"
 	"acquired/server/pki"
 )
 
@@ -43,10 +45,13 @@ func (p clusterPlan) validate() error {
 	return checkBasePort(p.basePort, 1)
 }
 
+// initialNodeID returns the id that init gives node i, from 0.
+func initialNodeID(i int) string { return fmt.Sprintf("node%d", i+1) }
+
 // addresses says where node i, from 0, listens: at the same ports as the others if it has
 // a host of its own.
 func (p clusterPlan) addresses(i int) nodeAddresses {
-	id := fmt.Sprintf("node%d", i+1)
+	id := initialNodeID(i)
 	if len(p.hosts) == 1 {
 		return addressesOf(id, p.hosts[0], p.basePort+PortStep*i)
 	}
@@ -72,6 +77,15 @@ func (p clusterPlan) write(folder string) (cluster string, err error) {
 		return "", err
 	}
 	return cluster, cli.MakeFolder(folder, func(folder string) error { return p.fill(folder, authority, keys) })
+}
+
+// create is init without --if-not-exists.
+func (p clusterPlan) create(folder string) (cluster string, changed bool, err error) {
+	cluster, err = p.write(folder)
+	if errors.Is(err, fault.Exists) {
+		return "", false, notEmptyError(folder)
+	}
+	return cluster, true, err
 }
 
 func (p clusterPlan) fill(folder string, authority *pki.Authority, keys clusterKeys) error {
@@ -130,6 +144,8 @@ type madeCluster struct {
 	// Universe is the file of an access tree to begin with. Nobody loads it yet.
 	Universe string     `json:"universe"`
 	Nodes    []madeNode `json:"nodes"`
+	// Changed is false if an earlier run had done everything.
+	Changed bool `json:"changed" csv:"-"`
 }
 
 type madeNode struct {
@@ -151,6 +167,10 @@ func (n madeNode) where() string {
 }
 
 func (m madeCluster) Table(w io.Writer) {
+	if !m.Changed {
+		fmt.Fprintf(w, "Cluster %s already exists in %s; nothing changed\n", m.Cluster, m.Folder)
+		return
+	}
 	fmt.Fprintf(w, "Created cluster %s in %s. Keep %s safe: anyone who has it can create operators.\n",
 		m.Cluster, m.Folder, filepath.Join(m.Folder, "ca", "ca.key"))
 	fmt.Fprintf(w, "\nStart the nodes, each in a terminal or on its own machine:\n\n")
@@ -168,6 +188,7 @@ func (m madeCluster) Table(w io.Writer) {
 
 func initCommand(g *cli.Globals) *cobra.Command {
 	var hosts string
+	var ifNotExists bool
 	plan := clusterPlan{nodes: 3, basePort: defaultBasePort, log: logConfig{Level: "info", Format: "text"}}
 	cmd := &cobra.Command{
 		Use:         "init DIR",
@@ -193,12 +214,17 @@ apart.`,
 			if len(plan.hosts) > 1 && !cmd.Flags().Changed("nodes") {
 				plan.nodes = len(plan.hosts)
 			}
-			cluster, err := plan.write(args[0])
+			create := plan.create
+			if ifNotExists {
+				create = plan.ensure
+			}
+			cluster, changed, err := create(args[0])
 			if err != nil {
 				return err
 			}
 			made := madeCluster{
 				Cluster: cluster, Folder: args[0], Universe: filepath.Join(args[0], universeFile), Nodes: make([]madeNode, plan.nodes),
+				Changed: changed,
 			}
 			if made.Context, err = filepath.Abs(filepath.Join(args[0], OperatorContextFile)); err != nil {
 				return err
@@ -213,5 +239,6 @@ apart.`,
 	cmd.Flags().IntVar(&plan.nodes, "nodes", plan.nodes, "number of nodes, 1 to 9; with several hosts in --host, one for each")
 	cmd.Flags().IntVar(&plan.basePort, "base-port", plan.basePort, "first port of the first node")
 	cmd.Flags().StringVar(&hosts, "host", "127.0.0.1", "host names or addresses of the nodes: one for each, as in a,b,c, or one for all")
+	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if DIR already has a cluster with these nodes and addresses")
 	return cmd
 }

@@ -1,13 +1,11 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -33,6 +31,8 @@ type joinFlags struct {
 	host     string
 	basePort int
 	standby  bool
+	// ifNotExists accepts the files of an earlier run, and forbids readmission.
+	ifNotExists bool
 }
 
 // joinedNode is what cluster join did.
@@ -42,6 +42,10 @@ type joinedNode struct {
 	Config string `json:"config"`
 	// Admitted is set when the node had been removed and may come back.
 	Admitted bool `json:"admitted"`
+	// Changed is false if an earlier run with --files had done everything.
+	Changed bool `json:"changed" csv:"-"`
+	// Updated are the existing agent.yaml files whose initial_nodes changed.
+	Updated []string `json:"updated,omitempty" csv:"-"`
 
 	// copied are the keys of the settings that it got from the cluster.
 	copied   []string
@@ -51,6 +55,10 @@ type joinedNode struct {
 }
 
 func (j joinedNode) Table(w io.Writer) {
+	if !j.Changed {
+		fmt.Fprintf(w, "%s already exists; nothing changed\n", j.Config)
+		return
+	}
 	if j.Admitted {
 		fmt.Fprintf(w, "Readmitted %s\n", j.ID)
 	}
@@ -59,6 +67,9 @@ func (j joinedNode) Table(w io.Writer) {
 	}
 	if j.context != "" {
 		fmt.Fprintf(w, "Added the address of %s to %s\n", j.ID, j.context)
+	}
+	if len(j.Updated) > 0 {
+		fmt.Fprintf(w, "Updated initial_nodes. Copy each file, or that setting, to its node's machine; no restart is required:\n\n  %s\n\n", strings.Join(j.Updated, "\n  "))
 	}
 	if j.Config != "" {
 		fmt.Fprintf(w, "Start the node, and it joins automatically:\n\n  acquired agent --config %s\n", j.Config)
@@ -76,7 +87,8 @@ If the node was removed earlier and the cluster is reachable, join also readmits
 it only readmits the node.
 
 The new node gets the settings of the running members, and the key files in DIR that they use. join warns
-of anything that it cannot copy or check. It also adds the node's address to DIR/operator.context.
+of anything that it cannot copy or check. It also adds the node's address to DIR/operator.context,
+completes initial_nodes in DIR, and lists the files to copy to the other machines.
 
 With --standby, the node keeps a copy of the state and serves reads, but never votes or leads. Put it
 at another site, and you can rebuild the cluster from it when all other nodes are lost.`,
@@ -93,10 +105,13 @@ at another site, and you can rebuild the cluster from it when all other nodes ar
 			if flags.files == "" && flags.standby {
 				return cli.Usage("--standby requires --files; a readmitted node is a standby if its agent.yaml says so")
 			}
+			if flags.files == "" && flags.ifNotExists {
+				return cli.Usage("--if-not-exists requires --files")
+			}
 			if flags.files == "" {
 				return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 					_, err := c.Cluster.Admit(ctx, &pb.AdmitRequest{Id: flags.id})
-					return joinedNode{ID: flags.id, Admitted: true}, err
+					return joinedNode{ID: flags.id, Admitted: true, Changed: true}, err
 				})
 			}
 			return joinFiles(g, cmd, flags)
@@ -106,76 +121,8 @@ at another site, and you can rebuild the cluster from it when all other nodes ar
 	cmd.Flags().StringVar(&flags.host, "host", "127.0.0.1", "host name or address on which the node listens and is reached")
 	cmd.Flags().IntVar(&flags.basePort, "base-port", 0, "first port of the node (default: ten above the last node on that host)")
 	cmd.Flags().BoolVar(&flags.standby, "standby", false, "add a member that never votes, for another site; requires format 4")
+	cmd.Flags().BoolVar(&flags.ifNotExists, "if-not-exists", false, "succeed if DIR already has this node at this address, and never readmit it")
 	return cmd
-}
-
-// joinFiles makes the files of the node and lets it in, if there is anyone to
-// ask.
-func joinFiles(g *cli.Globals, cmd *cobra.Command, flags joinFlags) error {
-	folder, err := ReadClusterFolder(flags.files)
-	if err != nil {
-		return err
-	}
-	if flags.host, err = parseHost(flags.host); err != nil {
-		return err
-	}
-	if err := checkReach(append(folder.hosts, flags.host)); err != nil {
-		return err
-	}
-	if flags.basePort == 0 {
-		flags.basePort = cmp.Or(folder.nextPorts[flags.host], folder.basePort)
-	}
-	if err := checkBasePort(flags.basePort, 1); err != nil {
-		return err
-	}
-	c, err := reachCluster(g, cmd.Context(), flags.files, folder.Authority.Cluster())
-	if err != nil {
-		return err
-	}
-	if c != nil {
-		defer c.Close()
-	}
-	removed, err := wasRemoved(cmd.Context(), c, flags.id)
-	if err != nil {
-		return err
-	}
-	if flags.standby && c != nil {
-		if err := checkStandbyFormat(cmd.Context(), c); err != nil {
-			return err
-		}
-	}
-	members, err := askMembers(cmd.Context(), c)
-	if err != nil {
-		return err
-	}
-	node := filepath.Join(flags.files, flags.id)
-	addresses := addressesOf(flags.id, flags.host, flags.basePort)
-	joined, err := folder.addNode(node, addresses, flags.standby, members)
-	if err != nil {
-		return err
-	}
-	operator := filepath.Join(flags.files, OperatorContextFile)
-	added, err := addToContext(operator, folder.Authority.Cluster(), addresses.listen)
-	if err != nil {
-		joined.warnings = append(joined.warnings, fmt.Sprintf("cannot add %s to the addresses in %s: %v", addresses.listen, operator, err))
-	}
-	if added {
-		joined.context = operator
-	}
-	for _, warning := range joined.warnings {
-		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
-	}
-	if c == nil {
-		fmt.Fprintf(cmd.ErrOrStderr(), "the cluster did not answer: if %s was removed before, run acquired cluster join %s when it does\n",
-			flags.id, flags.id)
-	}
-	if removed {
-		if _, err := c.Cluster.Admit(cmd.Context(), &pb.AdmitRequest{Id: flags.id}); err != nil {
-			return cli.WithHint(err, "the files were created; admit the node with acquired cluster join %s", flags.id)
-		}
-	}
-	joined.Admitted = removed
-	return g.Output.Show(cmd.OutOrStdout(), joined)
 }
 
 // checkStandbyFormat refuses a cluster whose leader could promote a standby. The node checks that too,
@@ -228,22 +175,4 @@ func contextFor(g *cli.Globals, folder, cluster string) (*cli.ContextFile, error
 		return nil, nil
 	}
 	return &with, nil
-}
-
-// wasRemoved asks the cluster, nil is none, whether the node must be let in. An
-// id that is a member's is refused: the member's files would lose their node.
-func wasRemoved(ctx context.Context, c *client.Client, id string) (bool, error) {
-	if c == nil {
-		return false, nil
-	}
-	members, err := c.Cluster.Members(ctx, &pb.MembersRequest{})
-	if err != nil {
-		return false, err
-	}
-	for _, node := range members.Nodes {
-		if node.Id == id && node.Suffrage != "none" {
-			return false, cli.WithHint(fault.Exists.New("node %s is a member", id), "acquired cluster remove %s", id)
-		}
-	}
-	return slices.Contains(members.Removed, id), nil
 }

@@ -50,7 +50,7 @@ func addToContext(path, cluster, address string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if err := rewriteContext(path, content); err != nil {
+	if err := rewriteFile(path, content); err != nil {
 		return false, err
 	}
 	return true, nil
@@ -74,16 +74,25 @@ func appendAddress(content []byte, address string) ([]byte, error) {
 	return nil, errors.New("addresses is not a plain list")
 }
 
-// rewriteContext replaces a context and keeps its owner, who could otherwise not read it after a join by root.
-func rewriteContext(path string, content []byte) error {
+// statWritable refuses a read-only file, which a rename would replace all the same.
+func statWritable(path string) (fs.FileInfo, error) {
 	info, err := os.Stat(path)
+	if err == nil && info.Mode().Perm()&0o200 == 0 {
+		return nil, errors.New("the file is read-only")
+	}
+	return info, err
+}
+
+// rewriteFile replaces a file and keeps its mode and its owner, who could otherwise not read it after a join by root.
+func rewriteFile(path string, content []byte) error {
+	info, err := statWritable(path)
 	if err != nil {
 		return err
 	}
-	if info.Mode().Perm()&0o200 == 0 {
-		return errors.New("the file is read-only")
-	}
 	if err := cli.ReplaceFile(path, content); err != nil {
+		return err
+	}
+	if err := os.Chmod(path, info.Mode().Perm()); err != nil {
 		return err
 	}
 	if os.Geteuid() != 0 {

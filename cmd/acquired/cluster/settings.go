@@ -106,8 +106,10 @@ func originOf(address string) string {
 	return parsed.Scheme + "://" + parsed.Host
 }
 
+func (c AgentConfig) advertisedAddress() string { return cmp.Or(c.Advertise, c.Listen) }
+
 func (c AgentConfig) advertisedHost() string {
-	host, _, _ := net.SplitHostPort(cmp.Or(c.Advertise, c.Listen))
+	host, _, _ := net.SplitHostPort(c.advertisedAddress())
 	return host
 }
 

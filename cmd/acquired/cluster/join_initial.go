@@ -1,0 +1,168 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"acquired/cmd/acquired/cli"
+)
+
+// enoughInitialNodes is the length at which join stops extending initial_nodes. Each change must be
+// copied to the machines, and each name is one more node that a rebuild waits for.
+const enoughInitialNodes = 3
+
+// completeInitialNodes lists all voters in each voter's initial_nodes, so that none forms a cluster
+// alone after it loses its disk. It returns the nodes whose files it changed.
+//
+// The machines keep their old lists until the operator copies the files. That is safe because the new
+// list has every voter, and a node forms no cluster with one whose list differs.
+func (f *clusterFolder) completeInitialNodes(joining string, members []profile, removed []string) (changed []string, err error) {
+	voters := []string{joining}
+	for _, member := range members {
+		if !member.standby {
+			voters = append(voters, member.node)
+		}
+	}
+	listed := f.initialNodesOf(voters)
+	canVote := func(id string) bool {
+		c, found := f.node(id)
+		isStandby := slices.ContainsFunc(members, func(p profile) bool { return p.node == id && p.standby })
+		return found && !c.Standby && !isStandby && !slices.Contains(removed, id)
+	}
+	// A listed node that is no member has joined, but has not started yet.
+	kept := slices.DeleteFunc(slices.Clone(listed), func(id string) bool { return !canVote(id) })
+	if len(kept) == len(listed) && len(listed) >= enoughInitialNodes && f.agreeOn(listed) {
+		return nil, nil
+	}
+	for _, id := range voters {
+		if !canVote(id) {
+			return nil, fmt.Errorf("the cluster directory has no voter's agent.yaml for %s", id)
+		}
+	}
+	complete := sortedSet(append(voters, kept...))
+	if len(complete) == 1 {
+		return nil, nil
+	}
+	return f.writeInitialNodes(complete, removed)
+}
+
+// initialNodesOf returns all names in the initial_nodes of these nodes.
+func (f *clusterFolder) initialNodesOf(ids []string) []string {
+	var listed []string
+	for _, id := range ids {
+		c, _ := f.node(id)
+		listed = append(listed, c.InitialNodes...)
+	}
+	return sortedSet(listed)
+}
+
+// agreeOn reports whether each node of a sorted list has that list.
+func (f *clusterFolder) agreeOn(list []string) bool {
+	for _, id := range list {
+		c, _ := f.node(id)
+		if !slices.Equal(sortedSet(c.InitialNodes), list) {
+			return false
+		}
+	}
+	return true
+}
+
+func sortedSet(ids []string) []string { return slices.Compact(slices.Sorted(slices.Values(ids))) }
+
+// writeInitialNodes gives the list to its nodes, and an empty one to removed nodes, which could
+// otherwise form a cluster of their own. It prepares all files before it writes any.
+func (f *clusterFolder) writeInitialNodes(list, removed []string) (changed []string, err error) {
+	var files []namedFile
+	for _, id := range slices.Concat(removed, list) {
+		want := list
+		if slices.Contains(removed, id) {
+			want = nil
+		}
+		c, found := f.node(id)
+		if !found || slices.Equal(sortedSet(c.InitialNodes), want) {
+			continue
+		}
+		file, err := prepareInitialNodes(c.Path("agent.yaml"), want)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", c.Path("agent.yaml"), err)
+		}
+		files = append(files, file)
+		changed = append(changed, id)
+	}
+	for i, file := range files {
+		if err := rewriteFile(file.name, file.content); err != nil {
+			return changed[:i], err
+		}
+	}
+	return changed, nil
+}
+
+func prepareInitialNodes(path string, list []string) (namedFile, error) {
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return namedFile{}, err
+	}
+	if _, err := statWritable(path); err != nil {
+		return namedFile{}, err
+	}
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return namedFile{}, err
+	}
+	content, err = setInitialNodes(content, list)
+	return namedFile{path, content}, err
+}
+
+// setInitialNodes edits the text of an agent.yaml, and keeps its other lines and all comments. The list
+// takes one line, which the runbooks replace with sed.
+func setInitialNodes(content []byte, list []string) ([]byte, error) {
+	entry, err := yaml.Marshal(struct {
+		List []string `yaml:"initial_nodes,flow"`
+	}{list})
+	if err != nil {
+		return nil, err
+	}
+	var edited strings.Builder
+	found, inList := false, false
+	for line := range strings.Lines(strings.TrimSuffix(string(content), "\n") + "\n") {
+		code, comment, hasComment := strings.Cut(line, "#") // node ids have no #
+		switch {
+		case strings.TrimSpace(code) == "":
+			edited.WriteString(line)
+			continue
+		case strings.HasPrefix(line, "initial_nodes:"):
+			found, inList = true, true
+			edited.Write(entry)
+		case !strings.ContainsAny(line[:1], " -]"):
+			inList = false
+		}
+		if !inList {
+			edited.WriteString(line)
+		} else if hasComment {
+			edited.WriteString("#" + comment)
+		}
+	}
+	if !found {
+		edited.Write(entry)
+	}
+	result := []byte(edited.String())
+	return result, checkOnlyListChanged(content, result, list)
+}
+
+// checkOnlyListChanged catches layouts that setInitialNodes does not understand, such as JSON.
+func checkOnlyListChanged(before, after []byte, list []string) error {
+	var want, got AgentConfig
+	err := errors.Join(cli.DecodeStrict(before, &want), cli.DecodeStrict(after, &got))
+	want.InitialNodes = append([]string{}, list...)
+	if err != nil || !reflect.DeepEqual(got, want) {
+		return errors.New("its layout cannot be edited automatically")
+	}
+	return nil
+}
