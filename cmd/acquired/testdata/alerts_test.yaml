@@ -183,3 +183,39 @@ tests:
             exp_annotations:
               summary: The background task scrub of hpc keeps failing. The log of the leader says why.
               runbook: docs/operate/monitoring.md#troubleshoot
+  - name: AcquiredClusterDown
+    interval: 1m
+    input_series:
+      # The scrapes of hpc fail, the targets of lab vanish, and test loses one node. web is no cluster.
+      - {series: 'acquired_leader{job="hpc",instance="node1"}', values: '1x9 stale _x1500 1x10'}
+      - {series: 'up{job="hpc",instance="node1"}', values: '1x9 0x1500 1x10'}
+      - {series: 'acquired_leader{job="lab",instance="node1"}', values: '1x9 stale'}
+      - {series: 'acquired_leader{job="test",instance="node1"}', values: '1x9 stale'}
+      - {series: 'acquired_leader{job="test",instance="node2"}', values: '0x1520'}
+      - {series: 'up{job="web",instance="www"}', values: '0x1520'}
+    alert_rule_test:
+      - {alertname: AcquiredClusterDown, eval_time: 10m}
+      - alertname: AcquiredClusterDown
+        eval_time: 11m
+        exp_alerts:
+          - &hpcDown
+            exp_labels: {job: hpc, severity: critical}
+            exp_annotations:
+              summary: All nodes of hpc are down, or Prometheus cannot scrape them.
+              runbook: docs/runbooks/lost-quorum.md
+          - exp_labels: {job: lab, severity: critical}
+            exp_annotations:
+              summary: All nodes of lab are down, or Prometheus cannot scrape them.
+              runbook: docs/runbooks/lost-quorum.md
+      - {alertname: AcquiredClusterDown, eval_time: 25h, exp_alerts: [*hpcDown]}
+      - {alertname: AcquiredClusterDown, eval_time: 25h15m}
+  - name: AcquiredClusterDown without any history
+    interval: 1m
+    alert_rule_test:
+      - alertname: AcquiredClusterDown
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: All nodes of acquired are down, or Prometheus cannot scrape them.
+              runbook: docs/runbooks/lost-quorum.md

@@ -2,6 +2,20 @@
 groups:
   - name: acquired
     rules:
+      # A job is a cluster if it had nodes in the last day, or if it has this alert and still has targets.
+      # The last line covers a Prometheus that knows of no cluster at all.
+      - alert: AcquiredClusterDown
+        expr: |
+          (
+            count by (job) (count_over_time(acquired_leader[1d]))
+            or (count by (job) (up) and on (job) ALERTS{alertname="AcquiredClusterDown"})
+          ) unless on (job) acquired_leader
+          or on () absent(acquired_leader)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: All nodes of {{ or $labels.job "acquired" }} are down, or Prometheus cannot scrape them.
+          runbook: docs/runbooks/lost-quorum.md
       - alert: AcquiredWithoutLeader
         expr: max by (job) (acquired_leader) == 0
         for: 15s
