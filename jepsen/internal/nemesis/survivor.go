@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -84,15 +83,14 @@ func (n *Nemesis) checkVotersAlone(ctx context.Context, paid payments) error {
 	return nil
 }
 
-// drawSurvivors returns the standby, or the smallest set of voters that must hold every acknowledged write.
+// drawSurvivors returns the standby for an even seed, or else the fewest voters that must hold
+// every acknowledged write.
 func (n *Nemesis) drawSurvivors() []*testbed.Node {
-	// Unlike n.random, this generator does not depend on how many faults came before.
-	random := rand.New(rand.NewPCG(n.Seed, 4))
-	if standby := n.Cluster.Standby(); standby != nil && random.IntN(2) == 0 {
+	if standby := n.Cluster.Standby(); standby != nil && n.Seed%2 == 0 {
 		return []*testbed.Node{standby}
 	}
 	voters := n.voters()
-	random.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
+	n.random.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
 	return voters[:len(voters)/2+1]
 }
 
