@@ -13,6 +13,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/proto/fault"
+	"acquired/server/durable"
 	"acquired/server/internal/call"
 )
 
@@ -159,7 +160,7 @@ func (s *Store) markFresh(q *freshnessProbe) {
 	}
 	if s.fresh.incomplete {
 		// A mark that stays is looked at after a start, and taken away then.
-		err := os.Remove(s.data.in(incompleteFile))
+		err := errors.Join(os.Remove(s.data.in(incompleteFile)), durable.SyncFolder(s.data.path))
 		s.log.LogAttrs(s.life, slog.LevelInfo, "the state has caught up with the cluster",
 			slog.Uint64("index", s.machine.Position().Index), slog.Any("error", err))
 	}

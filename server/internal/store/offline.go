@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -205,7 +203,7 @@ func (c *offlineCopy) writeArchive(ctx context.Context, to io.Writer) error {
 	at := c.position
 	manifest := archive.Manifest{
 		Cluster: c.source.owner.Cluster, Node: c.source.owner.Node, Version: release.Version(),
-		Addresses: slices.Sorted(maps.Values(c.source.site.Members)),
+		Addresses: c.source.site.addresses(),
 		Index:     at.Index, Term: at.Term, StateFormat: at.Format, Hash: at.Hash.String(),
 		UnixNanos: time.Now().UnixNano(), Files: files,
 	}

@@ -186,6 +186,15 @@ func (s *Store) rememberMembers(ids []string, answers map[string]*statev1.HelloR
 	})
 }
 
+// addresses is siteAddresses for a node that has stopped. Earlier releases did not record its own address.
+func (r *siteRecord) addresses() []string {
+	others := slices.Sorted(maps.Values(r.Members))
+	if r.Address == "" {
+		return others
+	}
+	return append(others, r.Address)
+}
+
 // siteAddresses returns the addresses of this node and of the members that have ever answered it.
 func (s *Store) siteAddresses() []string {
 	others := slices.Sorted(maps.Values(s.site.record.Load().Members))
