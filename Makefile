@@ -101,7 +101,7 @@ clean: ## remove what was built
 	rm -rf bin cluster dist
 
 ### Long test runs
-.PHONY: test-new-seeds test-permissions test-billing test-identity-sources test-raft test-faults test-fault-scenarios test-mutants
+.PHONY: test-new-seeds test-permissions test-billing test-identity-sources test-raft test-operators test-faults test-fault-scenarios test-mutants
 .PHONY: test-centre test-centre-upgrade test-debian-package test-active-directory test-s3-stores test-job-results test-job-forwarding test-autoscaling fuzz
 .PHONY: test-released-verbs
 
@@ -120,6 +120,10 @@ test-identity-sources: ## who is who at a login, against a naive model, on 1,200
 CHANGES ?= 10000
 test-raft: ## delay, lose and reorder single Raft messages in virtual time: SEED CHANGES (of leader)
 	GOGC=400 go test -count 1 -cpu 1 -timeout 120m -v -run TestSchedules ./server/servertest/schedules -args -seed $(SEED) -leader-changes $(CHANGES)
+
+SEQUENCES ?= 2000
+test-operators: ## crash, copy, empty and roll back disks in virtual time, and follow the runbooks: SEED SEQUENCES
+	GOGC=400 go test -count 1 -cpu 1 -timeout 120m -v -run TestOperators ./server/servertest/schedules -args -seed $(SEED) -sequences $(SEQUENCES)
 
 TIME ?= 5m
 NODES ?= 3
