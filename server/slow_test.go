@@ -107,7 +107,9 @@ func (c *way) Write(b []byte) (int, error) {
 			return 0, err
 		}
 	}
-	if rate > 0 {
+	// Raft closes a connection while it holds a mutex, and virtual time stands still while anyone waits for that.
+	const tlsAlertBytes = 24
+	if rate > 0 && len(b) != tlsAlertBytes {
 		arrived := make(chan struct{})
 		timer := time.AfterFunc(time.Duration(len(b))*time.Second/time.Duration(rate), func() { close(arrived) })
 		defer timer.Stop()
