@@ -185,6 +185,10 @@ func (c AgentConfig) server(log *slog.Logger) (server.Config, error) {
 		return server.Config{}, err
 	}
 	c.Files.Folder = c.filesFolder()
+	var timing server.Timing
+	if c.dev { // it has no larger cluster to wait for
+		timing.Discovery = -1
+	}
 	return server.Config{
 		Node:             c.Node,
 		Cluster:          c.Cluster,
@@ -204,6 +208,7 @@ func (c AgentConfig) server(log *slog.Logger) (server.Config, error) {
 		InitialNodes:     c.InitialNodes,
 		Standby:          c.Standby,
 		Settings:         c.sharedSettings(),
+		Timing:           timing,
 		Limits: server.Limits{
 			SnapshotEntries: c.Limits.SnapshotEntries,
 			SnapshotBytes:   c.Limits.SnapshotBytes,
