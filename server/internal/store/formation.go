@@ -171,6 +171,9 @@ func (s *Store) tryToForm(ctx context.Context) (bootstrap bool, term uint64, err
 			return false, 0, fmt.Errorf("initial node %s does not answer (%v); a new cluster forms when all of them do", id, silent[id])
 		case answer.Phase == phaseFresh && !answer.Certain:
 			return false, 0, fmt.Errorf("initial node %s does not say yet whether it has a log", id)
+		case len(answer.InitialNodes) > 0 && !slices.Equal(answer.InitialNodes, s.initialNodes()):
+			// Two lists can have separate majorities, and each would elect a leader.
+			return false, 0, fmt.Errorf("initial_nodes is %v on %s, but %v here; a new cluster forms when the lists are the same", answer.InitialNodes, id, s.initialNodes())
 		}
 	}
 	return true, term, nil
@@ -238,6 +241,14 @@ func (s *Store) join(ctx context.Context, leader string, empty bool) error {
 	}
 	_, err = client.Join(ctx, &statev1.JoinRequest{Address: s.address, Empty: empty, Standby: s.config.Standby})
 	return fault.FromGRPC(err)
+}
+
+// initialNodes returns the nodes with which this one would form a cluster, sorted.
+func (s *Store) initialNodes() []string {
+	if s.config.Standby {
+		return nil
+	}
+	return slices.Sorted(slices.Values(s.config.InitialNodes))
 }
 
 // initialConfiguration is the same on all initial nodes, which makes it safe

@@ -41,6 +41,7 @@ func (s *Store) hello() *statev1.HelloResponse {
 	}
 	res.Site = s.describeSite()
 	res.Disks = s.reportDisks()
+	res.InitialNodes = s.initialNodes()
 	res.DiskLow = s.space.low.Load()
 	own := s.config.Credentials
 	res.CertificateExpiresUnix, res.Authorities, res.GossipKeys = own.Expires().Unix(), own.Authorities(), s.gossipKeys()

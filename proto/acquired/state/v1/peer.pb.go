@@ -341,6 +341,8 @@ type HelloResponse struct {
 	Certain bool `protobuf:"varint,11,opt,name=certain,proto3" json:"certain,omitempty"`
 	// The members in the newest configuration that it has; none while it has none.
 	Members []string `protobuf:"bytes,12,rep,name=members,proto3" json:"members,omitempty"`
+	// The nodes with which it would form a cluster, sorted. Empty if it only joins, and from releases before format 6.
+	InitialNodes []string `protobuf:"bytes,62,rep,name=initial_nodes,json=initialNodes,proto3" json:"initial_nodes,omitempty"`
 	// When its certificate expires.
 	CertificateExpiresUnix int64 `protobuf:"varint,19,opt,name=certificate_expires_unix,json=certificateExpiresUnix,proto3" json:"certificate_expires_unix,omitempty"`
 	// The keys of gossip that it accepts, by the beginning of their SHA-256. It
@@ -483,6 +485,13 @@ func (x *HelloResponse) GetCertain() bool {
 func (x *HelloResponse) GetMembers() []string {
 	if x != nil {
 		return x.Members
+	}
+	return nil
+}
+
+func (x *HelloResponse) GetInitialNodes() []string {
+	if x != nil {
+		return x.InitialNodes
 	}
 	return nil
 }
@@ -1353,7 +1362,7 @@ const file_acquired_state_v1_peer_proto_rawDesc = "" +
 	"\ttook_over\x18\x05 \x01(\bR\btookOver\x12\x14\n" +
 	"\x05drill\x18\x06 \x01(\bR\x05drill\x12\x1c\n" +
 	"\taddresses\x18\a \x03(\tR\taddresses\x125\n" +
-	"\tsuccessor\x18\b \x01(\v2\x17.acquired.state.v1.SiteR\tsuccessor\"\x90\x06\n" +
+	"\tsuccessor\x18\b \x01(\v2\x17.acquired.state.v1.SiteR\tsuccessor\"\xb5\x06\n" +
 	"\rHelloResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
@@ -1368,7 +1377,8 @@ const file_acquired_state_v1_peer_proto_rawDesc = "" +
 	"\aunsound\x18\n" +
 	" \x01(\bR\aunsound\x12\x18\n" +
 	"\acertain\x18\v \x01(\bR\acertain\x12\x18\n" +
-	"\amembers\x18\f \x03(\tR\amembers\x128\n" +
+	"\amembers\x18\f \x03(\tR\amembers\x12#\n" +
+	"\rinitial_nodes\x18> \x03(\tR\finitialNodes\x128\n" +
 	"\x18certificate_expires_unix\x18\x13 \x01(\x03R\x16certificateExpiresUnix\x12\x1f\n" +
 	"\vgossip_keys\x18\x14 \x03(\tR\n" +
 	"gossipKeys\x12 \n" +
