@@ -39,7 +39,7 @@ func (s *clusterService) Resume(ctx context.Context, req *pb.ResumeRequest) (*pb
 		res.Generation = n.store.Generation()
 	}
 	if req.TakeOver {
-		n.takeOver(ctx, res)
+		n.takeOver(ctx, replaced, res)
 	} else {
 		res.Paused = n.pausedParts(ctx, false)
 	}
@@ -86,8 +86,8 @@ func (s *clusterService) checkTakeOver(ctx context.Context, req *pb.ResumeReques
 }
 
 // takeOver stops the original's nodes and claims its stores. It reports in res what it could not do.
-func (n *Node) takeOver(ctx context.Context, res *pb.ResumeResponse) {
-	if serving := n.store.AnnounceTakeOver(ctx); serving != "" {
+func (n *Node) takeOver(ctx context.Context, replaced *store.OtherSites, res *pb.ResumeResponse) {
+	if serving := n.store.AnnounceTakeOver(ctx, replaced); serving != "" {
 		res.GenerationWarning = "this cluster has taken over, but another is still serving at " + serving +
 			", so both accept writes. Stop that cluster's agents"
 	}

@@ -1578,7 +1578,7 @@ type ResumeResponse struct {
 	TakenOver []string `protobuf:"bytes,3,rep,name=taken_over,json=takenOver,proto3" json:"taken_over,omitempty"`
 	// The new generation, if this call raised it.
 	Generation uint64 `protobuf:"varint,70,opt,name=generation,proto3" json:"generation,omitempty"`
-	// Why a rebuilt cluster has not raised its generation, and how to do so.
+	// Why a rebuilt cluster has not raised its generation, or that another cluster still serves.
 	GenerationWarning string `protobuf:"bytes,71,opt,name=generation_warning,json=generationWarning,proto3" json:"generation_warning,omitempty"`
 	// What is still paused or read-only.
 	Paused []*PausedPart `protobuf:"bytes,4,rep,name=paused,proto3" json:"paused,omitempty"`

@@ -47,13 +47,6 @@ func (t *callerTable) forget(matches func(id string) bool) {
 	maps.DeleteFunc(t.addresses, func(id, _ string) bool { return matches(id) })
 }
 
-// helloRequestTo is helloRequest for a node that is called by its id.
-func (s *Store) helloRequestTo(id string) *statev1.HelloRequest {
-	req := s.helloRequest()
-	req.CallsMember = s.CheckCurrent() == nil && slices.Contains(s.members(), id)
-	return req
-}
-
 // noteCaller keeps the address of a node that says Hello, if it belongs to this node's cluster. An
 // empty directory has no site, so its cluster is the one that calls it as a member.
 func (s *Store) noteCaller(id string, req *statev1.HelloRequest) {

@@ -111,10 +111,18 @@ func (s *Store) RaiseGeneration(ctx context.Context, others OtherSites) error {
 }
 
 // AnnounceTakeOver tells the other sites if this one has taken over. It returns the address of a node
-// that keeps serving all the same, or "".
-func (s *Store) AnnounceTakeOver(ctx context.Context) (serving string) {
+// that keeps serving all the same, or "". A node of replaced that was serving must confirm that it has stopped.
+func (s *Store) AnnounceTakeOver(ctx context.Context, replaced *OtherSites) (serving string) {
 	if !s.refreshSite().Site.TookOver {
 		return ""
 	}
+	if replaced != nil && replaced.Serving != "" && !s.confirmsSuperseded(ctx, replaced.Serving) {
+		return replaced.Serving
+	}
 	return s.surveySites(ctx, s.searchAddresses(), helloTimeout).Serving
+}
+
+func (s *Store) confirmsSuperseded(ctx context.Context, address string) bool {
+	answers := s.greetAll(ctx, []string{address}, searchTimeout)
+	return len(answers) == 1 && siteOf(answers[0]).Successor != nil
 }

@@ -102,7 +102,7 @@ func (d *stoppedDir) readRecords() error {
 		return err
 	}
 	if err := d.readJSON(siteFile, &d.site); err != nil {
-		return err
+		return fmt.Errorf("%w; it holds no data, so move it away and try again", err)
 	}
 	reason, err := os.ReadFile(d.data.in(quarantineFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"log/slog"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -27,8 +28,11 @@ func (p *peerService) Hello(ctx context.Context, req *statev1.HelloRequest) (*st
 }
 
 // helloRequest returns what this node says when it greets another.
-func (s *Store) helloRequest() *statev1.HelloRequest {
-	return &statev1.HelloRequest{Site: s.describeSite(), Disks: s.reportDisks(), Address: s.address}
+func (s *Store) helloRequest(to string) *statev1.HelloRequest {
+	return &statev1.HelloRequest{
+		Site: s.describeSite(), Disks: s.reportDisks(), Address: s.address,
+		CallsMember: s.CheckCurrent() == nil && slices.Contains(s.members(), to),
+	}
 }
 
 func (s *Store) hello() *statev1.HelloResponse {
@@ -93,6 +97,9 @@ func (p *peerService) Join(ctx context.Context, req *statev1.JoinRequest) (*stat
 	}
 	s.membership.Lock()
 	defer s.membership.Unlock()
+	if req.Empty {
+		defer s.emptyJoins.Add(1)
+	}
 	configuration := r.GetConfiguration().Configuration()
 	member, suffrage := memberOf(configuration, id)
 	if !member && !req.Empty && callerSite(ctx) == 0 && s.refreshSite().Site.FormedWithID {

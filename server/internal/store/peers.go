@@ -78,7 +78,7 @@ func (p *peers) hello(ctx context.Context, id string) (*statev1.HelloResponse, e
 	if err != nil {
 		return nil, err
 	}
-	answer, err := client.Hello(ctx, p.store.helloRequestTo(id))
+	answer, err := client.Hello(ctx, p.store.helloRequest(id))
 	if err != nil {
 		return nil, err
 	}

@@ -22,6 +22,7 @@ func (s *Store) promoteNonvoters(ctx context.Context) {
 		if member.Suffrage != raft.Nonvoter || s.isStandby(string(member.ID)) {
 			continue
 		}
+		joins := s.emptyJoins.Load()
 		ask, cancel := context.WithTimeout(ctx, helloTimeout)
 		answer, err := s.peers.hello(ask, string(member.ID))
 		cancel()
@@ -29,7 +30,7 @@ func (s *Store) promoteNonvoters(ctx context.Context) {
 			continue
 		}
 		if answer.Phase != phaseFresh && s.isDiskRemembered(ctx, string(member.ID), answer.Disks) {
-			s.promote(ctx, member)
+			s.promote(ctx, member, joins)
 		}
 	}
 }
@@ -60,9 +61,13 @@ func (s *Store) isDiskRemembered(ctx context.Context, id string, report *statev1
 }
 
 // promote makes a non-voter a voter, unless it has left or become a standby meanwhile.
-func (s *Store) promote(ctx context.Context, node raft.Server) {
+// joins is the value of emptyJoins from before the node was checked.
+func (s *Store) promote(ctx context.Context, node raft.Server, joins uint64) {
 	s.membership.Lock()
 	defer s.membership.Unlock()
+	if s.emptyJoins.Load() != joins { // the name may belong to another disk now
+		return
+	}
 	r, id := s.raft.Load(), string(node.ID)
 	if member, _ := memberOf(r.GetConfiguration().Configuration(), id); !member || s.isStandby(id) {
 		return

@@ -90,7 +90,7 @@ func (s *Store) greetAll(ctx context.Context, addresses []string, timeout time.D
 	var group sync.WaitGroup
 	for i, address := range addresses {
 		group.Go(func() {
-			answer, isForeign, _ := s.greet(ctx, address, s.helloRequest())
+			answer, isForeign, _ := s.greet(ctx, anyNode, address)
 			if isForeign {
 				answers[i] = answer
 			}
@@ -100,10 +100,13 @@ func (s *Store) greetAll(ctx context.Context, addresses []string, timeout time.D
 	return slices.DeleteFunc(answers, func(answer *statev1.HelloResponse) bool { return answer == nil })
 }
 
-// greet says Hello to whichever node is at the address, over a new connection.
-func (s *Store) greet(ctx context.Context, address string, req *statev1.HelloRequest) (answer *statev1.HelloResponse, isForeign bool, err error) {
+// anyNode makes greet accept whichever node is at an address.
+const anyNode = ""
+
+// greet says Hello to the node at the address, over a new connection.
+func (s *Store) greet(ctx context.Context, id, address string) (answer *statev1.HelloResponse, isForeign bool, err error) {
 	conn, err := grpc.NewClient("passthrough:///site",
-		grpc.WithTransportCredentials(newPeerCreds(s.config.Credentials, "")),
+		grpc.WithTransportCredentials(newPeerCreds(s.config.Credentials, id)),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return s.config.DialFunc(ctx, address) }),
 	)
 	if err != nil {
@@ -111,7 +114,7 @@ func (s *Store) greet(ctx context.Context, address string, req *statev1.HelloReq
 	}
 	defer conn.Close()
 	var from peer.Peer
-	answer, err = statev1.NewPeerClient(conn).Hello(ctx, req, grpc.Peer(&from))
+	answer, err = statev1.NewPeerClient(conn).Hello(ctx, s.helloRequest(id), grpc.Peer(&from))
 	if err != nil {
 		return nil, false, fault.FromGRPC(err)
 	}
@@ -173,7 +176,7 @@ func (s *Store) dialRaft(ctx context.Context, id string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, isForeign, err := s.greet(ctx, address, s.helloRequestTo(id))
+	_, isForeign, err := s.greet(ctx, id, address)
 	if isForeign {
 		err = foreignError(id)
 	}

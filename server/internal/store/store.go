@@ -78,7 +78,8 @@ type Store struct {
 	peerHealth peerHealth
 	site       *siteState
 	space      diskSpace
-	membership slowLock // serializes changes of the configuration
+	membership slowLock      // serializes changes of the configuration
+	emptyJoins atomic.Uint64 // counts the empty disks that have asked this node to join
 	writes     writeGate
 	leftOnce   sync.Once
 	clock      *clock.Clock
