@@ -1560,7 +1560,7 @@ class ResumeResponse:
     generation: int = 0
     """The new generation, if this call raised it."""
     generation_warning: str = ""
-    """Why a rebuilt cluster has not raised its generation, and how to do so."""
+    """Why a rebuilt cluster has not raised its generation, or that another cluster still serves."""
     paused: t.List[PausedPart] = dc.field(default_factory=builtins.list)
     """What is still paused or read-only."""
     released: t.List[str] = dc.field(default_factory=builtins.list)

@@ -27,6 +27,9 @@ func TestOperators(t *testing.T) {
 		})
 	}
 	t.Log(counts)
+	if excused := counts["sequences without a witness"]; *sequences >= 20 && uint64(excused) > *sequences/2 {
+		t.Errorf("%d of %d sequences were allowed to lose writes, so the run proves little", excused, *sequences)
+	}
 }
 
 // operator draws one sequence of actions.

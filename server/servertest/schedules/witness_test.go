@@ -1,7 +1,10 @@
 package schedules
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"acquired/client"
@@ -166,6 +169,8 @@ func (e *expectations) collectExits() {
 		e.checkLocalRead(m)
 		e.stop(m)
 		switch {
+		case !strings.HasPrefix(m.quarantine.Error(), "quarantined: "):
+			e.t.Errorf("%s has exited without a quarantine: %v", m, m.quarantine)
 		case e.isStale(m):
 			e.counts["stale disks stopped"]++
 		case e.unwitnessed:
@@ -182,6 +187,11 @@ func (e *expectations) startAndReadAlone(d *disk) *machine {
 	shown := e.checkLocalRead(m)
 	if shown&m.unsent != 0 {
 		e.t.Errorf("%s shows the uncommitted payments %s", m, shown&m.unsent)
+	}
+	_, err := os.Stat(filepath.Join(d.dir, "incomplete"))
+	isCatchingUp := err == nil
+	if shown == 0 && d.committed != 0 && !isCatchingUp {
+		e.t.Errorf("%s serves nothing without a leader, although it had %s", m, d.committed)
 	}
 	if shown != 0 {
 		e.counts["reads without a leader"]++
