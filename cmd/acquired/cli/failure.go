@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"acquired/proto/fault"
 )
@@ -126,6 +127,8 @@ func HintOf(err error) string {
 		return "the cluster is running, but a server that it depends on is not answering"
 	case errors.Is(err, fault.Unavailable) && fault.OutcomeOf(err) == fault.Unknown:
 		return "it may have been applied; see acquired cluster members"
+	case isLeaderless(err):
+		return "check that a majority of the voters is running: acquired cluster status; see docs/runbooks/lost-quorum.md"
 	case errors.Is(err, fault.Unavailable):
 		return "is an agent running? acquired cluster status"
 	case errors.Is(err, fault.Unauthenticated):
@@ -140,6 +143,11 @@ func HintOf(err error) string {
 func isSuperseded(err error) bool {
 	f, ok := errors.AsType[*fault.Fault](err)
 	return ok && f.Details["superseded_by"] != "" && fault.OutcomeOf(err) == fault.Definite
+}
+
+// isLeaderless reports whether a node answered that it knows no leader. Only the message says so.
+func isLeaderless(err error) bool {
+	return errors.Is(err, fault.Unavailable) && strings.Contains(err.Error(), "has no leader")
 }
 
 // isOutsideOutage reports whether a node could not reach an identity source or a file store.

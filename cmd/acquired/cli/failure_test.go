@@ -91,3 +91,12 @@ func TestHintOfASupersededNode(t *testing.T) {
 		t.Errorf("got the hint %q, want one about the rebuild", hint)
 	}
 }
+
+func TestHintWithoutLeader(t *testing.T) {
+	t.Parallel()
+	for outcome, want := range map[fault.Outcome]string{fault.Definite: "lost-quorum.md", fault.Unknown: "may have been applied"} {
+		if got := HintOf(fault.Unserved(outcome, "the cluster has no leader now")); !strings.Contains(got, want) {
+			t.Errorf("%v: got %q, want %q", outcome, got, want)
+		}
+	}
+}

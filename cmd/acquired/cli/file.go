@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -67,8 +68,9 @@ func ReplaceFile(path string, content []byte) error {
 	}
 	if err != nil {
 		_ = os.Remove(file.Name())
+		return err
 	}
-	return err
+	return durable.SyncFolder(filepath.Dir(path))
 }
 
 // MakeFolder makes folder with all that fill writes into it, or changes
@@ -84,20 +86,49 @@ func MakeFolder(folder string, fill func(folder string) error) error {
 		return &UsageError{err}
 	}
 	parent := filepath.Dir(filepath.Clean(folder))
-	if err := os.MkdirAll(parent, 0o755); err != nil {
+	if err := MakeFolders(parent, 0o755); err != nil {
 		return &UsageError{err}
 	}
 	building, err := os.MkdirTemp(parent, "."+filepath.Base(folder)+".*")
 	if err != nil {
 		return &UsageError{err}
 	}
-	if err = fill(building); err == nil {
+	if err = fillAndSync(building, fill); err == nil {
 		err = os.Rename(building, folder)
 	}
 	if err != nil {
 		_ = os.RemoveAll(building)
+		return err
 	}
-	return err
+	return durable.SyncFolder(parent)
+}
+
+// MakeFolders is a durable os.MkdirAll.
+func MakeFolders(folder string, mode fs.FileMode) error {
+	parent := filepath.Dir(filepath.Clean(folder))
+	if _, err := os.Stat(folder); !os.IsNotExist(err) || parent == folder {
+		return err
+	}
+	if err := MakeFolders(parent, mode); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(folder, mode); err != nil {
+		return err
+	}
+	return durable.SyncFolder(parent)
+}
+
+// fillAndSync calls fill, which syncs its files, and then syncs the directories.
+func fillAndSync(folder string, fill func(folder string) error) error {
+	if err := fill(folder); err != nil {
+		return err
+	}
+	return filepath.WalkDir(folder, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.IsDir() {
+			return err
+		}
+		return durable.SyncFolder(path)
+	})
 }
 
 // fillFolder fills an empty folder. The folder itself stays: it may be a mount
@@ -108,7 +139,7 @@ func fillFolder(folder string, fill func(folder string) error) error {
 		return &UsageError{err}
 	}
 	defer os.RemoveAll(building)
-	if err := fill(building); err != nil {
+	if err := fillAndSync(building, fill); err != nil {
 		return err
 	}
 	entries, err := os.ReadDir(building)
@@ -123,5 +154,5 @@ func fillFolder(folder string, fill func(folder string) error) error {
 			return err
 		}
 	}
-	return nil
+	return durable.SyncFolder(folder)
 }
