@@ -158,7 +158,8 @@ func (d devFlags) reuse(path string) (AgentConfig, error) {
 	if err != nil {
 		return c, err
 	}
-	if len(c.InitialNodes) != 1 {
+	beganAlone := c.lastSeed() == c.Gossip.Listen // cluster join may have extended initial_nodes since
+	if len(c.InitialNodes) != 1 && !beganAlone {
 		return c, cli.Usage("%s is of a cluster of %d nodes: run it with --config", path, len(c.InitialNodes))
 	}
 	if _, port, err := net.SplitHostPort(c.Listen); d.basePortGiven && (err != nil || port != strconv.Itoa(d.basePort)) {

@@ -73,7 +73,7 @@ func changeAuthorityCommand(g *cli.Globals, cmd *cobra.Command, next string, cha
 		}
 		done := changedAuthority{Expires: authority.Expires().UTC().Format(time.RFC3339), next: next}
 		for _, file := range replaced {
-			if err := replaceDurably(file.name, file.content); err != nil {
+			if err := cli.ReplaceFile(file.name, file.content); err != nil {
 				return cli.WithHint(err, "run the command again")
 			}
 			done.Files = append(done.Files, file.name)

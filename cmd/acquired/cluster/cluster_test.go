@@ -37,7 +37,7 @@ func TestVerifyTakeOver(t *testing.T) {
 		{&pb.ResumeResponse{Paused: []*pb.PausedPart{{Kind: "store"}}}, false},
 	}
 	for _, test := range tests {
-		if err := verifyTakeOver(test.res); (err == nil) != test.ok {
+		if err := verifyTakeOver(t.Output(), test.res); (err == nil) != test.ok {
 			t.Errorf("%v: got %v, want ok %t", test.res, err, test.ok)
 		}
 	}

@@ -19,7 +19,8 @@ import (
 type clusterFolder struct {
 	Authority *pki.Authority
 	Nodes     []AgentConfig
-	gossip    []string
+	// gossip has the gossip address of each of the Nodes.
+	gossip []string
 	// hosts are those of the nodes, nextPorts the first free port of each, and basePort
 	// the first port of the first node.
 	hosts     []string
@@ -92,15 +93,18 @@ func (f *clusterFolder) addConfig(path string) error {
 	return nil
 }
 
-// node returns a node's configuration. It ignores copies in directories with other names.
+// node returns a node's configuration. It ignores copies.
 func (f *clusterFolder) node(id string) (AgentConfig, bool) {
 	for _, c := range f.Nodes {
-		if c.Node == id && filepath.Base(c.folder) == id {
+		if c.Node == id && !c.isCopy() {
 			return c, true
 		}
 	}
 	return AgentConfig{}, false
 }
+
+// isCopy reports whether the configuration is in a directory that is not named after its node.
+func (c AgentConfig) isCopy() bool { return filepath.Base(c.folder) != c.Node }
 
 // addNode makes the folder of a node that joins, with the settings and keys of the members.
 func (f *clusterFolder) addNode(folder string, at nodeAddresses, standby bool, members []profile) (joinedNode, error) {

@@ -10,6 +10,7 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/proto/fault"
+	"acquired/server/durable"
 )
 
 // buildingPrefix starts the name of the directory in which cli.MakeFolder prepares the content of an
@@ -69,7 +70,7 @@ func moveEntries(from, to string) error {
 			return err
 		}
 	}
-	return os.Remove(from)
+	return errors.Join(os.Remove(from), durable.SyncFolder(to))
 }
 
 // repeatHint follows the refusal of an init or join whose result exists.

@@ -2,9 +2,7 @@ package cluster
 
 import (
 	"errors"
-	"os"
 	"path/filepath"
-	"slices"
 
 	"acquired/cmd/acquired/cli"
 	"acquired/proto/fault"
@@ -15,7 +13,7 @@ func (p clusterPlan) ensure(folder string) (cluster string, changed bool, err er
 	if err := p.validate(); err != nil {
 		return "", false, err
 	}
-	if err := os.MkdirAll(folder, 0o700); err != nil {
+	if err := cli.MakeFolders(folder, 0o700); err != nil {
 		return "", false, &cli.UsageError{Err: err}
 	}
 	unlock, err := lockFolder(folder)
@@ -38,12 +36,12 @@ func (p clusterPlan) ensure(folder string) (cluster string, changed bool, err er
 // compare returns the id of the cluster in folder, if it began with the planned nodes. It does not
 // need the CA's key, which may be kept offline.
 func (p clusterPlan) compare(folder string) (cluster string, err error) {
-	var first AgentConfig
+	var first, previous AgentConfig
 	for i := range p.nodes {
 		planned := p.addresses(i)
 		path := filepath.Join(folder, planned.id, "agent.yaml")
 		if !cli.FileExists(path) {
-			return "", fault.Exists.New("%s is not empty, and has no %s/agent.yaml", folder, planned.id)
+			return "", p.missingNodeError(folder, i, previous)
 		}
 		c, err := readAgentConfig(path, nil)
 		if err != nil {
@@ -56,24 +54,38 @@ func (p clusterPlan) compare(folder string) (cluster string, err error) {
 		case c.Cluster != first.Cluster:
 			return "", fault.Exists.New("%s has nodes of two clusters, %s and %s", folder, first.Cluster, c.Cluster)
 		case c.joinedAfter(first):
-			return "", fault.Exists.New("%s was created with fewer nodes than %d: %s joined later", folder, p.nodes, c.Node)
+			return "", cli.WithHint(fault.Exists.New("%s was created with fewer nodes than %d: %s joined later", folder, p.nodes, c.Node), nodeCountHint)
 		}
 		if err := c.checkIsAt(planned.listen); err != nil {
 			return "", err
 		}
+		previous = c
 	}
 	next, err := readAgentConfig(filepath.Join(folder, initialNodeID(p.nodes), "agent.yaml"), nil)
 	if err == nil && len(next.InitialNodes) > 0 && !next.joinedAfter(first) {
-		return "", fault.Exists.New("%s was created with more nodes than %d", folder, p.nodes)
+		return "", cli.WithHint(fault.Exists.New("%s was created with more nodes than %d", folder, p.nodes), nodeCountHint)
 	}
 	return first.Cluster, nil
 }
 
-// joinedAfter reports whether join created c. init gives all nodes the same seeds, and join appends the
-// new node's address only to its own.
+// nodeCountHint follows the refusal of a repeat with another number of nodes.
+const nodeCountHint = "pass the --nodes and --host of the first run; to resize a cluster, use acquired cluster join and leave"
+
+// missingNodeError explains why the folder lacks the planned node i. previous is the node before it.
+func (p clusterPlan) missingNodeError(folder string, i int, previous AgentConfig) error {
+	if i > 0 && previous.lastSeed() == previous.Gossip.Listen {
+		return cli.WithHint(fault.Exists.New("%s was created with %s, not %d", folder, cli.Count(i, "node"), p.nodes), nodeCountHint)
+	}
+	if i == 0 && !cli.FileExists(filepath.Join(folder, "ca", "ca.crt")) {
+		return cli.WithHint(fault.Exists.New("%s is not empty, and is not a cluster directory", folder), "choose a new or empty directory")
+	}
+	return cli.WithHint(fault.Exists.New("%s has a cluster, but its node %s is missing", folder, initialNodeID(i)),
+		"if the node was retired, take cluster init out of your automation; otherwise check --nodes, or restore the node's directory")
+}
+
+// joinedAfter reports whether join created c. See lastSeed.
 func (c AgentConfig) joinedAfter(first AgentConfig) bool {
-	seeds := c.Gossip.Join
-	return len(seeds) > len(first.Gossip.Join) && !slices.Contains(first.Gossip.Join, seeds[len(seeds)-1])
+	return len(c.Gossip.Join) >= len(first.Gossip.Join) && c.lastSeed() != first.lastSeed()
 }
 
 // checkIsAt refuses a repeat that gives an existing node another address.

@@ -44,7 +44,7 @@ type joinedNode struct {
 	Admitted bool `json:"admitted"`
 	// Changed is false if an earlier run with --files had done everything.
 	Changed bool `json:"changed" csv:"-"`
-	// Updated are the existing agent.yaml files whose initial_nodes changed.
+	// Updated are the existing agent.yaml files of voters whose initial_nodes or gossip.join changed.
 	Updated []string `json:"updated,omitempty" csv:"-"`
 
 	// copied are the keys of the settings that it got from the cluster.
@@ -52,6 +52,8 @@ type joinedNode struct {
 	warnings []string
 	// context is the file to which its address was added, if any.
 	context string
+	// isMember is set if the node has joined already.
+	isMember bool
 }
 
 func (j joinedNode) Table(w io.Writer) {
@@ -69,9 +71,11 @@ func (j joinedNode) Table(w io.Writer) {
 		fmt.Fprintf(w, "Added the address of %s to %s\n", j.ID, j.context)
 	}
 	if len(j.Updated) > 0 {
-		fmt.Fprintf(w, "Updated initial_nodes. Copy each file, or that setting, to its node's machine; no restart is required:\n\n  %s\n\n", strings.Join(j.Updated, "\n  "))
+		fmt.Fprintf(w, "Updated initial_nodes and gossip.join. Copy each file, or those settings, to its node's machine; no restart is required:\n\n  %s\n\n", strings.Join(j.Updated, "\n  "))
 	}
-	if j.Config != "" {
+	if j.isMember {
+		fmt.Fprintf(w, "%s is already a member\n", j.ID)
+	} else if j.Config != "" {
 		fmt.Fprintf(w, "Start the node, and it joins automatically:\n\n  acquired agent --config %s\n", j.Config)
 	}
 }
@@ -88,7 +92,7 @@ it only readmits the node.
 
 The new node gets the settings of the running members, and the key files in DIR that they use. join warns
 of anything that it cannot copy or check. It also adds the node's address to DIR/operator.context,
-completes initial_nodes in DIR, and lists the files to copy to the other machines.
+completes initial_nodes and gossip.join in DIR, and lists the files to copy to the other machines.
 
 With --standby, the node keeps a copy of the state and serves reads, but never votes or leads. Put it
 at another site, and you can rebuild the cluster from it when all other nodes are lost.`,

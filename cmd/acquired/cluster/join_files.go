@@ -132,6 +132,7 @@ func (j *joiner) askCluster(ctx context.Context, c *client.Client) error {
 		return err
 	}
 	isMember := slices.ContainsFunc(members.Nodes, func(n *pb.NodeStatus) bool { return n.Id == j.id && n.Suffrage != "none" })
+	j.result.isMember = isMember
 	_, hasFiles := j.folder.node(j.id)
 	j.wasRemoved = slices.Contains(members.Removed, j.id)
 	j.removed = slices.DeleteFunc(members.Removed, func(id string) bool { return id == j.id })
@@ -203,11 +204,12 @@ func (j *joiner) updateInitialNodes() {
 	}
 	changed, err := j.folder.completeInitialNodes(j.id, j.members, j.removed)
 	if err != nil {
-		j.warn("list all voters in initial_nodes of each voter yourself: %v", err)
+		j.warn("list all voters in initial_nodes and gossip.join of each voter yourself: %v", err)
 	}
 	for _, id := range changed {
 		j.result.Changed = true
-		if id != j.id || j.repeats {
+		isNew := id == j.id && !j.repeats
+		if !isNew && !slices.Contains(j.removed, id) {
 			j.result.Updated = append(j.result.Updated, j.configOf(id))
 		}
 	}

@@ -1,17 +1,13 @@
 package cluster
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"acquired/cmd/acquired/cli"
 )
 
 // enoughInitialNodes is the length at which join stops extending initial_nodes. Each change must be
@@ -77,7 +73,8 @@ func (f *clusterFolder) agreeOn(list []string) bool {
 func sortedSet(ids []string) []string { return slices.Compact(slices.Sorted(slices.Values(ids))) }
 
 // writeInitialNodes gives the list to its nodes, and an empty one to removed nodes, which could
-// otherwise form a cluster of their own. It prepares all files before it writes any.
+// otherwise form a cluster of their own. The listed nodes also get each other as seeds, so that one at a
+// new address finds the rest. It prepares all files before it writes any.
 func (f *clusterFolder) writeInitialNodes(list, removed []string) (changed []string, err error) {
 	var files []namedFile
 	for _, id := range slices.Concat(removed, list) {
@@ -86,10 +83,12 @@ func (f *clusterFolder) writeInitialNodes(list, removed []string) (changed []str
 			want = nil
 		}
 		c, found := f.node(id)
-		if !found || slices.Equal(sortedSet(c.InitialNodes), want) {
+		seeds := f.missingSeeds(c, want)
+		upToDate := slices.Equal(sortedSet(c.InitialNodes), want) && len(seeds) == 0
+		if !found || upToDate {
 			continue
 		}
-		file, err := prepareInitialNodes(c.Path("agent.yaml"), want)
+		file, err := prepareInitialNodes(c.Path("agent.yaml"), want, seeds)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", c.Path("agent.yaml"), err)
 		}
@@ -104,7 +103,7 @@ func (f *clusterFolder) writeInitialNodes(list, removed []string) (changed []str
 	return changed, nil
 }
 
-func prepareInitialNodes(path string, list []string) (namedFile, error) {
+func prepareInitialNodes(path string, list, seeds []string) (namedFile, error) {
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return namedFile{}, err
@@ -113,6 +112,10 @@ func prepareInitialNodes(path string, list []string) (namedFile, error) {
 		return namedFile{}, err
 	}
 	content, err := os.ReadFile(path)
+	if err != nil {
+		return namedFile{}, err
+	}
+	content, err = prependSeeds(content, seeds)
 	if err != nil {
 		return namedFile{}, err
 	}
@@ -153,16 +156,5 @@ func setInitialNodes(content []byte, list []string) ([]byte, error) {
 		edited.Write(entry)
 	}
 	result := []byte(edited.String())
-	return result, checkOnlyListChanged(content, result, list)
-}
-
-// checkOnlyListChanged catches layouts that setInitialNodes does not understand, such as JSON.
-func checkOnlyListChanged(before, after []byte, list []string) error {
-	var want, got AgentConfig
-	err := errors.Join(cli.DecodeStrict(before, &want), cli.DecodeStrict(after, &got))
-	want.InitialNodes = append([]string{}, list...)
-	if err != nil || !reflect.DeepEqual(got, want) {
-		return errors.New("its layout cannot be edited automatically")
-	}
-	return nil
+	return result, checkEdit(content, result, func(c *AgentConfig) { c.InitialNodes = append([]string{}, list...) })
 }

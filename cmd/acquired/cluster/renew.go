@@ -11,7 +11,6 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/proto/fault"
-	"acquired/server/durable"
 	"acquired/server/pki"
 )
 
@@ -98,19 +97,11 @@ func renewFolder(files string, ids []string) (renewed renewedCertificates, err e
 		replaced, renewed.Context = append(replaced, namedFile{own, content}), own
 	}
 	for _, file := range replaced {
-		if err := replaceDurably(file.name, file.content); err != nil {
+		if err := cli.ReplaceFile(file.name, file.content); err != nil {
 			return renewed, cli.WithHint(err, "run the command again: a node does not start when its key and its certificate do not match")
 		}
 	}
 	return renewed, nil
-}
-
-// replaceDurably also syncs the directory, so that a power cut cannot bring an old key back.
-func replaceDurably(path string, content []byte) error {
-	if err := cli.ReplaceFile(path, content); err != nil {
-		return err
-	}
-	return durable.SyncFolder(filepath.Dir(path))
 }
 
 // renewNode makes a certificate that the node itself can use.

@@ -61,7 +61,7 @@ it, resume changes nothing and exits with status 1.`,
 				return err
 			}
 			if req.TakeOver {
-				return verifyTakeOver(res)
+				return verifyTakeOver(cmd.ErrOrStderr(), res)
 			}
 			if res.GenerationWarning != "" {
 				fmt.Fprintln(cmd.ErrOrStderr(), "Warning:", res.GenerationWarning)
@@ -77,13 +77,18 @@ it, resume changes nothing and exits with status 1.`,
 	return cmd
 }
 
-// verifyTakeOver returns an error if the original still serves, or a store stays read-only.
-func verifyTakeOver(res *pb.ResumeResponse) error {
+// verifyTakeOver returns an error if the original still serves, or a store stays read-only. Having
+// nothing to take over only gets a note, because a repeat must succeed.
+func verifyTakeOver(notes io.Writer, res *pb.ResumeResponse) error {
 	if res.GenerationWarning != "" {
 		return fault.Conflict.New("%s", res.GenerationWarning)
 	}
 	if len(res.Paused) > 0 {
 		return fault.Conflict.New("could not take over %s", cli.Count(len(res.Paused), "store"))
+	}
+	if res.Generation == 0 && len(res.TakenOver) == 0 {
+		fmt.Fprintln(notes, "Nothing was taken over: this cluster has taken over already, or was not rebuilt from a snapshot.")
+		fmt.Fprintln(notes, "If you are rebuilding it, check that the restore succeeded, and that the context names the new nodes.")
 	}
 	return nil
 }

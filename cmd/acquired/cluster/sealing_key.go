@@ -42,7 +42,7 @@ acquired cluster replace-root-key.`,
 				return cli.Usage("%s: %w", args[0], err)
 			}
 			kek = kek.Renew()
-			if err := replaceDurably(args[0], kek.Encode()); err != nil {
+			if err := cli.ReplaceFile(args[0], kek.Encode()); err != nil {
 				return err
 			}
 			return g.Output.Show(cmd.OutOrStdout(), sealingKeys{args[0], kek.IDs()})
