@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"acquired/client"
+	"acquired/server"
+	"acquired/server/servertest"
 )
 
 // inGrownRoom plays a test on a cluster that grew from one node to three. That first node has crashed,
@@ -70,5 +72,27 @@ func TestMovedNodesFindEachOtherWithoutGossip(t *testing.T) {
 		r.crash(r.running()...)
 		r.start(first.disk)
 		r.payAndSettle(r.start(second.disk))
+	})
+}
+
+// The founder lists only itself, and the others list all three, of which they would be a majority.
+func TestDifferentInitialNodesFormOneCluster(t *testing.T) {
+	inGrownRoom(t, func(t *testing.T, r *room, _ *disk, _ payments) {
+		r.stopAll()
+		r.adjust = func(c *server.Config) {
+			c.Peers = func(name string) (string, bool) { return servertest.Address(name), true }
+		}
+		founder := r.start(r.newDisk("node1", "node1"))
+		r.initial = []string{"node1", "node2", "node3"}
+		r.start(r.newDisk("node2", "node2"))
+		r.start(r.newDisk("node3", "node3"))
+		time.Sleep(time.Second) // they have heard that it is empty
+		r.Cut(founder.host)
+		time.Sleep(2 * electionTime)
+		if members := r.find(func(m *machine) bool { return m != founder && m.hasJoined.Load() }); len(members) > 0 {
+			t.Fatalf("%v have formed a cluster beside the founder's", members)
+		}
+		r.Heal(founder.host)
+		r.awaitVoters(3)
 	})
 }
