@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"acquired/server/internal/store"
+	"acquired/server/release"
 )
 
 // DataDirReport describes the data directory that SnapshotDataDir has saved.
@@ -19,5 +20,5 @@ type DataDirReport = store.DataDirReport
 // Damage and storage failures are returned as errors. If the storage engine is the one to meet them,
 // its goroutines and open files remain until the process exits.
 func SnapshotDataDir(ctx context.Context, dir, tempDir string, to io.Writer) (DataDirReport, error) {
-	return store.SnapshotDataDir(ctx, dir, tempDir, to)
+	return store.SnapshotDataDir(ctx, dir, tempDir, release.Version(), to)
 }

@@ -17,7 +17,6 @@ import (
 	"acquired/server/archive"
 	"acquired/server/engine"
 	"acquired/server/logstore"
-	"acquired/server/release"
 )
 
 // DataDirReport describes the data directory that a snapshot was saved from.
@@ -37,7 +36,7 @@ type DataDirReport struct {
 }
 
 // SnapshotDataDir implements server.SnapshotDataDir.
-func SnapshotDataDir(ctx context.Context, dir, tempDir string, to io.Writer) (DataDirReport, error) {
+func SnapshotDataDir(ctx context.Context, dir, tempDir, version string, to io.Writer) (DataDirReport, error) {
 	source, err := openStoppedDir(dir)
 	if err != nil {
 		return DataDirReport{}, err
@@ -56,7 +55,7 @@ func SnapshotDataDir(ctx context.Context, dir, tempDir string, to io.Writer) (Da
 	if err := catchFatal(func(fatal func(error)) error { return c.build(ctx, fatal) }); err != nil {
 		return DataDirReport{}, fmt.Errorf("data directory %s cannot be saved: %w", dir, err)
 	}
-	if err := catchFatal(func(func(error)) error { return c.writeArchive(ctx, to) }); err != nil {
+	if err := catchFatal(func(func(error)) error { return c.writeArchive(ctx, version, to) }); err != nil {
 		return DataDirReport{}, err
 	}
 	return c.report, nil
@@ -187,7 +186,7 @@ func verifyState(ctx context.Context, state *engine.Pebble, view *command.Readin
 }
 
 // writeArchive keeps erased names out of the archive, as OpenBackup does.
-func (c *offlineCopy) writeArchive(ctx context.Context, to io.Writer) error {
+func (c *offlineCopy) writeArchive(ctx context.Context, version string, to io.Writer) error {
 	dir := c.dir.in(checkpointFolder)
 	if c.hasErasures {
 		rewritten := dir + "-rewritten"
@@ -202,7 +201,7 @@ func (c *offlineCopy) writeArchive(ctx context.Context, to io.Writer) error {
 	}
 	at := c.position
 	manifest := archive.Manifest{
-		Cluster: c.source.owner.Cluster, Node: c.source.owner.Node, Version: release.Version(),
+		Cluster: c.source.owner.Cluster, Node: c.source.owner.Node, Version: version,
 		Addresses: c.source.site.addresses(),
 		Index:     at.Index, Term: at.Term, StateFormat: at.Format, Hash: at.Hash.String(),
 		UnixNanos: time.Now().UnixNano(), Files: files,
