@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,6 +15,7 @@ import (
 
 	"acquired/proto/fault"
 	"acquired/server/gossip"
+	"acquired/server/internal/store"
 )
 
 // Check returns an error if Start would refuse the configuration on this machine. It resolves host
@@ -41,7 +41,10 @@ func (c Config) Check(ctx context.Context) error {
 	if err := c.checkGossip(ctx); err != nil {
 		return err
 	}
-	if err := c.checkDataDir(); err != nil {
+	if err := store.CheckDataDir(c.DataDir, c.Cluster, c.Node); err != nil {
+		return err
+	}
+	if err := checkWritable(c.DataDir); err != nil {
 		return fmt.Errorf("data directory %s: %w", c.DataDir, err)
 	}
 	if !usesTCP {
@@ -66,25 +69,6 @@ func (c Config) checkGossip(ctx context.Context) error {
 	}
 	config := gossip.Config{Node: c.Node, Cluster: c.Cluster, Listen: g.Listen, Address: address, Join: g.Join, Key: g.Key, OtherKey: g.OtherKey}
 	return config.Check(ctx)
-}
-
-// checkDataDir refuses a directory that belongs to another node, or that cannot be written.
-func (c Config) checkDataDir() error {
-	content, err := os.ReadFile(filepath.Join(c.DataDir, "node.json"))
-	if errors.Is(err, fs.ErrNotExist) {
-		return checkWritable(c.DataDir)
-	}
-	if err != nil {
-		return err
-	}
-	var owner struct{ Node, Cluster string }
-	if err := json.Unmarshal(content, &owner); err != nil {
-		return fault.Conflict.New("node.json is damaged: %v", err)
-	}
-	if owner.Node != c.Node || owner.Cluster != c.Cluster {
-		return fault.Conflict.New("it is of node %s in cluster %s", owner.Node, owner.Cluster)
-	}
-	return checkWritable(c.DataDir)
 }
 
 // checkWritable checks a directory or, if it does not exist yet, its nearest ancestor.

@@ -150,8 +150,7 @@ func (c AgentConfig) run(ctx context.Context, logTo io.Writer, started func(*ser
 
 // explainStartError gives the error of a start or check its exit status and hint.
 func (c AgentConfig) explainStartError(action string, err error) error {
-	_, malformedAddress := errors.AsType[*net.AddrError](err)
-	if malformedAddress || errors.Is(err, fault.Invalid) {
+	if errors.Is(err, fault.Invalid) {
 		return &cli.UsageError{Err: err}
 	}
 	if errors.Is(err, syscall.EADDRINUSE) {

@@ -6,12 +6,9 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
-	"acquired/proto/fault"
 	"acquired/server/pki"
 )
 
@@ -31,9 +28,6 @@ func (c AgentConfig) check(ctx context.Context, logTo io.Writer) error {
 	c.warnOfLoopback(ctx, log, net.DefaultResolver.LookupNetIP)
 	if err := config.Check(ctx); err != nil {
 		return c.explainStartError("check", err)
-	}
-	if reason, err := os.ReadFile(filepath.Join(config.DataDir, "quarantine")); err == nil {
-		return fault.Conflict.New("data directory %s is in quarantine: %s; see docs/runbooks/quarantined-node.md", config.DataDir, reason)
 	}
 	return nil
 }

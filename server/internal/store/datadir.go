@@ -83,10 +83,11 @@ func openDataDir(path string, own owner) (d *dataDir, err error) {
 	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		return nil, fault.Conflict.New("data directory %s is in use by another process", path)
 	}
-	if reason, err := os.ReadFile(d.in(quarantineFile)); err == nil {
-		return nil, fault.Conflict.New("data directory %s is in quarantine: %s; see %s", path, reason, quarantineRunbook)
+	err = d.checkUsableBy(own)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = d.writeIdentity(own, admission{})
 	}
-	if err := d.checkIdentity(own); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	if err := os.RemoveAll(d.in(temporary)); err != nil {
@@ -97,11 +98,22 @@ func openDataDir(path string, own owner) (d *dataDir, err error) {
 
 func (d *dataDir) in(name string) string { return filepath.Join(d.path, name) }
 
-func (d *dataDir) checkIdentity(own owner) error {
-	b, err := os.ReadFile(d.in(identityFile))
+// CheckDataDir refuses a directory that is in quarantine or belongs to another node. It only reads.
+func CheckDataDir(path, cluster, node string) error {
+	d := &dataDir{path: path}
+	err := d.checkUsableBy(owner{Cluster: cluster, Node: node})
 	if errors.Is(err, fs.ErrNotExist) {
-		return d.writeIdentity(own, admission{})
+		return nil
 	}
+	return err
+}
+
+// checkUsableBy returns fs.ErrNotExist for a directory that has no owner yet.
+func (d *dataDir) checkUsableBy(own owner) error {
+	if reason, err := os.ReadFile(d.in(quarantineFile)); err == nil {
+		return fault.Conflict.New("data directory %s is in quarantine: %s; see %s", d.path, reason, quarantineRunbook)
+	}
+	b, err := os.ReadFile(d.in(identityFile))
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
