@@ -174,7 +174,7 @@ var mutants = []mutant{
 	{"committed-entry-overwritten", []edit{{store + "raft_receive.go",
 		"r.store.stopIfContradicted(rpc)",
 		"",
-	}}, randomOperators},
+	}}, test{schedules, "TestReturningWitnessKeepsItsCopy", ""}},
 	{"deposed-leader-quarantines", []edit{{store + "contradiction.go",
 		"leaderTerm >= currentTerm &&",
 		"currentTerm > 0 &&",
