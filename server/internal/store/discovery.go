@@ -15,6 +15,7 @@ import (
 // alone is not enough: it starts from a fixed list, whose nodes may all be down or have moved.
 
 // callerTable has the addresses of the nodes of this cluster that have called since the process started.
+// An empty node adds those that it has found to have a log.
 type callerTable struct {
 	mu        sync.Mutex
 	addresses map[string]string // by id

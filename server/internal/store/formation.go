@@ -68,8 +68,8 @@ func (s *Store) storedTerm(key []byte) (uint64, error) {
 // raft does not start before one of these holds:
 //
 //   - a cluster runs: its leader took the node in, as a non-voter;
-//   - all initial nodes say for certain that they have no log, and so do all nodes that have
-//     called this one as a member: the initial nodes form a cluster.
+//   - all initial nodes say for certain that they have no log, and so do all members of a cluster
+//     that any of them has met: the initial nodes form a cluster.
 //
 // A node that hears of neither waits.
 func (s *Store) form(ctx context.Context) error {
@@ -150,6 +150,8 @@ func (s *Store) tryToForm(ctx context.Context) (bootstrap bool, term uint64, err
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		answer := answers[id]
 		if answer.Phase == phaseRunning {
+			s.awaitsCluster.Store(true)
+			s.callers.add(id, answer.Address)
 			term, err := s.joinThrough(ctx, id, answers)
 			return false, term, err
 		}
@@ -160,9 +162,11 @@ func (s *Store) tryToForm(ctx context.Context) (bootstrap bool, term uint64, err
 	}
 	for _, id := range s.callers.ids() {
 		if address := s.callers.address(id); answers[id].GetAddress() != address {
-			return false, 0, fmt.Errorf("node %s at %s has called this node as a member of its cluster, and does not answer now; if that cluster is gone for good, restart this node", id, address)
+			s.awaitsCluster.Store(true)
+			return false, 0, fmt.Errorf("node %s at %s belongs to a cluster, and does not answer now; if that cluster is gone for good, restart this node", id, address)
 		}
 	}
+	s.awaitsCluster.Store(false)
 	for _, id := range s.config.InitialNodes {
 		answer, ok := answers[id]
 		switch {
@@ -170,7 +174,7 @@ func (s *Store) tryToForm(ctx context.Context) (bootstrap bool, term uint64, err
 		case !ok:
 			return false, 0, fmt.Errorf("initial node %s does not answer (%v); a new cluster forms when all of them do", id, silent[id])
 		case answer.Phase == phaseFresh && !answer.Certain:
-			return false, 0, fmt.Errorf("initial node %s does not say yet whether it has a log", id)
+			return false, 0, fmt.Errorf("initial node %s does not say yet whether it has a log, or waits for an existing cluster", id)
 		case len(answer.InitialNodes) > 0 && !slices.Equal(answer.InitialNodes, s.initialNodes()):
 			// Two lists can have separate majorities, and each would elect a leader.
 			return false, 0, fmt.Errorf("initial_nodes is %v on %s, but %v here; a new cluster forms when the lists are the same", answer.InitialNodes, id, s.initialNodes())

@@ -37,12 +37,13 @@ func (s *Store) helloRequest(to string) *statev1.HelloRequest {
 
 func (s *Store) hello() *statev1.HelloResponse {
 	res := &statev1.HelloResponse{
-		Id: s.config.Node, ClusterId: s.config.Cluster, Phase: s.phase(), Certain: true, Members: s.members(),
+		Id: s.config.Node, ClusterId: s.config.Cluster, Phase: s.phase(), Members: s.members(),
 		Address: s.address, Version: s.config.Version, Format: system.Format,
 		Applied: s.machine.Position().Index, Leader: s.LeaderID(), Unsound: s.DiskStalled(),
 		AgeMilliseconds: s.ageMilliseconds(), Behind: s.StaleReason() != "", NeedsSnapshot: s.needsSnapshot(),
 		Standby: s.config.Standby, ClusterFormat: s.machine.Position().Format, HttpsUrl: s.config.HTTPSURL(),
 	}
+	res.Certain = res.Phase != phaseFresh || !s.awaitsCluster.Load()
 	res.Site = s.describeSite()
 	res.Disks = s.reportDisks()
 	res.InitialNodes = s.initialNodes()

@@ -52,6 +52,8 @@ type Store struct {
 
 	ownDisk        atomic.Pointer[ownDisk] // nil until the directory has joined
 	quarantineOnce sync.Once
+	// awaitsCluster is set while an empty node knows of a cluster. It then helps nobody to form another.
+	awaitsCluster atomic.Bool
 
 	snapshots *snapshots
 	replacing chan struct{} // holds a token while the state is replaced or the log is cut

@@ -70,8 +70,24 @@ func TestMovedNodesFindEachOtherWithoutGossip(t *testing.T) {
 			r.awaitVoters(3)
 		}
 		r.crash(r.running()...)
-		r.start(first.disk)
-		r.payAndSettle(r.start(second.disk))
+		// The network comes up late, so the greetings at startup are lost.
+		first, second = r.startOffline(first.disk), r.startOffline(second.disk)
+		r.Heal(first.host)
+		r.Heal(second.host)
+		r.payAndSettle(second)
+	})
+}
+
+// Gossip leads the last twin only to the other two, which have met the cluster and cannot join it.
+func TestEmptyTwinsFormNoCluster(t *testing.T) {
+	inRoom(t, func(t *testing.T, r *room, leader, first, second *machine) {
+		for _, original := range []*machine{leader, first, second} {
+			twin := r.start(r.newDisk(original.name, r.newHost()))
+			time.Sleep(settleTime)
+			if twin.hasJoined.Load() {
+				t.Fatalf("%s runs Raft beside its cluster", twin)
+			}
+		}
 	})
 }
 

@@ -141,15 +141,20 @@ func (e *expectations) exposedDisks() (exposed []*machine) {
 }
 
 func (e *expectations) hasWitness(stale *machine) bool {
-	// It knows nobody, and the others stay connected to its twin.
-	if len(stale.seen) == 0 && len(e.named(stale.name)) > 1 {
-		return false
-	}
 	return slices.ContainsFunc(e.find(e.isCurrent), func(witness *machine) bool {
+		if !e.reaches(witness, stale) && !e.reaches(stale, witness) {
+			return false
+		}
 		seen := witness.seen[stale.name]
 		heldLaterPayment := stale.imagedAt > 0 && seen.payments>>stale.imagedAt != 0
 		return seen.joined > stale.joined || seen.joined == stale.joined && heldLaterPayment
 	})
+}
+
+// reaches reports whether one node is sure to call another. A call to a name may go to either of two twins.
+func (e *expectations) reaches(from, to *machine) bool {
+	_, knowsName := from.seen[to.name]
+	return knowsName && len(e.named(to.name)) == 1
 }
 
 func (e *expectations) mayHaveMajority() bool {
