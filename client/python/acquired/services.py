@@ -52,8 +52,8 @@ class AclService(Service):
         path: str = "",
         timeout: t.Optional[float] = None,
     ) -> m.CheckResponse:
-        """Check reports whether a principal may perform an operation. "No" is a result, not an error. Asking
-        about another principal requires Read on it.
+        """Check reports whether a principal may perform an operation. "No" is a result, not an error. A
+        disabled principal may do nothing. Asking about another principal requires Read on it.
 
         principal: A principal or a directory of principals; empty means the caller. Paths that the caller
         may not View are reported as neither visible nor allowed.
@@ -2787,6 +2787,7 @@ class IdentityService(Service):
         *,
         principal: str = "",
         reason: str = "",
+        end_unix_nanos: t.Optional[int] = None,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.DisableResponse:
@@ -2794,10 +2795,14 @@ class IdentityService(Service):
         history. Requires Admin on the principal.
 
         reason: For the audit log; at most 256 bytes.
+
+        end_unix_nanos: If present, the principal is not disabled now, but at this future time. It replaces
+        an earlier end date, and 0 removes it. Enable does not change it.
         """
         return self._call(m.DisableResponse, "identity/disable", {
             "principal": principal,
             "reason": reason,
+            "end_unix_nanos": end_unix_nanos,
         }, timeout, idempotency_key)
 
     def enable(
@@ -5433,6 +5438,7 @@ class ProjectService(Service):
         allocation: t.Optional[m.GrantAllocationRequest] = None,
         fields: t.Sequence[m.ProjectField] = (),
         quiet: bool = False,
+        imported: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CreateProjectResponse:
@@ -5458,6 +5464,8 @@ class ProjectService(Service):
         fields: The department, the award number and the site's own fields.
 
         quiet: Sends no welcome mail.
+
+        imported: The memberships are imported, as in AddMemberRequest. Requires format 6.
         """
         return self._call(m.CreateProjectResponse, "project/create", {
             "path": path,
@@ -5469,6 +5477,7 @@ class ProjectService(Service):
             "allocation": allocation,
             "fields": fields,
             "quiet": quiet,
+            "imported": imported,
         }, timeout, idempotency_key)
 
     def add_member(
@@ -5478,6 +5487,7 @@ class ProjectService(Service):
         principal: str = "",
         end_unix_nanos: int = 0,
         quiet: bool = False,
+        imported: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.AddMemberResponse:
@@ -5486,12 +5496,16 @@ class ProjectService(Service):
         end_unix_nanos: The first instant at which the membership no longer holds; 0 is never.
 
         quiet: Sends no welcome mail.
+
+        imported: The membership is copied from another system. An identity source that finds the user in a
+        mapped group adopts it, and ends it when the user leaves the group. Requires format 6.
         """
         return self._call(m.AddMemberResponse, "project/add-member", {
             "project": project,
             "principal": principal,
             "end_unix_nanos": end_unix_nanos,
             "quiet": quiet,
+            "imported": imported,
         }, timeout, idempotency_key)
 
     def add_members(
@@ -6106,8 +6120,8 @@ class ProjectService(Service):
 class RequestService(Service):
     """Request lets a user ask for approval of a command that they may not run, or not alone. The cluster
     stores the command until someone with the required permissions approves it, and then runs it as the
-    approver. The asker, possible approvers and auditors can see a request. Once it is closed, so can
-    those who manage, administer or audit its project.
+    approver. The asker, possible approvers, auditors, and the manager and deputies of its project can
+    see a request. Once it is closed, so can all who administer or audit its project.
     """
 
     def make(
@@ -6261,8 +6275,8 @@ class RequestService(Service):
         project: str = "",
         timeout: t.Optional[float] = None,
     ) -> m.RequestsResponse:
-        """Requests lists the requests of the caller and the open ones that the caller could approve, the oldest
-        first.
+        """Requests lists the requests of the caller and the open ones that the caller could approve or that are
+        about a project that the caller leads, the oldest first.
 
         mine: Only the caller's requests, including closed ones.
 
@@ -6320,6 +6334,7 @@ class SourceService(Service):
         source: t.Optional[m.SourceConfig] = None,
         secret: str = "",
         end_local_passwords: bool = False,
+        admit_guests: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.PutSourceResponse:
@@ -6331,11 +6346,15 @@ class SourceService(Service):
 
         end_local_passwords: A provider from before format 4 keeps its users' local passwords, even if
         local_passwords is not set. This ends them. Requires format 5.
+
+        admit_guests: Makes an existing provider admit guests. A new one does unless no_guests is set.
+        Requires format 6.
         """
         return self._call(m.PutSourceResponse, "source/put", {
             "source": source,
             "secret": secret,
             "end_local_passwords": end_local_passwords,
+            "admit_guests": admit_guests,
         }, timeout, idempotency_key)
 
     def remove(
@@ -6364,6 +6383,7 @@ class SourceService(Service):
         name: str = "",
         dry_run: bool = False,
         force: bool = False,
+        adopt: t.Sequence[str] = (),
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.SyncSourceResponse:
@@ -6372,11 +6392,15 @@ class SourceService(Service):
         dry_run: Report the changes without making them.
 
         force: Also apply the losses of access that a sync holds back as suspicious.
+
+        adopt: Up to 1000 projects, roles or users, each with everything below it. The directory adopts their
+        memberships and roles that a group maps to, so users outside the group lose them. Requires format 6.
         """
         return self._call(m.SyncSourceResponse, "source/sync", {
             "name": name,
             "dry_run": dry_run,
             "force": force,
+            "adopt": adopt,
         }, timeout, idempotency_key)
 
     def try_(

@@ -197,7 +197,8 @@ class ExplainResponse:
     visible: bool = False
     reason: str = ""
     """"allowed"; "not-found"; "no-clause" (no clause covers the operation); "clause" (at least one is not
-    met); or "operator" (operators may do everything).
+    met); "operator" (operators may do everything); or "disabled" (the principal may do nothing, whatever
+    the clauses say).
     """
     clauses: t.List[ExplainedClause] = dc.field(default_factory=builtins.list)
     """From the root down. If View is denied, its clauses come first."""
@@ -253,6 +254,8 @@ class WhoCanResponse:
     principals: t.List[str] = dc.field(default_factory=builtins.list)
     cursor: str = ""
     """Empty at the end."""
+    disabled: t.List[str] = dc.field(default_factory=builtins.list)
+    """Disabled principals that would be allowed if they were enabled. They count towards the limit."""
 
 
 @dc.dataclass
@@ -2941,6 +2944,10 @@ class DisableRequest:
     principal: str = ""
     reason: str = ""
     """For the audit log; at most 256 bytes."""
+    end_unix_nanos: t.Optional[int] = None
+    """If present, the principal is not disabled now, but at this future time. It replaces an earlier end
+    date, and 0 removes it. Enable does not change it.
+    """
 
 
 @dc.dataclass
@@ -2987,6 +2994,8 @@ class Principal:
     unix_name: str = ""
     unix_name_origin: str = ""
     """Who set the Unix name: "administrator", "directory" or "connector"."""
+    end_unix_nanos: int = 0
+    """When the principal will be disabled; 0 is never. It is visible to those who see the credentials."""
 
 
 @dc.dataclass
@@ -5976,6 +5985,8 @@ class CreateProjectRequest:
     """The department, the award number and the site's own fields."""
     quiet: bool = False
     """Sends no welcome mail."""
+    imported: bool = False
+    """The memberships are imported, as in AddMemberRequest. Requires format 6."""
 
 
 @dc.dataclass
@@ -5993,6 +6004,10 @@ class AddMemberRequest:
     """The first instant at which the membership no longer holds; 0 is never."""
     quiet: bool = False
     """Sends no welcome mail."""
+    imported: bool = False
+    """The membership is copied from another system. An identity source that finds the user in a mapped
+    group adopts it, and ends it when the user leaves the group. Requires format 6.
+    """
 
 
 @dc.dataclass
@@ -6019,6 +6034,8 @@ class RemoveMemberResponse:
     """Otherwise, a source of the user that maps a group to the project. It adds the user again if they are
     in that group.
     """
+    effects: t.Optional[MembershipEffects] = None
+    """What ended with the membership, if anything."""
 
 
 @dc.dataclass
@@ -6122,6 +6139,8 @@ class ChangeProjectRequest:
 @dc.dataclass
 class ChangeProjectResponse:
     index: int = 0
+    effects: t.Optional[MembershipEffects] = None
+    """What ended for the manager who was replaced, if anything."""
 
 
 @dc.dataclass
@@ -6527,6 +6546,27 @@ class ChangeMemberResponse:
     index: int = 0
     limited_to_unix_nanos: int = 0
     """The caller's own end date, if a membership got it because the request gave none."""
+    effects: t.Optional[MembershipEffects] = None
+    """What ended for a deputy who became an ordinary member, if anything."""
+
+
+@dc.dataclass
+class MembershipEffects:
+    """MembershipEffects lists what ended because somebody left a project or stopped leading it. It is set
+    from format 6, and leaves out the subprojects that are hidden from the caller.
+    """
+    left_subprojects: t.List[str] = dc.field(default_factory=builtins.list)
+    """The subprojects in which the person had given themselves a membership, which has ended."""
+    handed_over: t.List[str] = dc.field(default_factory=builtins.list)
+    """Those of them that the person managed, and that a manager above has taken over."""
+    kept_subprojects: t.List[str] = dc.field(default_factory=builtins.list)
+    """The subprojects of which the person is still a member."""
+    cancelled_jobs: int = 0
+    """How many waiting jobs are being cancelled. An array counts as one."""
+    more_jobs: bool = False
+    """The person has too many jobs to count at once, so more may be cancelled."""
+    revoked_requests: t.List[str] = dc.field(default_factory=builtins.list)
+    """The ids of the person's requests that were revoked."""
 
 
 @dc.dataclass
@@ -6685,9 +6725,9 @@ class RequestsResponse:
 class AskedCommand:
     id: str = ""
     state: str = ""
-    """"open", "approved", "denied", "withdrawn", "expired" or "revoked" (the asker was revoked or removed).
-    A request that is "outdated" (something that it names has changed) or "suspended" (the asker is
-    disabled) has not ended, but cannot be approved.
+    """"open", "approved", "denied", "withdrawn", "expired" or "revoked" (the asker was revoked or removed,
+    or left or stopped leading its project). A request that is "outdated" (something that it names has
+    changed) or "suspended" (the asker is disabled) has not ended, but cannot be approved.
     """
     asker: str = ""
     """The principal that made the request."""
@@ -6731,6 +6771,8 @@ class AskedCommand:
     """The request is open, and its last comment is a question to the asker."""
     closed_unix_nanos: int = 0
     """When the request was decided or withdrawn, or expired."""
+    read_only: bool = False
+    """Set in a list for an open request of a project that the caller leads, if the caller cannot decide it."""
 
 
 @dc.dataclass
@@ -6892,7 +6934,9 @@ class SourceConfig:
     key_lifetime_seconds: int = 0
     """The longest lifetime of the keys and certificates that users create for themselves; 0 is no limit."""
     no_guests: bool = False
-    """OpenID and SAML: an invitation to a project does not create an account. Requires format 5."""
+    """OpenID and SAML: an invitation to a project does not create an account. From format 6 on, it stays
+    set until a put has admit_guests. Requires format 5.
+    """
 
 
 @dc.dataclass
@@ -6906,6 +6950,8 @@ class PutSourceRequest:
     """A provider from before format 4 keeps its users' local passwords, even if local_passwords is not set.
     This ends them. Requires format 5.
     """
+    admit_guests: bool = False
+    """Makes an existing provider admit guests. A new one does unless no_guests is set. Requires format 6."""
 
 
 @dc.dataclass
@@ -6988,6 +7034,8 @@ class SourceLink:
     """
     accounts: t.List[str] = dc.field(default_factory=builtins.list)
     """The identifiers of the account."""
+    withdrawn: t.List[str] = dc.field(default_factory=builtins.list)
+    """LDAP: the projects and roles that the principal lost by leaving a group."""
 
 
 @dc.dataclass
@@ -7048,6 +7096,10 @@ class SyncSourceRequest:
     """Report the changes without making them."""
     force: bool = False
     """Also apply the losses of access that a sync holds back as suspicious."""
+    adopt: t.List[str] = dc.field(default_factory=builtins.list)
+    """Up to 1000 projects, roles or users, each with everything below it. The directory adopts their
+    memberships and roles that a group maps to, so users outside the group lose them. Requires format 6.
+    """
 
 
 @dc.dataclass
@@ -7079,6 +7131,19 @@ class SyncSourceResponse:
     """Set if a user keeps access that the directory has withdrawn. The sync then counts as failed, although
     its other changes are made.
     """
+    kept: t.List[SourceGrant] = dc.field(default_factory=builtins.list)
+    """The first 1000 memberships and roles that users keep outside the mapped group, and how many there
+    are.
+    """
+    kept_count: int = 0
+
+
+@dc.dataclass
+class SourceGrant:
+    """SourceGrant is a user's membership or role."""
+    principal: str = ""
+    target: str = ""
+    """The project or role."""
 
 
 @dc.dataclass

@@ -1211,7 +1211,8 @@ type ExplainResponse struct {
 	Allowed bool                   `protobuf:"varint,1,opt,name=allowed,proto3" json:"allowed,omitempty"`
 	Visible bool                   `protobuf:"varint,2,opt,name=visible,proto3" json:"visible,omitempty"`
 	// "allowed"; "not-found"; "no-clause" (no clause covers the operation); "clause" (at least one is
-	// not met); or "operator" (operators may do everything).
+	// not met); "operator" (operators may do everything); or "disabled" (the principal may do nothing,
+	// whatever the clauses say).
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// From the root down. If View is denied, its clauses come first.
 	Clauses []*ExplainedClause `protobuf:"bytes,4,rep,name=clauses,proto3" json:"clauses,omitempty"`
@@ -1612,7 +1613,9 @@ type WhoCanResponse struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Principals []string               `protobuf:"bytes,1,rep,name=principals,proto3" json:"principals,omitempty"`
 	// Empty at the end.
-	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// Disabled principals that would be allowed if they were enabled. They count towards the limit.
+	Disabled      []string `protobuf:"bytes,3,rep,name=disabled,proto3" json:"disabled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1659,6 +1662,13 @@ func (x *WhoCanResponse) GetCursor() string {
 		return x.Cursor
 	}
 	return ""
+}
+
+func (x *WhoCanResponse) GetDisabled() []string {
+	if x != nil {
+		return x.Disabled
+	}
+	return nil
 }
 
 type WhatCanRequest struct {
@@ -2834,12 +2844,13 @@ const file_acquired_v1_acl_proto_rawDesc = "" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x14\n" +
 	"\x05under\x18\x03 \x01(\tR\x05under\x12\x16\n" +
 	"\x06cursor\x18\x04 \x01(\tR\x06cursor\x12\x14\n" +
-	"\x05limit\x18\x05 \x01(\rR\x05limit\"H\n" +
+	"\x05limit\x18\x05 \x01(\rR\x05limit\"j\n" +
 	"\x0eWhoCanResponse\x12\x1e\n" +
 	"\n" +
 	"principals\x18\x01 \x03(\tR\n" +
 	"principals\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x90\x01\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12 \n" +
+	"\bdisabled\x18\x03 \x03(\tB\x04\x80\xa6&\x01R\bdisabled\"\x90\x01\n" +
 	"\x0eWhatCanRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1c\n" +
 	"\toperation\x18\x02 \x01(\tR\toperation\x12\x14\n" +

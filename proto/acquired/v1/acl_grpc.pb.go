@@ -50,7 +50,7 @@ type AclClient interface {
 	// ssh-pubkey annotations (see docs/use/logins.md).
 	Change(ctx context.Context, in *ChangeRequest, opts ...grpc.CallOption) (*ChangeResponse, error)
 	// Check reports whether a principal may perform an operation. "No" is a result, not an error.
-	// Asking about another principal requires Read on it.
+	// A disabled principal may do nothing. Asking about another principal requires Read on it.
 	Check(ctx context.Context, in *CheckRequest, opts ...grpc.CallOption) (*CheckResponse, error)
 	// CheckMany checks several operations on many paths, for one principal. Permissions are as for
 	// Check.
@@ -259,7 +259,7 @@ type AclServer interface {
 	// ssh-pubkey annotations (see docs/use/logins.md).
 	Change(context.Context, *ChangeRequest) (*ChangeResponse, error)
 	// Check reports whether a principal may perform an operation. "No" is a result, not an error.
-	// Asking about another principal requires Read on it.
+	// A disabled principal may do nothing. Asking about another principal requires Read on it.
 	Check(context.Context, *CheckRequest) (*CheckResponse, error)
 	// CheckMany checks several operations on many paths, for one principal. Permissions are as for
 	// Check.

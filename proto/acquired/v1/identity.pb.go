@@ -1889,7 +1889,10 @@ type DisableRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
 	// For the audit log; at most 256 bytes.
-	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	// If present, the principal is not disabled now, but at this future time. It replaces an earlier
+	// end date, and 0 removes it. Enable does not change it.
+	EndUnixNanos  *int64 `protobuf:"varint,3,opt,name=end_unix_nanos,json=endUnixNanos,proto3,oneof" json:"end_unix_nanos,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1936,6 +1939,13 @@ func (x *DisableRequest) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *DisableRequest) GetEndUnixNanos() int64 {
+	if x != nil && x.EndUnixNanos != nil {
+		return *x.EndUnixNanos
+	}
+	return 0
 }
 
 type DisableResponse struct {
@@ -2204,8 +2214,10 @@ type Principal struct {
 	UnixName    string   `protobuf:"bytes,4,opt,name=unix_name,json=unixName,proto3" json:"unix_name,omitempty"`
 	// Who set the Unix name: "administrator", "directory" or "connector".
 	UnixNameOrigin string `protobuf:"bytes,5,opt,name=unix_name_origin,json=unixNameOrigin,proto3" json:"unix_name_origin,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// When the principal will be disabled; 0 is never. It is visible to those who see the credentials.
+	EndUnixNanos  int64 `protobuf:"varint,6,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Principal) Reset() {
@@ -2271,6 +2283,13 @@ func (x *Principal) GetUnixNameOrigin() string {
 		return x.UnixNameOrigin
 	}
 	return ""
+}
+
+func (x *Principal) GetEndUnixNanos() int64 {
+	if x != nil {
+		return x.EndUnixNanos
+	}
+	return 0
 }
 
 type ShowPrincipalRequest struct {
@@ -2557,10 +2576,12 @@ const file_acquired_v1_identity_proto_rawDesc = "" +
 	"\x17RevokeSigningKeyRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"0\n" +
 	"\x18RevokeSigningKeyResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"F\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"\x84\x01\n" +
 	"\x0eDisableRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"'\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12)\n" +
+	"\x0eend_unix_nanos\x18\x03 \x01(\x03H\x00R\fendUnixNanos\x88\x01\x01B\x11\n" +
+	"\x0f_end_unix_nanos\"'\n" +
 	"\x0fDisableResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"-\n" +
 	"\rEnableRequest\x12\x1c\n" +
@@ -2576,13 +2597,14 @@ const file_acquired_v1_identity_proto_rawDesc = "" +
 	"\n" +
 	"principals\x18\x01 \x03(\v2\x16.acquired.v1.PrincipalR\n" +
 	"principals\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xb0\x01\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xdc\x01\n" +
 	"\tPrincipal\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1a\n" +
 	"\bdisabled\x18\x02 \x01(\bR\bdisabled\x12 \n" +
 	"\vcredentials\x18\x03 \x03(\tR\vcredentials\x12!\n" +
 	"\tunix_name\x18\x04 \x01(\tB\x04\x80\xa6&\x01R\bunixName\x12.\n" +
-	"\x10unix_name_origin\x18\x05 \x01(\tB\x04\x80\xa6&\x01R\x0eunixNameOrigin\"4\n" +
+	"\x10unix_name_origin\x18\x05 \x01(\tB\x04\x80\xa6&\x01R\x0eunixNameOrigin\x12*\n" +
+	"\x0eend_unix_nanos\x18\x06 \x01(\x03B\x04\x80\xa6&\x01R\fendUnixNanos\"4\n" +
 	"\x14ShowPrincipalRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\"\\\n" +
 	"\x12SetUnixNameRequest\x12\x1c\n" +
@@ -2824,6 +2846,7 @@ func file_acquired_v1_identity_proto_init() {
 	file_acquired_v1_identity_key_proto_init()
 	file_acquired_v1_identity_password_proto_init()
 	file_acquired_v1_options_proto_init()
+	file_acquired_v1_identity_proto_msgTypes[31].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
