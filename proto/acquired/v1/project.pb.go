@@ -42,7 +42,9 @@ type CreateProjectRequest struct {
 	// The department, the award number and the site's own fields.
 	Fields []*ProjectField `protobuf:"bytes,20,rep,name=fields,proto3" json:"fields,omitempty"`
 	// Sends no welcome mail.
-	Quiet         bool `protobuf:"varint,16,opt,name=quiet,proto3" json:"quiet,omitempty"`
+	Quiet bool `protobuf:"varint,16,opt,name=quiet,proto3" json:"quiet,omitempty"`
+	// The memberships are imported, as in AddMemberRequest. Requires format 6.
+	Imported      bool `protobuf:"varint,21,opt,name=imported,proto3" json:"imported,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -140,6 +142,13 @@ func (x *CreateProjectRequest) GetQuiet() bool {
 	return false
 }
 
+func (x *CreateProjectRequest) GetImported() bool {
+	if x != nil {
+		return x.Imported
+	}
+	return false
+}
+
 type CreateProjectResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
@@ -200,7 +209,10 @@ type AddMemberRequest struct {
 	// The first instant at which the membership no longer holds; 0 is never.
 	EndUnixNanos int64 `protobuf:"varint,3,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
 	// Sends no welcome mail.
-	Quiet         bool `protobuf:"varint,4,opt,name=quiet,proto3" json:"quiet,omitempty"`
+	Quiet bool `protobuf:"varint,4,opt,name=quiet,proto3" json:"quiet,omitempty"`
+	// The membership is copied from another system. An identity source that finds the user in a mapped
+	// group adopts it, and ends it when the user leaves the group. Requires format 6.
+	Imported      bool `protobuf:"varint,5,opt,name=imported,proto3" json:"imported,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -259,6 +271,13 @@ func (x *AddMemberRequest) GetEndUnixNanos() int64 {
 func (x *AddMemberRequest) GetQuiet() bool {
 	if x != nil {
 		return x.Quiet
+	}
+	return false
+}
+
+func (x *AddMemberRequest) GetImported() bool {
+	if x != nil {
+		return x.Imported
 	}
 	return false
 }
@@ -376,7 +395,9 @@ type RemoveMemberResponse struct {
 	GrantedBy string `protobuf:"bytes,2,opt,name=granted_by,json=grantedBy,proto3" json:"granted_by,omitempty"`
 	// Otherwise, a source of the user that maps a group to the project. It adds the user again if they
 	// are in that group.
-	MappedBy      string `protobuf:"bytes,3,opt,name=mapped_by,json=mappedBy,proto3" json:"mapped_by,omitempty"`
+	MappedBy string `protobuf:"bytes,3,opt,name=mapped_by,json=mappedBy,proto3" json:"mapped_by,omitempty"`
+	// What ended with the membership, if anything.
+	Effects       *MembershipEffects `protobuf:"bytes,4,opt,name=effects,proto3" json:"effects,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -430,6 +451,13 @@ func (x *RemoveMemberResponse) GetMappedBy() string {
 		return x.MappedBy
 	}
 	return ""
+}
+
+func (x *RemoveMemberResponse) GetEffects() *MembershipEffects {
+	if x != nil {
+		return x.Effects
+	}
+	return nil
 }
 
 type DescribeProjectRequest struct {
@@ -1052,8 +1080,10 @@ func (x *ChangeProjectRequest) GetArchived() bool {
 }
 
 type ChangeProjectResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// What ended for the manager who was replaced, if anything.
+	Effects       *MembershipEffects `protobuf:"bytes,2,opt,name=effects,proto3" json:"effects,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1093,6 +1123,13 @@ func (x *ChangeProjectResponse) GetIndex() uint64 {
 		return x.Index
 	}
 	return 0
+}
+
+func (x *ChangeProjectResponse) GetEffects() *MembershipEffects {
+	if x != nil {
+		return x.Effects
+	}
+	return nil
 }
 
 type RemoveProjectRequest struct {
@@ -2441,7 +2478,7 @@ var File_acquired_v1_project_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_project_proto_rawDesc = "" +
 	"\n" +
-	"\x19acquired/v1/project.proto\x12\vacquired.v1\x1a\x1cacquired/v1/allocation.proto\x1a\x1cacquired/v1/claim_item.proto\x1a\x19acquired/v1/options.proto\x1a%acquired/v1/project_certificate.proto\x1a\x1facquired/v1/project_field.proto\x1a\x1facquired/v1/project_level.proto\x1a acquired/v1/project_member.proto\"\xd4\x02\n" +
+	"\x19acquired/v1/project.proto\x12\vacquired.v1\x1a\x1cacquired/v1/allocation.proto\x1a\x1cacquired/v1/claim_item.proto\x1a\x19acquired/v1/options.proto\x1a%acquired/v1/project_certificate.proto\x1a\x1facquired/v1/project_field.proto\x1a\x1facquired/v1/project_level.proto\x1a acquired/v1/project_member.proto\"\xf0\x02\n" +
 	"\x14CreateProjectRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12 \n" +
@@ -2453,26 +2490,29 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"allocation\x18\x0f \x01(\v2#.acquired.v1.GrantAllocationRequestR\n" +
 	"allocation\x121\n" +
 	"\x06fields\x18\x14 \x03(\v2\x19.acquired.v1.ProjectFieldR\x06fields\x12\x14\n" +
-	"\x05quiet\x18\x10 \x01(\bR\x05quiet\"f\n" +
+	"\x05quiet\x18\x10 \x01(\bR\x05quiet\x12\x1a\n" +
+	"\bimported\x18\x15 \x01(\bR\bimported\"f\n" +
 	"\x15CreateProjectResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x127\n" +
-	"\x15limited_to_unix_nanos\x18\x02 \x01(\x03B\x04\x80\xa6&\x01R\x12limitedToUnixNanos\"\x86\x01\n" +
+	"\x15limited_to_unix_nanos\x18\x02 \x01(\x03B\x04\x80\xa6&\x01R\x12limitedToUnixNanos\"\xa2\x01\n" +
 	"\x10AddMemberRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12$\n" +
 	"\x0eend_unix_nanos\x18\x03 \x01(\x03R\fendUnixNanos\x12\x14\n" +
-	"\x05quiet\x18\x04 \x01(\bR\x05quiet\"b\n" +
+	"\x05quiet\x18\x04 \x01(\bR\x05quiet\x12\x1a\n" +
+	"\bimported\x18\x05 \x01(\bR\bimported\"b\n" +
 	"\x11AddMemberResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x127\n" +
 	"\x15limited_to_unix_nanos\x18\x02 \x01(\x03B\x04\x80\xa6&\x01R\x12limitedToUnixNanos\"M\n" +
 	"\x13RemoveMemberRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1c\n" +
-	"\tprincipal\x18\x02 \x01(\tR\tprincipal\"t\n" +
+	"\tprincipal\x18\x02 \x01(\tR\tprincipal\"\xb4\x01\n" +
 	"\x14RemoveMemberResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12#\n" +
 	"\n" +
 	"granted_by\x18\x02 \x01(\tB\x04\x80\xa6&\x01R\tgrantedBy\x12!\n" +
-	"\tmapped_by\x18\x03 \x01(\tB\x04\x80\xa6&\x01R\bmappedBy\",\n" +
+	"\tmapped_by\x18\x03 \x01(\tB\x04\x80\xa6&\x01R\bmappedBy\x12>\n" +
+	"\aeffects\x18\x04 \x01(\v2\x1e.acquired.v1.MembershipEffectsB\x04\x80\xa6&\x01R\aeffects\",\n" +
 	"\x16DescribeProjectRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\"\xa5\x03\n" +
 	"\x12ProjectDescription\x12\x12\n" +
@@ -2524,9 +2564,10 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\barchived\x18\x15 \x01(\bH\x02R\barchived\x88\x01\x01B\b\n" +
 	"\x06_titleB\x0e\n" +
 	"\f_descriptionB\v\n" +
-	"\t_archived\"-\n" +
+	"\t_archived\"m\n" +
 	"\x15ChangeProjectResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"*\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12>\n" +
+	"\aeffects\x18\x02 \x01(\v2\x1e.acquired.v1.MembershipEffectsB\x04\x80\xa6&\x01R\aeffects\"*\n" +
 	"\x14RemoveProjectRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\"-\n" +
 	"\x15RemoveProjectResponse\x12\x14\n" +
@@ -2700,115 +2741,118 @@ var file_acquired_v1_project_proto_goTypes = []any{
 	(*ClaimItem)(nil),                  // 38: acquired.v1.ClaimItem
 	(*GrantAllocationRequest)(nil),     // 39: acquired.v1.GrantAllocationRequest
 	(*ProjectField)(nil),               // 40: acquired.v1.ProjectField
-	(*AddMembersRequest)(nil),          // 41: acquired.v1.AddMembersRequest
-	(*ChangeMemberRequest)(nil),        // 42: acquired.v1.ChangeMemberRequest
-	(*InvitationsRequest)(nil),         // 43: acquired.v1.InvitationsRequest
-	(*RevokeInvitationRequest)(nil),    // 44: acquired.v1.RevokeInvitationRequest
-	(*InvitationLinkRequest)(nil),      // 45: acquired.v1.InvitationLinkRequest
-	(*ShowInvitationRequest)(nil),      // 46: acquired.v1.ShowInvitationRequest
-	(*AcceptInvitationRequest)(nil),    // 47: acquired.v1.AcceptInvitationRequest
-	(*PutFieldRequest)(nil),            // 48: acquired.v1.PutFieldRequest
-	(*FieldsRequest)(nil),              // 49: acquired.v1.FieldsRequest
-	(*SetLevelsRequest)(nil),           // 50: acquired.v1.SetLevelsRequest
-	(*LevelsRequest)(nil),              // 51: acquired.v1.LevelsRequest
-	(*IssueCertificateRequest)(nil),    // 52: acquired.v1.IssueCertificateRequest
-	(*CertificatesRequest)(nil),        // 53: acquired.v1.CertificatesRequest
-	(*RevokeCertificatesRequest)(nil),  // 54: acquired.v1.RevokeCertificatesRequest
-	(*AddMembersResponse)(nil),         // 55: acquired.v1.AddMembersResponse
-	(*ChangeMemberResponse)(nil),       // 56: acquired.v1.ChangeMemberResponse
-	(*InvitationsResponse)(nil),        // 57: acquired.v1.InvitationsResponse
-	(*RevokeInvitationResponse)(nil),   // 58: acquired.v1.RevokeInvitationResponse
-	(*InvitationLinkResponse)(nil),     // 59: acquired.v1.InvitationLinkResponse
-	(*Invitation)(nil),                 // 60: acquired.v1.Invitation
-	(*AcceptInvitationResponse)(nil),   // 61: acquired.v1.AcceptInvitationResponse
-	(*PutFieldResponse)(nil),           // 62: acquired.v1.PutFieldResponse
-	(*FieldsResponse)(nil),             // 63: acquired.v1.FieldsResponse
-	(*SetLevelsResponse)(nil),          // 64: acquired.v1.SetLevelsResponse
-	(*LevelsResponse)(nil),             // 65: acquired.v1.LevelsResponse
-	(*IssueCertificateResponse)(nil),   // 66: acquired.v1.IssueCertificateResponse
-	(*CertificatesResponse)(nil),       // 67: acquired.v1.CertificatesResponse
-	(*RevokeCertificatesResponse)(nil), // 68: acquired.v1.RevokeCertificatesResponse
+	(*MembershipEffects)(nil),          // 41: acquired.v1.MembershipEffects
+	(*AddMembersRequest)(nil),          // 42: acquired.v1.AddMembersRequest
+	(*ChangeMemberRequest)(nil),        // 43: acquired.v1.ChangeMemberRequest
+	(*InvitationsRequest)(nil),         // 44: acquired.v1.InvitationsRequest
+	(*RevokeInvitationRequest)(nil),    // 45: acquired.v1.RevokeInvitationRequest
+	(*InvitationLinkRequest)(nil),      // 46: acquired.v1.InvitationLinkRequest
+	(*ShowInvitationRequest)(nil),      // 47: acquired.v1.ShowInvitationRequest
+	(*AcceptInvitationRequest)(nil),    // 48: acquired.v1.AcceptInvitationRequest
+	(*PutFieldRequest)(nil),            // 49: acquired.v1.PutFieldRequest
+	(*FieldsRequest)(nil),              // 50: acquired.v1.FieldsRequest
+	(*SetLevelsRequest)(nil),           // 51: acquired.v1.SetLevelsRequest
+	(*LevelsRequest)(nil),              // 52: acquired.v1.LevelsRequest
+	(*IssueCertificateRequest)(nil),    // 53: acquired.v1.IssueCertificateRequest
+	(*CertificatesRequest)(nil),        // 54: acquired.v1.CertificatesRequest
+	(*RevokeCertificatesRequest)(nil),  // 55: acquired.v1.RevokeCertificatesRequest
+	(*AddMembersResponse)(nil),         // 56: acquired.v1.AddMembersResponse
+	(*ChangeMemberResponse)(nil),       // 57: acquired.v1.ChangeMemberResponse
+	(*InvitationsResponse)(nil),        // 58: acquired.v1.InvitationsResponse
+	(*RevokeInvitationResponse)(nil),   // 59: acquired.v1.RevokeInvitationResponse
+	(*InvitationLinkResponse)(nil),     // 60: acquired.v1.InvitationLinkResponse
+	(*Invitation)(nil),                 // 61: acquired.v1.Invitation
+	(*AcceptInvitationResponse)(nil),   // 62: acquired.v1.AcceptInvitationResponse
+	(*PutFieldResponse)(nil),           // 63: acquired.v1.PutFieldResponse
+	(*FieldsResponse)(nil),             // 64: acquired.v1.FieldsResponse
+	(*SetLevelsResponse)(nil),          // 65: acquired.v1.SetLevelsResponse
+	(*LevelsResponse)(nil),             // 66: acquired.v1.LevelsResponse
+	(*IssueCertificateResponse)(nil),   // 67: acquired.v1.IssueCertificateResponse
+	(*CertificatesResponse)(nil),       // 68: acquired.v1.CertificatesResponse
+	(*RevokeCertificatesResponse)(nil), // 69: acquired.v1.RevokeCertificatesResponse
 }
 var file_acquired_v1_project_proto_depIdxs = []int32{
 	38, // 0: acquired.v1.CreateProjectRequest.claims:type_name -> acquired.v1.ClaimItem
 	39, // 1: acquired.v1.CreateProjectRequest.allocation:type_name -> acquired.v1.GrantAllocationRequest
 	40, // 2: acquired.v1.CreateProjectRequest.fields:type_name -> acquired.v1.ProjectField
-	40, // 3: acquired.v1.ProjectDescription.fields:type_name -> acquired.v1.ProjectField
-	7,  // 4: acquired.v1.ProjectsResponse.projects:type_name -> acquired.v1.ProjectDescription
-	12, // 5: acquired.v1.ProjectMembersResponse.members:type_name -> acquired.v1.ProjectMember
-	40, // 6: acquired.v1.ChangeProjectRequest.fields:type_name -> acquired.v1.ProjectField
-	23, // 7: acquired.v1.RolesOfResponse.roles:type_name -> acquired.v1.RoleInProject
-	26, // 8: acquired.v1.PutActionsRequest.actions:type_name -> acquired.v1.Action
-	27, // 9: acquired.v1.Action.guards:type_name -> acquired.v1.ActionGuard
-	26, // 10: acquired.v1.ActionsResponse.actions:type_name -> acquired.v1.Action
-	32, // 11: acquired.v1.MayResponse.actions:type_name -> acquired.v1.ActionAnswer
-	37, // 12: acquired.v1.SetPayerResponse.replaced:type_name -> acquired.v1.Payer
-	37, // 13: acquired.v1.PayersResponse.payers:type_name -> acquired.v1.Payer
-	0,  // 14: acquired.v1.Project.Create:input_type -> acquired.v1.CreateProjectRequest
-	2,  // 15: acquired.v1.Project.AddMember:input_type -> acquired.v1.AddMemberRequest
-	41, // 16: acquired.v1.Project.AddMembers:input_type -> acquired.v1.AddMembersRequest
-	42, // 17: acquired.v1.Project.ChangeMember:input_type -> acquired.v1.ChangeMemberRequest
-	43, // 18: acquired.v1.Project.Invitations:input_type -> acquired.v1.InvitationsRequest
-	44, // 19: acquired.v1.Project.RevokeInvitation:input_type -> acquired.v1.RevokeInvitationRequest
-	45, // 20: acquired.v1.Project.InvitationLink:input_type -> acquired.v1.InvitationLinkRequest
-	46, // 21: acquired.v1.Project.ShowInvitation:input_type -> acquired.v1.ShowInvitationRequest
-	47, // 22: acquired.v1.Project.AcceptInvitation:input_type -> acquired.v1.AcceptInvitationRequest
-	4,  // 23: acquired.v1.Project.RemoveMember:input_type -> acquired.v1.RemoveMemberRequest
-	13, // 24: acquired.v1.Project.Change:input_type -> acquired.v1.ChangeProjectRequest
-	15, // 25: acquired.v1.Project.Remove:input_type -> acquired.v1.RemoveProjectRequest
-	17, // 26: acquired.v1.Project.GiveRole:input_type -> acquired.v1.GiveRoleRequest
-	19, // 27: acquired.v1.Project.TakeRole:input_type -> acquired.v1.TakeRoleRequest
-	21, // 28: acquired.v1.Project.RolesOf:input_type -> acquired.v1.RolesOfRequest
-	24, // 29: acquired.v1.Project.PutActions:input_type -> acquired.v1.PutActionsRequest
-	28, // 30: acquired.v1.Project.Actions:input_type -> acquired.v1.ActionsRequest
-	30, // 31: acquired.v1.Project.May:input_type -> acquired.v1.MayRequest
-	33, // 32: acquired.v1.Project.SetPayer:input_type -> acquired.v1.SetPayerRequest
-	35, // 33: acquired.v1.Project.Payers:input_type -> acquired.v1.PayersRequest
-	6,  // 34: acquired.v1.Project.Describe:input_type -> acquired.v1.DescribeProjectRequest
-	8,  // 35: acquired.v1.Project.Projects:input_type -> acquired.v1.ProjectsRequest
-	10, // 36: acquired.v1.Project.Members:input_type -> acquired.v1.ProjectMembersRequest
-	48, // 37: acquired.v1.Project.PutField:input_type -> acquired.v1.PutFieldRequest
-	49, // 38: acquired.v1.Project.Fields:input_type -> acquired.v1.FieldsRequest
-	50, // 39: acquired.v1.Project.SetLevels:input_type -> acquired.v1.SetLevelsRequest
-	51, // 40: acquired.v1.Project.Levels:input_type -> acquired.v1.LevelsRequest
-	52, // 41: acquired.v1.Project.IssueCertificate:input_type -> acquired.v1.IssueCertificateRequest
-	53, // 42: acquired.v1.Project.Certificates:input_type -> acquired.v1.CertificatesRequest
-	54, // 43: acquired.v1.Project.RevokeCertificates:input_type -> acquired.v1.RevokeCertificatesRequest
-	1,  // 44: acquired.v1.Project.Create:output_type -> acquired.v1.CreateProjectResponse
-	3,  // 45: acquired.v1.Project.AddMember:output_type -> acquired.v1.AddMemberResponse
-	55, // 46: acquired.v1.Project.AddMembers:output_type -> acquired.v1.AddMembersResponse
-	56, // 47: acquired.v1.Project.ChangeMember:output_type -> acquired.v1.ChangeMemberResponse
-	57, // 48: acquired.v1.Project.Invitations:output_type -> acquired.v1.InvitationsResponse
-	58, // 49: acquired.v1.Project.RevokeInvitation:output_type -> acquired.v1.RevokeInvitationResponse
-	59, // 50: acquired.v1.Project.InvitationLink:output_type -> acquired.v1.InvitationLinkResponse
-	60, // 51: acquired.v1.Project.ShowInvitation:output_type -> acquired.v1.Invitation
-	61, // 52: acquired.v1.Project.AcceptInvitation:output_type -> acquired.v1.AcceptInvitationResponse
-	5,  // 53: acquired.v1.Project.RemoveMember:output_type -> acquired.v1.RemoveMemberResponse
-	14, // 54: acquired.v1.Project.Change:output_type -> acquired.v1.ChangeProjectResponse
-	16, // 55: acquired.v1.Project.Remove:output_type -> acquired.v1.RemoveProjectResponse
-	18, // 56: acquired.v1.Project.GiveRole:output_type -> acquired.v1.GiveRoleResponse
-	20, // 57: acquired.v1.Project.TakeRole:output_type -> acquired.v1.TakeRoleResponse
-	22, // 58: acquired.v1.Project.RolesOf:output_type -> acquired.v1.RolesOfResponse
-	25, // 59: acquired.v1.Project.PutActions:output_type -> acquired.v1.PutActionsResponse
-	29, // 60: acquired.v1.Project.Actions:output_type -> acquired.v1.ActionsResponse
-	31, // 61: acquired.v1.Project.May:output_type -> acquired.v1.MayResponse
-	34, // 62: acquired.v1.Project.SetPayer:output_type -> acquired.v1.SetPayerResponse
-	36, // 63: acquired.v1.Project.Payers:output_type -> acquired.v1.PayersResponse
-	7,  // 64: acquired.v1.Project.Describe:output_type -> acquired.v1.ProjectDescription
-	9,  // 65: acquired.v1.Project.Projects:output_type -> acquired.v1.ProjectsResponse
-	11, // 66: acquired.v1.Project.Members:output_type -> acquired.v1.ProjectMembersResponse
-	62, // 67: acquired.v1.Project.PutField:output_type -> acquired.v1.PutFieldResponse
-	63, // 68: acquired.v1.Project.Fields:output_type -> acquired.v1.FieldsResponse
-	64, // 69: acquired.v1.Project.SetLevels:output_type -> acquired.v1.SetLevelsResponse
-	65, // 70: acquired.v1.Project.Levels:output_type -> acquired.v1.LevelsResponse
-	66, // 71: acquired.v1.Project.IssueCertificate:output_type -> acquired.v1.IssueCertificateResponse
-	67, // 72: acquired.v1.Project.Certificates:output_type -> acquired.v1.CertificatesResponse
-	68, // 73: acquired.v1.Project.RevokeCertificates:output_type -> acquired.v1.RevokeCertificatesResponse
-	44, // [44:74] is the sub-list for method output_type
-	14, // [14:44] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	41, // 3: acquired.v1.RemoveMemberResponse.effects:type_name -> acquired.v1.MembershipEffects
+	40, // 4: acquired.v1.ProjectDescription.fields:type_name -> acquired.v1.ProjectField
+	7,  // 5: acquired.v1.ProjectsResponse.projects:type_name -> acquired.v1.ProjectDescription
+	12, // 6: acquired.v1.ProjectMembersResponse.members:type_name -> acquired.v1.ProjectMember
+	40, // 7: acquired.v1.ChangeProjectRequest.fields:type_name -> acquired.v1.ProjectField
+	41, // 8: acquired.v1.ChangeProjectResponse.effects:type_name -> acquired.v1.MembershipEffects
+	23, // 9: acquired.v1.RolesOfResponse.roles:type_name -> acquired.v1.RoleInProject
+	26, // 10: acquired.v1.PutActionsRequest.actions:type_name -> acquired.v1.Action
+	27, // 11: acquired.v1.Action.guards:type_name -> acquired.v1.ActionGuard
+	26, // 12: acquired.v1.ActionsResponse.actions:type_name -> acquired.v1.Action
+	32, // 13: acquired.v1.MayResponse.actions:type_name -> acquired.v1.ActionAnswer
+	37, // 14: acquired.v1.SetPayerResponse.replaced:type_name -> acquired.v1.Payer
+	37, // 15: acquired.v1.PayersResponse.payers:type_name -> acquired.v1.Payer
+	0,  // 16: acquired.v1.Project.Create:input_type -> acquired.v1.CreateProjectRequest
+	2,  // 17: acquired.v1.Project.AddMember:input_type -> acquired.v1.AddMemberRequest
+	42, // 18: acquired.v1.Project.AddMembers:input_type -> acquired.v1.AddMembersRequest
+	43, // 19: acquired.v1.Project.ChangeMember:input_type -> acquired.v1.ChangeMemberRequest
+	44, // 20: acquired.v1.Project.Invitations:input_type -> acquired.v1.InvitationsRequest
+	45, // 21: acquired.v1.Project.RevokeInvitation:input_type -> acquired.v1.RevokeInvitationRequest
+	46, // 22: acquired.v1.Project.InvitationLink:input_type -> acquired.v1.InvitationLinkRequest
+	47, // 23: acquired.v1.Project.ShowInvitation:input_type -> acquired.v1.ShowInvitationRequest
+	48, // 24: acquired.v1.Project.AcceptInvitation:input_type -> acquired.v1.AcceptInvitationRequest
+	4,  // 25: acquired.v1.Project.RemoveMember:input_type -> acquired.v1.RemoveMemberRequest
+	13, // 26: acquired.v1.Project.Change:input_type -> acquired.v1.ChangeProjectRequest
+	15, // 27: acquired.v1.Project.Remove:input_type -> acquired.v1.RemoveProjectRequest
+	17, // 28: acquired.v1.Project.GiveRole:input_type -> acquired.v1.GiveRoleRequest
+	19, // 29: acquired.v1.Project.TakeRole:input_type -> acquired.v1.TakeRoleRequest
+	21, // 30: acquired.v1.Project.RolesOf:input_type -> acquired.v1.RolesOfRequest
+	24, // 31: acquired.v1.Project.PutActions:input_type -> acquired.v1.PutActionsRequest
+	28, // 32: acquired.v1.Project.Actions:input_type -> acquired.v1.ActionsRequest
+	30, // 33: acquired.v1.Project.May:input_type -> acquired.v1.MayRequest
+	33, // 34: acquired.v1.Project.SetPayer:input_type -> acquired.v1.SetPayerRequest
+	35, // 35: acquired.v1.Project.Payers:input_type -> acquired.v1.PayersRequest
+	6,  // 36: acquired.v1.Project.Describe:input_type -> acquired.v1.DescribeProjectRequest
+	8,  // 37: acquired.v1.Project.Projects:input_type -> acquired.v1.ProjectsRequest
+	10, // 38: acquired.v1.Project.Members:input_type -> acquired.v1.ProjectMembersRequest
+	49, // 39: acquired.v1.Project.PutField:input_type -> acquired.v1.PutFieldRequest
+	50, // 40: acquired.v1.Project.Fields:input_type -> acquired.v1.FieldsRequest
+	51, // 41: acquired.v1.Project.SetLevels:input_type -> acquired.v1.SetLevelsRequest
+	52, // 42: acquired.v1.Project.Levels:input_type -> acquired.v1.LevelsRequest
+	53, // 43: acquired.v1.Project.IssueCertificate:input_type -> acquired.v1.IssueCertificateRequest
+	54, // 44: acquired.v1.Project.Certificates:input_type -> acquired.v1.CertificatesRequest
+	55, // 45: acquired.v1.Project.RevokeCertificates:input_type -> acquired.v1.RevokeCertificatesRequest
+	1,  // 46: acquired.v1.Project.Create:output_type -> acquired.v1.CreateProjectResponse
+	3,  // 47: acquired.v1.Project.AddMember:output_type -> acquired.v1.AddMemberResponse
+	56, // 48: acquired.v1.Project.AddMembers:output_type -> acquired.v1.AddMembersResponse
+	57, // 49: acquired.v1.Project.ChangeMember:output_type -> acquired.v1.ChangeMemberResponse
+	58, // 50: acquired.v1.Project.Invitations:output_type -> acquired.v1.InvitationsResponse
+	59, // 51: acquired.v1.Project.RevokeInvitation:output_type -> acquired.v1.RevokeInvitationResponse
+	60, // 52: acquired.v1.Project.InvitationLink:output_type -> acquired.v1.InvitationLinkResponse
+	61, // 53: acquired.v1.Project.ShowInvitation:output_type -> acquired.v1.Invitation
+	62, // 54: acquired.v1.Project.AcceptInvitation:output_type -> acquired.v1.AcceptInvitationResponse
+	5,  // 55: acquired.v1.Project.RemoveMember:output_type -> acquired.v1.RemoveMemberResponse
+	14, // 56: acquired.v1.Project.Change:output_type -> acquired.v1.ChangeProjectResponse
+	16, // 57: acquired.v1.Project.Remove:output_type -> acquired.v1.RemoveProjectResponse
+	18, // 58: acquired.v1.Project.GiveRole:output_type -> acquired.v1.GiveRoleResponse
+	20, // 59: acquired.v1.Project.TakeRole:output_type -> acquired.v1.TakeRoleResponse
+	22, // 60: acquired.v1.Project.RolesOf:output_type -> acquired.v1.RolesOfResponse
+	25, // 61: acquired.v1.Project.PutActions:output_type -> acquired.v1.PutActionsResponse
+	29, // 62: acquired.v1.Project.Actions:output_type -> acquired.v1.ActionsResponse
+	31, // 63: acquired.v1.Project.May:output_type -> acquired.v1.MayResponse
+	34, // 64: acquired.v1.Project.SetPayer:output_type -> acquired.v1.SetPayerResponse
+	36, // 65: acquired.v1.Project.Payers:output_type -> acquired.v1.PayersResponse
+	7,  // 66: acquired.v1.Project.Describe:output_type -> acquired.v1.ProjectDescription
+	9,  // 67: acquired.v1.Project.Projects:output_type -> acquired.v1.ProjectsResponse
+	11, // 68: acquired.v1.Project.Members:output_type -> acquired.v1.ProjectMembersResponse
+	63, // 69: acquired.v1.Project.PutField:output_type -> acquired.v1.PutFieldResponse
+	64, // 70: acquired.v1.Project.Fields:output_type -> acquired.v1.FieldsResponse
+	65, // 71: acquired.v1.Project.SetLevels:output_type -> acquired.v1.SetLevelsResponse
+	66, // 72: acquired.v1.Project.Levels:output_type -> acquired.v1.LevelsResponse
+	67, // 73: acquired.v1.Project.IssueCertificate:output_type -> acquired.v1.IssueCertificateResponse
+	68, // 74: acquired.v1.Project.Certificates:output_type -> acquired.v1.CertificatesResponse
+	69, // 75: acquired.v1.Project.RevokeCertificates:output_type -> acquired.v1.RevokeCertificatesResponse
+	46, // [46:76] is the sub-list for method output_type
+	16, // [16:46] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_project_proto_init() }

@@ -99,7 +99,8 @@ type SourceConfig struct {
 	LocalPasswords bool `protobuf:"varint,83,opt,name=local_passwords,json=localPasswords,proto3" json:"local_passwords,omitempty"`
 	// The longest lifetime of the keys and certificates that users create for themselves; 0 is no limit.
 	KeyLifetimeSeconds uint32 `protobuf:"varint,84,opt,name=key_lifetime_seconds,json=keyLifetimeSeconds,proto3" json:"key_lifetime_seconds,omitempty"`
-	// OpenID and SAML: an invitation to a project does not create an account. Requires format 5.
+	// OpenID and SAML: an invitation to a project does not create an account. From format 6 on, it stays
+	// set until a put has admit_guests. Requires format 5.
 	NoGuests      bool `protobuf:"varint,85,opt,name=no_guests,json=noGuests,proto3" json:"no_guests,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -410,8 +411,10 @@ type PutSourceRequest struct {
 	// A provider from before format 4 keeps its users' local passwords, even if local_passwords is not
 	// set. This ends them. Requires format 5.
 	EndLocalPasswords bool `protobuf:"varint,3,opt,name=end_local_passwords,json=endLocalPasswords,proto3" json:"end_local_passwords,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Makes an existing provider admit guests. A new one does unless no_guests is set. Requires format 6.
+	AdmitGuests   bool `protobuf:"varint,4,opt,name=admit_guests,json=admitGuests,proto3" json:"admit_guests,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutSourceRequest) Reset() {
@@ -461,6 +464,13 @@ func (x *PutSourceRequest) GetSecret() string {
 func (x *PutSourceRequest) GetEndLocalPasswords() bool {
 	if x != nil {
 		return x.EndLocalPasswords
+	}
+	return false
+}
+
+func (x *PutSourceRequest) GetAdmitGuests() bool {
+	if x != nil {
+		return x.AdmitGuests
 	}
 	return false
 }
@@ -1002,7 +1012,9 @@ type SourceLink struct {
 	// "waiting" if the next account with the principal's name takes it over.
 	LinkedBy string `protobuf:"bytes,2,opt,name=linked_by,json=linkedBy,proto3" json:"linked_by,omitempty"`
 	// The identifiers of the account.
-	Accounts      []string `protobuf:"bytes,3,rep,name=accounts,proto3" json:"accounts,omitempty"`
+	Accounts []string `protobuf:"bytes,3,rep,name=accounts,proto3" json:"accounts,omitempty"`
+	// LDAP: the projects and roles that the principal lost by leaving a group.
+	Withdrawn     []string `protobuf:"bytes,4,rep,name=withdrawn,proto3" json:"withdrawn,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1054,6 +1066,13 @@ func (x *SourceLink) GetLinkedBy() string {
 func (x *SourceLink) GetAccounts() []string {
 	if x != nil {
 		return x.Accounts
+	}
+	return nil
+}
+
+func (x *SourceLink) GetWithdrawn() []string {
+	if x != nil {
+		return x.Withdrawn
 	}
 	return nil
 }
@@ -1425,7 +1444,10 @@ type SyncSourceRequest struct {
 	// Report the changes without making them.
 	DryRun bool `protobuf:"varint,2,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	// Also apply the losses of access that a sync holds back as suspicious.
-	Force         bool `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`
+	Force bool `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`
+	// Up to 1000 projects, roles or users, each with everything below it. The directory adopts their
+	// memberships and roles that a group maps to, so users outside the group lose them. Requires format 6.
+	Adopt         []string `protobuf:"bytes,4,rep,name=adopt,proto3" json:"adopt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1481,6 +1503,13 @@ func (x *SyncSourceRequest) GetForce() bool {
 	return false
 }
 
+func (x *SyncSourceRequest) GetAdopt() []string {
+	if x != nil {
+		return x.Adopt
+	}
+	return nil
+}
+
 type SyncSourceResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What the directory has.
@@ -1507,7 +1536,10 @@ type SyncSourceResponse struct {
 	ChangeCount uint32          `protobuf:"varint,14,opt,name=change_count,json=changeCount,proto3" json:"change_count,omitempty"`
 	// Set if a user keeps access that the directory has withdrawn. The sync then counts as failed,
 	// although its other changes are made.
-	Failure       string `protobuf:"bytes,15,opt,name=failure,proto3" json:"failure,omitempty"`
+	Failure string `protobuf:"bytes,15,opt,name=failure,proto3" json:"failure,omitempty"`
+	// The first 1000 memberships and roles that users keep outside the mapped group, and how many there are.
+	Kept          []*SourceGrant `protobuf:"bytes,16,rep,name=kept,proto3" json:"kept,omitempty"`
+	KeptCount     uint32         `protobuf:"varint,17,opt,name=kept_count,json=keptCount,proto3" json:"kept_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1647,6 +1679,74 @@ func (x *SyncSourceResponse) GetFailure() string {
 	return ""
 }
 
+func (x *SyncSourceResponse) GetKept() []*SourceGrant {
+	if x != nil {
+		return x.Kept
+	}
+	return nil
+}
+
+func (x *SyncSourceResponse) GetKeptCount() uint32 {
+	if x != nil {
+		return x.KeptCount
+	}
+	return 0
+}
+
+// SourceGrant is a user's membership or role.
+type SourceGrant struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
+	// The project or role.
+	Target        string `protobuf:"bytes,2,opt,name=target,proto3" json:"target,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SourceGrant) Reset() {
+	*x = SourceGrant{}
+	mi := &file_acquired_v1_source_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SourceGrant) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SourceGrant) ProtoMessage() {}
+
+func (x *SourceGrant) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_source_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SourceGrant.ProtoReflect.Descriptor instead.
+func (*SourceGrant) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_source_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *SourceGrant) GetPrincipal() string {
+	if x != nil {
+		return x.Principal
+	}
+	return ""
+}
+
+func (x *SourceGrant) GetTarget() string {
+	if x != nil {
+		return x.Target
+	}
+	return ""
+}
+
 // SourceChange is what a sync does to one user.
 type SourceChange struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -1659,7 +1759,7 @@ type SourceChange struct {
 
 func (x *SourceChange) Reset() {
 	*x = SourceChange{}
-	mi := &file_acquired_v1_source_proto_msgTypes[21]
+	mi := &file_acquired_v1_source_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1671,7 +1771,7 @@ func (x *SourceChange) String() string {
 func (*SourceChange) ProtoMessage() {}
 
 func (x *SourceChange) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_source_proto_msgTypes[21]
+	mi := &file_acquired_v1_source_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1684,7 +1784,7 @@ func (x *SourceChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceChange.ProtoReflect.Descriptor instead.
 func (*SourceChange) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_source_proto_rawDescGZIP(), []int{21}
+	return file_acquired_v1_source_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SourceChange) GetPrincipal() string {
@@ -1714,7 +1814,7 @@ type TrySourceRequest struct {
 
 func (x *TrySourceRequest) Reset() {
 	*x = TrySourceRequest{}
-	mi := &file_acquired_v1_source_proto_msgTypes[22]
+	mi := &file_acquired_v1_source_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1726,7 +1826,7 @@ func (x *TrySourceRequest) String() string {
 func (*TrySourceRequest) ProtoMessage() {}
 
 func (x *TrySourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_source_proto_msgTypes[22]
+	mi := &file_acquired_v1_source_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1739,7 +1839,7 @@ func (x *TrySourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrySourceRequest.ProtoReflect.Descriptor instead.
 func (*TrySourceRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_source_proto_rawDescGZIP(), []int{22}
+	return file_acquired_v1_source_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *TrySourceRequest) GetName() string {
@@ -1772,7 +1872,7 @@ type TrySourceResponse struct {
 
 func (x *TrySourceResponse) Reset() {
 	*x = TrySourceResponse{}
-	mi := &file_acquired_v1_source_proto_msgTypes[23]
+	mi := &file_acquired_v1_source_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1784,7 +1884,7 @@ func (x *TrySourceResponse) String() string {
 func (*TrySourceResponse) ProtoMessage() {}
 
 func (x *TrySourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_source_proto_msgTypes[23]
+	mi := &file_acquired_v1_source_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1797,7 +1897,7 @@ func (x *TrySourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrySourceResponse.ProtoReflect.Descriptor instead.
 func (*TrySourceResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_source_proto_rawDescGZIP(), []int{23}
+	return file_acquired_v1_source_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *TrySourceResponse) GetChecks() []*SourceCheck {
@@ -1820,7 +1920,7 @@ type SourceCheck struct {
 
 func (x *SourceCheck) Reset() {
 	*x = SourceCheck{}
-	mi := &file_acquired_v1_source_proto_msgTypes[24]
+	mi := &file_acquired_v1_source_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1832,7 +1932,7 @@ func (x *SourceCheck) String() string {
 func (*SourceCheck) ProtoMessage() {}
 
 func (x *SourceCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_source_proto_msgTypes[24]
+	mi := &file_acquired_v1_source_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1845,7 +1945,7 @@ func (x *SourceCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceCheck.ProtoReflect.Descriptor instead.
 func (*SourceCheck) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_source_proto_rawDescGZIP(), []int{24}
+	return file_acquired_v1_source_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SourceCheck) GetStep() string {
@@ -1916,11 +2016,12 @@ const file_acquired_v1_source_proto_rawDesc = "" +
 	"\x0frequired_claims\x18R \x03(\tB\x04\x80\xa6&\x01R\x0erequiredClaims\x12-\n" +
 	"\x0flocal_passwords\x18S \x01(\bB\x04\x80\xa6&\x01R\x0elocalPasswords\x126\n" +
 	"\x14key_lifetime_seconds\x18T \x01(\rB\x04\x80\xa6&\x01R\x12keyLifetimeSeconds\x12!\n" +
-	"\tno_guests\x18U \x01(\bB\x04\x80\xa6&\x01R\bnoGuests\"\x92\x01\n" +
+	"\tno_guests\x18U \x01(\bB\x04\x80\xa6&\x01R\bnoGuests\"\xb5\x01\n" +
 	"\x10PutSourceRequest\x121\n" +
 	"\x06source\x18\x01 \x01(\v2\x19.acquired.v1.SourceConfigR\x06source\x12\x1b\n" +
 	"\x06secret\x18\x02 \x01(\tB\x03\x80\x01\x01R\x06secret\x12.\n" +
-	"\x13end_local_passwords\x18\x03 \x01(\bR\x11endLocalPasswords\"\x83\x01\n" +
+	"\x13end_local_passwords\x18\x03 \x01(\bR\x11endLocalPasswords\x12!\n" +
+	"\fadmit_guests\x18\x04 \x01(\bR\vadmitGuests\"\x83\x01\n" +
 	"\x11PutSourceResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12 \n" +
 	"\bregister\x18\x02 \x01(\tB\x04\x80\xa6&\x01R\bregister\x126\n" +
@@ -1950,12 +2051,13 @@ const file_acquired_v1_source_proto_rawDesc = "" +
 	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"\\\n" +
 	"\x13SourceLinksResponse\x12-\n" +
 	"\x05links\x18\x01 \x03(\v2\x17.acquired.v1.SourceLinkR\x05links\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"c\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x87\x01\n" +
 	"\n" +
 	"SourceLink\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1b\n" +
 	"\tlinked_by\x18\x02 \x01(\tR\blinkedBy\x12\x1a\n" +
-	"\baccounts\x18\x03 \x03(\tR\baccounts\"h\n" +
+	"\baccounts\x18\x03 \x03(\tR\baccounts\x12\"\n" +
+	"\twithdrawn\x18\x04 \x03(\tB\x04\x80\xa6&\x01R\twithdrawn\"h\n" +
 	"\x16MoveSourceLinksRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
@@ -1978,11 +2080,12 @@ const file_acquired_v1_source_proto_rawDesc = "" +
 	"\rproblem_count\x18\x06 \x01(\rR\fproblemCount\"C\n" +
 	"\rSourceProblem\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage\"V\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\"l\n" +
 	"\x11SyncSourceRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\adry_run\x18\x02 \x01(\bR\x06dryRun\x12\x14\n" +
-	"\x05force\x18\x03 \x01(\bR\x05force\"\xf6\x03\n" +
+	"\x05force\x18\x03 \x01(\bR\x05force\x12\x14\n" +
+	"\x05adopt\x18\x04 \x03(\tR\x05adopt\"\xcf\x04\n" +
 	"\x12SyncSourceResponse\x12\x14\n" +
 	"\x05users\x18\x01 \x01(\rR\x05users\x12\x16\n" +
 	"\x06groups\x18\x02 \x01(\rR\x06groups\x12\x18\n" +
@@ -2000,7 +2103,13 @@ const file_acquired_v1_source_proto_rawDesc = "" +
 	"\rproblem_count\x18\f \x01(\rR\fproblemCount\x123\n" +
 	"\achanges\x18\r \x03(\v2\x19.acquired.v1.SourceChangeR\achanges\x12!\n" +
 	"\fchange_count\x18\x0e \x01(\rR\vchangeCount\x12\x1e\n" +
-	"\afailure\x18\x0f \x01(\tB\x04\x80\xa6&\x01R\afailure\"F\n" +
+	"\afailure\x18\x0f \x01(\tB\x04\x80\xa6&\x01R\afailure\x122\n" +
+	"\x04kept\x18\x10 \x03(\v2\x18.acquired.v1.SourceGrantB\x04\x80\xa6&\x01R\x04kept\x12#\n" +
+	"\n" +
+	"kept_count\x18\x11 \x01(\rB\x04\x80\xa6&\x01R\tkeptCount\"C\n" +
+	"\vSourceGrant\x12\x1c\n" +
+	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x16\n" +
+	"\x06target\x18\x02 \x01(\tR\x06target\"F\n" +
 	"\fSourceChange\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x18\n" +
 	"\aactions\x18\x02 \x01(\tR\aactions\"[\n" +
@@ -2037,7 +2146,7 @@ func file_acquired_v1_source_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_source_proto_rawDescData
 }
 
-var file_acquired_v1_source_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_acquired_v1_source_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_acquired_v1_source_proto_goTypes = []any{
 	(*SourceConfig)(nil),            // 0: acquired.v1.SourceConfig
 	(*PutSourceRequest)(nil),        // 1: acquired.v1.PutSourceRequest
@@ -2060,10 +2169,11 @@ var file_acquired_v1_source_proto_goTypes = []any{
 	(*SourceProblem)(nil),           // 18: acquired.v1.SourceProblem
 	(*SyncSourceRequest)(nil),       // 19: acquired.v1.SyncSourceRequest
 	(*SyncSourceResponse)(nil),      // 20: acquired.v1.SyncSourceResponse
-	(*SourceChange)(nil),            // 21: acquired.v1.SourceChange
-	(*TrySourceRequest)(nil),        // 22: acquired.v1.TrySourceRequest
-	(*TrySourceResponse)(nil),       // 23: acquired.v1.TrySourceResponse
-	(*SourceCheck)(nil),             // 24: acquired.v1.SourceCheck
+	(*SourceGrant)(nil),             // 21: acquired.v1.SourceGrant
+	(*SourceChange)(nil),            // 22: acquired.v1.SourceChange
+	(*TrySourceRequest)(nil),        // 23: acquired.v1.TrySourceRequest
+	(*TrySourceResponse)(nil),       // 24: acquired.v1.TrySourceResponse
+	(*SourceCheck)(nil),             // 25: acquired.v1.SourceCheck
 }
 var file_acquired_v1_source_proto_depIdxs = []int32{
 	0,  // 0: acquired.v1.PutSourceRequest.source:type_name -> acquired.v1.SourceConfig
@@ -2074,31 +2184,32 @@ var file_acquired_v1_source_proto_depIdxs = []int32{
 	0,  // 5: acquired.v1.SourceStatus.source:type_name -> acquired.v1.SourceConfig
 	18, // 6: acquired.v1.SourceStatus.problems:type_name -> acquired.v1.SourceProblem
 	18, // 7: acquired.v1.SyncSourceResponse.problems:type_name -> acquired.v1.SourceProblem
-	21, // 8: acquired.v1.SyncSourceResponse.changes:type_name -> acquired.v1.SourceChange
-	24, // 9: acquired.v1.TrySourceResponse.checks:type_name -> acquired.v1.SourceCheck
-	1,  // 10: acquired.v1.Source.Put:input_type -> acquired.v1.PutSourceRequest
-	3,  // 11: acquired.v1.Source.Remove:input_type -> acquired.v1.RemoveSourceRequest
-	15, // 12: acquired.v1.Source.List:input_type -> acquired.v1.SourcesRequest
-	19, // 13: acquired.v1.Source.Sync:input_type -> acquired.v1.SyncSourceRequest
-	22, // 14: acquired.v1.Source.Try:input_type -> acquired.v1.TrySourceRequest
-	5,  // 15: acquired.v1.Source.Unlink:input_type -> acquired.v1.UnlinkSourceRequest
-	7,  // 16: acquired.v1.Source.Link:input_type -> acquired.v1.LinkSourceRequest
-	10, // 17: acquired.v1.Source.Links:input_type -> acquired.v1.SourceLinksRequest
-	13, // 18: acquired.v1.Source.MoveLinks:input_type -> acquired.v1.MoveSourceLinksRequest
-	2,  // 19: acquired.v1.Source.Put:output_type -> acquired.v1.PutSourceResponse
-	4,  // 20: acquired.v1.Source.Remove:output_type -> acquired.v1.RemoveSourceResponse
-	16, // 21: acquired.v1.Source.List:output_type -> acquired.v1.SourcesResponse
-	20, // 22: acquired.v1.Source.Sync:output_type -> acquired.v1.SyncSourceResponse
-	23, // 23: acquired.v1.Source.Try:output_type -> acquired.v1.TrySourceResponse
-	6,  // 24: acquired.v1.Source.Unlink:output_type -> acquired.v1.UnlinkSourceResponse
-	9,  // 25: acquired.v1.Source.Link:output_type -> acquired.v1.LinkSourceResponse
-	11, // 26: acquired.v1.Source.Links:output_type -> acquired.v1.SourceLinksResponse
-	14, // 27: acquired.v1.Source.MoveLinks:output_type -> acquired.v1.MoveSourceLinksResponse
-	19, // [19:28] is the sub-list for method output_type
-	10, // [10:19] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	22, // 8: acquired.v1.SyncSourceResponse.changes:type_name -> acquired.v1.SourceChange
+	21, // 9: acquired.v1.SyncSourceResponse.kept:type_name -> acquired.v1.SourceGrant
+	25, // 10: acquired.v1.TrySourceResponse.checks:type_name -> acquired.v1.SourceCheck
+	1,  // 11: acquired.v1.Source.Put:input_type -> acquired.v1.PutSourceRequest
+	3,  // 12: acquired.v1.Source.Remove:input_type -> acquired.v1.RemoveSourceRequest
+	15, // 13: acquired.v1.Source.List:input_type -> acquired.v1.SourcesRequest
+	19, // 14: acquired.v1.Source.Sync:input_type -> acquired.v1.SyncSourceRequest
+	23, // 15: acquired.v1.Source.Try:input_type -> acquired.v1.TrySourceRequest
+	5,  // 16: acquired.v1.Source.Unlink:input_type -> acquired.v1.UnlinkSourceRequest
+	7,  // 17: acquired.v1.Source.Link:input_type -> acquired.v1.LinkSourceRequest
+	10, // 18: acquired.v1.Source.Links:input_type -> acquired.v1.SourceLinksRequest
+	13, // 19: acquired.v1.Source.MoveLinks:input_type -> acquired.v1.MoveSourceLinksRequest
+	2,  // 20: acquired.v1.Source.Put:output_type -> acquired.v1.PutSourceResponse
+	4,  // 21: acquired.v1.Source.Remove:output_type -> acquired.v1.RemoveSourceResponse
+	16, // 22: acquired.v1.Source.List:output_type -> acquired.v1.SourcesResponse
+	20, // 23: acquired.v1.Source.Sync:output_type -> acquired.v1.SyncSourceResponse
+	24, // 24: acquired.v1.Source.Try:output_type -> acquired.v1.TrySourceResponse
+	6,  // 25: acquired.v1.Source.Unlink:output_type -> acquired.v1.UnlinkSourceResponse
+	9,  // 26: acquired.v1.Source.Link:output_type -> acquired.v1.LinkSourceResponse
+	11, // 27: acquired.v1.Source.Links:output_type -> acquired.v1.SourceLinksResponse
+	14, // 28: acquired.v1.Source.MoveLinks:output_type -> acquired.v1.MoveSourceLinksResponse
+	20, // [20:29] is the sub-list for method output_type
+	11, // [11:20] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_source_proto_init() }
@@ -2113,7 +2224,7 @@ func file_acquired_v1_source_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_source_proto_rawDesc), len(file_acquired_v1_source_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   25,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -30,6 +30,7 @@ type RecordSourceRequest struct {
 	Source            *v1.SourceConfig       `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
 	SealedSecret      []byte                 `protobuf:"bytes,2,opt,name=sealed_secret,json=sealedSecret,proto3" json:"sealed_secret,omitempty"`
 	EndLocalPasswords bool                   `protobuf:"varint,3,opt,name=end_local_passwords,json=endLocalPasswords,proto3" json:"end_local_passwords,omitempty"`
+	AdmitGuests       bool                   `protobuf:"varint,4,opt,name=admit_guests,json=admitGuests,proto3" json:"admit_guests,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -85,6 +86,13 @@ func (x *RecordSourceRequest) GetEndLocalPasswords() bool {
 	return false
 }
 
+func (x *RecordSourceRequest) GetAdmitGuests() bool {
+	if x != nil {
+		return x.AdmitGuests
+	}
+	return false
+}
+
 // SourceUser is the state that a source wants for one of its accounts.
 type SourceUser struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -117,7 +125,10 @@ type SourceUser struct {
 	// The name of the account on Unix systems. Empty changes nothing.
 	UnixName string `protobuf:"bytes,61,opt,name=unix_name,json=unixName,proto3" json:"unix_name,omitempty"`
 	// The projects and roles that providers gave, and that an exclusive directory withdraws.
-	Withdrawn     []string `protobuf:"bytes,62,rep,name=withdrawn,proto3" json:"withdrawn,omitempty"`
+	Withdrawn []string `protobuf:"bytes,62,rep,name=withdrawn,proto3" json:"withdrawn,omitempty"`
+	// The projects and roles that an administrator hands to the directory, and that administrator.
+	Adopted       []string `protobuf:"bytes,63,rep,name=adopted,proto3" json:"adopted,omitempty"`
+	HandedOverBy  string   `protobuf:"bytes,64,opt,name=handed_over_by,json=handedOverBy,proto3" json:"handed_over_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -276,6 +287,20 @@ func (x *SourceUser) GetWithdrawn() []string {
 		return x.Withdrawn
 	}
 	return nil
+}
+
+func (x *SourceUser) GetAdopted() []string {
+	if x != nil {
+		return x.Adopted
+	}
+	return nil
+}
+
+func (x *SourceUser) GetHandedOverBy() string {
+	if x != nil {
+		return x.HandedOverBy
+	}
+	return ""
 }
 
 // SourceIdentifier is one of the identifiers of an account.
@@ -805,11 +830,12 @@ var File_acquired_state_v1_source_proto protoreflect.FileDescriptor
 
 const file_acquired_state_v1_source_proto_rawDesc = "" +
 	"\n" +
-	"\x1eacquired/state/v1/source.proto\x12\x11acquired.state.v1\x1a\x18acquired/v1/source.proto\"\x9d\x01\n" +
+	"\x1eacquired/state/v1/source.proto\x12\x11acquired.state.v1\x1a\x18acquired/v1/source.proto\"\xc0\x01\n" +
 	"\x13RecordSourceRequest\x121\n" +
 	"\x06source\x18\x01 \x01(\v2\x19.acquired.v1.SourceConfigR\x06source\x12#\n" +
 	"\rsealed_secret\x18\x02 \x01(\fR\fsealedSecret\x12.\n" +
-	"\x13end_local_passwords\x18\x03 \x01(\bR\x11endLocalPasswords\"\xd2\x04\n" +
+	"\x13end_local_passwords\x18\x03 \x01(\bR\x11endLocalPasswords\x12!\n" +
+	"\fadmit_guests\x18\x04 \x01(\bR\vadmitGuests\"\x92\x05\n" +
 	"\n" +
 	"SourceUser\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
@@ -831,7 +857,9 @@ const file_acquired_state_v1_source_proto_rawDesc = "" +
 	" \x01(\bR\x0funverifiedEmail\x12\x18\n" +
 	"\aexpired\x18< \x01(\bR\aexpired\x12\x1b\n" +
 	"\tunix_name\x18= \x01(\tR\bunixName\x12\x1c\n" +
-	"\twithdrawn\x18> \x03(\tR\twithdrawn\"F\n" +
+	"\twithdrawn\x18> \x03(\tR\twithdrawn\x12\x18\n" +
+	"\aadopted\x18? \x03(\tR\aadopted\x12$\n" +
+	"\x0ehanded_over_by\x18@ \x01(\tR\fhandedOverBy\"F\n" +
 	"\x10SourceIdentifier\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\"\n" +
 	"\freassignable\x18\x02 \x01(\bR\freassignable\"\xcd\x01\n" +
