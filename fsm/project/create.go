@@ -96,6 +96,9 @@ func create(tx *command.Tx, req *pb.CreateProjectRequest) (*pb.CreateProjectResp
 	if err := setValues(tx, p, req.Fields); err != nil {
 		return nil, err
 	}
+	if req.Imported {
+		markImported(tx, p, people)
+	}
 	if !req.Quiet {
 		of.welcome(tx, people, end)
 	}
@@ -195,7 +198,11 @@ func nodesOf(p path.Path) []path.Path {
 }
 
 func noteCreate(req *pb.CreateProjectRequest) *command.Note {
-	return note("create project "+req.Path+", manager "+req.Manager+describeValues(req.Fields), append([]string{req.Path, req.Manager}, req.Members...)...)
+	what := "create project " + req.Path + ", manager " + req.Manager
+	if req.Imported {
+		what += " (imported)"
+	}
+	return note(what+describeValues(req.Fields), append([]string{req.Path, req.Manager}, req.Members...)...)
 }
 
 // note says what a command asks for, and whom and what that is about.

@@ -54,6 +54,9 @@ func addMember(tx *command.Tx, req *pb.AddMemberRequest) (*pb.AddMemberResponse,
 		return nil, err
 	}
 	projects.Put(tx.Tx, of)
+	if req.Imported {
+		markImported(tx, p, one)
+	}
 	if !req.Quiet {
 		of.welcome(tx, one, end)
 	}
@@ -150,6 +153,9 @@ func noteAddMember(req *pb.AddMemberRequest) *command.Note {
 	what := "add " + req.Principal + " to " + req.Project
 	if req.EndUnixNanos != 0 {
 		what += " until " + formatEnd(req.EndUnixNanos)
+	}
+	if req.Imported {
+		what += " (imported)"
 	}
 	return note(what, req.Project, req.Principal)
 }

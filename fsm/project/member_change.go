@@ -67,7 +67,8 @@ func changeMember(tx *command.Tx, req *pb.ChangeMemberRequest) (*pb.ChangeMember
 			return nil, fault.Conflict.New("a deputy cannot extend their own membership: ask the manager").With("field", "end")
 		}
 		m.end = *req.EndUnixNanos
-		if source := tx.GrantedBy(principal, p); source != "" && m.end != 0 {
+		hasImportedEnd := m.imported && before.end != 0 // a newer export can move it
+		if source := tx.GrantedBy(principal, p); source != "" && m.end != 0 && !hasImportedEnd {
 			return nil, fault.Conflict.New("%s is a member through a group of the identity source %s, which would undo an end date: remove them from the group instead",
 				principal, source).With("field", "end")
 		}

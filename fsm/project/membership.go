@@ -27,6 +27,8 @@ type membership struct {
 	inviter tree.Ref
 	// through is set if the member granted this membership, as a leader of that project above.
 	through path.Path
+	// imported is set if the membership was copied from another system.
+	imported bool
 }
 
 func (m *membership) fields(f kv.Fields) kv.Fields {
@@ -34,10 +36,14 @@ func (m *membership) fields(f kv.Fields) kv.Fields {
 	if f.End(!m.hasOrigin()) {
 		return f
 	}
-	return f.With(m.inviter.Fields).Path(&m.through)
+	f = f.With(m.inviter.Fields).Path(&m.through)
+	if f.End(!m.imported) {
+		return f
+	}
+	return f.Bool(&m.imported)
 }
 
-func (m *membership) hasOrigin() bool { return m.inviter.Path != "" || m.through != "" }
+func (m *membership) hasOrigin() bool { return m.inviter.Path != "" || m.through != "" || m.imported }
 
 // membershipKey does not change when the member is renamed.
 type membershipKey struct {

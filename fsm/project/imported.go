@@ -1,0 +1,21 @@
+package project
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+)
+
+// markImported records that new memberships were copied from another system.
+func markImported(tx *command.Tx, p path.Path, members []path.Path) {
+	for _, principal := range members {
+		m := membershipOf(tx, principal, p)
+		m.imported = true
+		m.store(tx)
+	}
+}
+
+// IsImportedMember reports whether a membership came from an import, so that an identity source may adopt it.
+func IsImportedMember(r kv.Reader, principal, p path.Path) bool {
+	return membershipOf(r, principal, p).imported
+}
