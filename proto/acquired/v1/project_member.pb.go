@@ -317,8 +317,10 @@ type ChangeMemberResponse struct {
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// The caller's own end date, if a membership got it because the request gave none.
 	LimitedToUnixNanos int64 `protobuf:"varint,2,opt,name=limited_to_unix_nanos,json=limitedToUnixNanos,proto3" json:"limited_to_unix_nanos,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// What ended for a deputy who became an ordinary member, if anything.
+	Effects       *MembershipEffects `protobuf:"bytes,3,opt,name=effects,proto3" json:"effects,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ChangeMemberResponse) Reset() {
@@ -365,6 +367,105 @@ func (x *ChangeMemberResponse) GetLimitedToUnixNanos() int64 {
 	return 0
 }
 
+func (x *ChangeMemberResponse) GetEffects() *MembershipEffects {
+	if x != nil {
+		return x.Effects
+	}
+	return nil
+}
+
+// MembershipEffects lists what ended because somebody left a project or stopped leading it. It is set from format 6,
+// and leaves out the subprojects that are hidden from the caller.
+type MembershipEffects struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The subprojects in which the person had given themselves a membership, which has ended.
+	LeftSubprojects []string `protobuf:"bytes,1,rep,name=left_subprojects,json=leftSubprojects,proto3" json:"left_subprojects,omitempty"`
+	// Those of them that the person managed, and that a manager above has taken over.
+	HandedOver []string `protobuf:"bytes,2,rep,name=handed_over,json=handedOver,proto3" json:"handed_over,omitempty"`
+	// The subprojects of which the person is still a member.
+	KeptSubprojects []string `protobuf:"bytes,3,rep,name=kept_subprojects,json=keptSubprojects,proto3" json:"kept_subprojects,omitempty"`
+	// How many waiting jobs are being cancelled. An array counts as one.
+	CancelledJobs uint32 `protobuf:"varint,4,opt,name=cancelled_jobs,json=cancelledJobs,proto3" json:"cancelled_jobs,omitempty"`
+	// The person has too many jobs to count at once, so more may be cancelled.
+	MoreJobs bool `protobuf:"varint,5,opt,name=more_jobs,json=moreJobs,proto3" json:"more_jobs,omitempty"`
+	// The ids of the person's requests that were revoked.
+	RevokedRequests []string `protobuf:"bytes,6,rep,name=revoked_requests,json=revokedRequests,proto3" json:"revoked_requests,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *MembershipEffects) Reset() {
+	*x = MembershipEffects{}
+	mi := &file_acquired_v1_project_member_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MembershipEffects) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MembershipEffects) ProtoMessage() {}
+
+func (x *MembershipEffects) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_project_member_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MembershipEffects.ProtoReflect.Descriptor instead.
+func (*MembershipEffects) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *MembershipEffects) GetLeftSubprojects() []string {
+	if x != nil {
+		return x.LeftSubprojects
+	}
+	return nil
+}
+
+func (x *MembershipEffects) GetHandedOver() []string {
+	if x != nil {
+		return x.HandedOver
+	}
+	return nil
+}
+
+func (x *MembershipEffects) GetKeptSubprojects() []string {
+	if x != nil {
+		return x.KeptSubprojects
+	}
+	return nil
+}
+
+func (x *MembershipEffects) GetCancelledJobs() uint32 {
+	if x != nil {
+		return x.CancelledJobs
+	}
+	return 0
+}
+
+func (x *MembershipEffects) GetMoreJobs() bool {
+	if x != nil {
+		return x.MoreJobs
+	}
+	return false
+}
+
+func (x *MembershipEffects) GetRevokedRequests() []string {
+	if x != nil {
+		return x.RevokedRequests
+	}
+	return nil
+}
+
 type InvitationsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Project       string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
@@ -374,7 +475,7 @@ type InvitationsRequest struct {
 
 func (x *InvitationsRequest) Reset() {
 	*x = InvitationsRequest{}
-	mi := &file_acquired_v1_project_member_proto_msgTypes[5]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -386,7 +487,7 @@ func (x *InvitationsRequest) String() string {
 func (*InvitationsRequest) ProtoMessage() {}
 
 func (x *InvitationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_project_member_proto_msgTypes[5]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -399,7 +500,7 @@ func (x *InvitationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InvitationsRequest.ProtoReflect.Descriptor instead.
 func (*InvitationsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{5}
+	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *InvitationsRequest) GetProject() string {
@@ -419,7 +520,7 @@ type InvitationsResponse struct {
 
 func (x *InvitationsResponse) Reset() {
 	*x = InvitationsResponse{}
-	mi := &file_acquired_v1_project_member_proto_msgTypes[6]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -431,7 +532,7 @@ func (x *InvitationsResponse) String() string {
 func (*InvitationsResponse) ProtoMessage() {}
 
 func (x *InvitationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_project_member_proto_msgTypes[6]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -444,7 +545,7 @@ func (x *InvitationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InvitationsResponse.ProtoReflect.Descriptor instead.
 func (*InvitationsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{6}
+	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *InvitationsResponse) GetInvitations() []*Invitation {
@@ -474,7 +575,7 @@ type Invitation struct {
 
 func (x *Invitation) Reset() {
 	*x = Invitation{}
-	mi := &file_acquired_v1_project_member_proto_msgTypes[7]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -486,7 +587,7 @@ func (x *Invitation) String() string {
 func (*Invitation) ProtoMessage() {}
 
 func (x *Invitation) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_project_member_proto_msgTypes[7]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -499,7 +600,7 @@ func (x *Invitation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invitation.ProtoReflect.Descriptor instead.
 func (*Invitation) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{7}
+	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Invitation) GetProject() string {
@@ -568,7 +669,7 @@ type RevokeInvitationRequest struct {
 
 func (x *RevokeInvitationRequest) Reset() {
 	*x = RevokeInvitationRequest{}
-	mi := &file_acquired_v1_project_member_proto_msgTypes[8]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -580,7 +681,7 @@ func (x *RevokeInvitationRequest) String() string {
 func (*RevokeInvitationRequest) ProtoMessage() {}
 
 func (x *RevokeInvitationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_project_member_proto_msgTypes[8]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -593,7 +694,7 @@ func (x *RevokeInvitationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeInvitationRequest.ProtoReflect.Descriptor instead.
 func (*RevokeInvitationRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{8}
+	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RevokeInvitationRequest) GetProject() string {
@@ -619,7 +720,7 @@ type RevokeInvitationResponse struct {
 
 func (x *RevokeInvitationResponse) Reset() {
 	*x = RevokeInvitationResponse{}
-	mi := &file_acquired_v1_project_member_proto_msgTypes[9]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -631,7 +732,7 @@ func (x *RevokeInvitationResponse) String() string {
 func (*RevokeInvitationResponse) ProtoMessage() {}
 
 func (x *RevokeInvitationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_project_member_proto_msgTypes[9]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -644,7 +745,7 @@ func (x *RevokeInvitationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeInvitationResponse.ProtoReflect.Descriptor instead.
 func (*RevokeInvitationResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{9}
+	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RevokeInvitationResponse) GetIndex() uint64 {
@@ -664,7 +765,7 @@ type InvitationLinkRequest struct {
 
 func (x *InvitationLinkRequest) Reset() {
 	*x = InvitationLinkRequest{}
-	mi := &file_acquired_v1_project_member_proto_msgTypes[10]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -676,7 +777,7 @@ func (x *InvitationLinkRequest) String() string {
 func (*InvitationLinkRequest) ProtoMessage() {}
 
 func (x *InvitationLinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_project_member_proto_msgTypes[10]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -689,7 +790,7 @@ func (x *InvitationLinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InvitationLinkRequest.ProtoReflect.Descriptor instead.
 func (*InvitationLinkRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{10}
+	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *InvitationLinkRequest) GetProject() string {
@@ -717,7 +818,7 @@ type InvitationLinkResponse struct {
 
 func (x *InvitationLinkResponse) Reset() {
 	*x = InvitationLinkResponse{}
-	mi := &file_acquired_v1_project_member_proto_msgTypes[11]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -729,7 +830,7 @@ func (x *InvitationLinkResponse) String() string {
 func (*InvitationLinkResponse) ProtoMessage() {}
 
 func (x *InvitationLinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_project_member_proto_msgTypes[11]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -742,7 +843,7 @@ func (x *InvitationLinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InvitationLinkResponse.ProtoReflect.Descriptor instead.
 func (*InvitationLinkResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{11}
+	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *InvitationLinkResponse) GetUrl() string {
@@ -768,7 +869,7 @@ type ShowInvitationRequest struct {
 
 func (x *ShowInvitationRequest) Reset() {
 	*x = ShowInvitationRequest{}
-	mi := &file_acquired_v1_project_member_proto_msgTypes[12]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -780,7 +881,7 @@ func (x *ShowInvitationRequest) String() string {
 func (*ShowInvitationRequest) ProtoMessage() {}
 
 func (x *ShowInvitationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_project_member_proto_msgTypes[12]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -793,7 +894,7 @@ func (x *ShowInvitationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowInvitationRequest.ProtoReflect.Descriptor instead.
 func (*ShowInvitationRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{12}
+	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ShowInvitationRequest) GetCode() string {
@@ -812,7 +913,7 @@ type AcceptInvitationRequest struct {
 
 func (x *AcceptInvitationRequest) Reset() {
 	*x = AcceptInvitationRequest{}
-	mi := &file_acquired_v1_project_member_proto_msgTypes[13]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -824,7 +925,7 @@ func (x *AcceptInvitationRequest) String() string {
 func (*AcceptInvitationRequest) ProtoMessage() {}
 
 func (x *AcceptInvitationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_project_member_proto_msgTypes[13]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -837,7 +938,7 @@ func (x *AcceptInvitationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptInvitationRequest.ProtoReflect.Descriptor instead.
 func (*AcceptInvitationRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{13}
+	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *AcceptInvitationRequest) GetCode() string {
@@ -857,7 +958,7 @@ type AcceptInvitationResponse struct {
 
 func (x *AcceptInvitationResponse) Reset() {
 	*x = AcceptInvitationResponse{}
-	mi := &file_acquired_v1_project_member_proto_msgTypes[14]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -869,7 +970,7 @@ func (x *AcceptInvitationResponse) String() string {
 func (*AcceptInvitationResponse) ProtoMessage() {}
 
 func (x *AcceptInvitationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_project_member_proto_msgTypes[14]
+	mi := &file_acquired_v1_project_member_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -882,7 +983,7 @@ func (x *AcceptInvitationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptInvitationResponse.ProtoReflect.Descriptor instead.
 func (*AcceptInvitationResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{14}
+	return file_acquired_v1_project_member_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *AcceptInvitationResponse) GetIndex() uint64 {
@@ -927,10 +1028,19 @@ const file_acquired_v1_project_member_proto_rawDesc = "" +
 	"\x0eend_unix_nanos\x18\x03 \x01(\x03H\x00R\fendUnixNanos\x88\x01\x01\x12\x1b\n" +
 	"\x06deputy\x18\x04 \x01(\bH\x01R\x06deputy\x88\x01\x01B\x11\n" +
 	"\x0f_end_unix_nanosB\t\n" +
-	"\a_deputy\"e\n" +
+	"\a_deputy\"\xa5\x01\n" +
 	"\x14ChangeMemberResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x127\n" +
-	"\x15limited_to_unix_nanos\x18\x02 \x01(\x03B\x04\x80\xa6&\x01R\x12limitedToUnixNanos\".\n" +
+	"\x15limited_to_unix_nanos\x18\x02 \x01(\x03B\x04\x80\xa6&\x01R\x12limitedToUnixNanos\x12>\n" +
+	"\aeffects\x18\x03 \x01(\v2\x1e.acquired.v1.MembershipEffectsB\x04\x80\xa6&\x01R\aeffects\"\xf9\x01\n" +
+	"\x11MembershipEffects\x12)\n" +
+	"\x10left_subprojects\x18\x01 \x03(\tR\x0fleftSubprojects\x12\x1f\n" +
+	"\vhanded_over\x18\x02 \x03(\tR\n" +
+	"handedOver\x12)\n" +
+	"\x10kept_subprojects\x18\x03 \x03(\tR\x0fkeptSubprojects\x12%\n" +
+	"\x0ecancelled_jobs\x18\x04 \x01(\rR\rcancelledJobs\x12\x1b\n" +
+	"\tmore_jobs\x18\x05 \x01(\bR\bmoreJobs\x12)\n" +
+	"\x10revoked_requests\x18\x06 \x03(\tR\x0frevokedRequests\".\n" +
 	"\x12InvitationsRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\"P\n" +
 	"\x13InvitationsResponse\x129\n" +
@@ -977,32 +1087,34 @@ func file_acquired_v1_project_member_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_project_member_proto_rawDescData
 }
 
-var file_acquired_v1_project_member_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_acquired_v1_project_member_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_acquired_v1_project_member_proto_goTypes = []any{
 	(*AddMembersRequest)(nil),        // 0: acquired.v1.AddMembersRequest
 	(*NewMember)(nil),                // 1: acquired.v1.NewMember
 	(*AddMembersResponse)(nil),       // 2: acquired.v1.AddMembersResponse
 	(*ChangeMemberRequest)(nil),      // 3: acquired.v1.ChangeMemberRequest
 	(*ChangeMemberResponse)(nil),     // 4: acquired.v1.ChangeMemberResponse
-	(*InvitationsRequest)(nil),       // 5: acquired.v1.InvitationsRequest
-	(*InvitationsResponse)(nil),      // 6: acquired.v1.InvitationsResponse
-	(*Invitation)(nil),               // 7: acquired.v1.Invitation
-	(*RevokeInvitationRequest)(nil),  // 8: acquired.v1.RevokeInvitationRequest
-	(*RevokeInvitationResponse)(nil), // 9: acquired.v1.RevokeInvitationResponse
-	(*InvitationLinkRequest)(nil),    // 10: acquired.v1.InvitationLinkRequest
-	(*InvitationLinkResponse)(nil),   // 11: acquired.v1.InvitationLinkResponse
-	(*ShowInvitationRequest)(nil),    // 12: acquired.v1.ShowInvitationRequest
-	(*AcceptInvitationRequest)(nil),  // 13: acquired.v1.AcceptInvitationRequest
-	(*AcceptInvitationResponse)(nil), // 14: acquired.v1.AcceptInvitationResponse
+	(*MembershipEffects)(nil),        // 5: acquired.v1.MembershipEffects
+	(*InvitationsRequest)(nil),       // 6: acquired.v1.InvitationsRequest
+	(*InvitationsResponse)(nil),      // 7: acquired.v1.InvitationsResponse
+	(*Invitation)(nil),               // 8: acquired.v1.Invitation
+	(*RevokeInvitationRequest)(nil),  // 9: acquired.v1.RevokeInvitationRequest
+	(*RevokeInvitationResponse)(nil), // 10: acquired.v1.RevokeInvitationResponse
+	(*InvitationLinkRequest)(nil),    // 11: acquired.v1.InvitationLinkRequest
+	(*InvitationLinkResponse)(nil),   // 12: acquired.v1.InvitationLinkResponse
+	(*ShowInvitationRequest)(nil),    // 13: acquired.v1.ShowInvitationRequest
+	(*AcceptInvitationRequest)(nil),  // 14: acquired.v1.AcceptInvitationRequest
+	(*AcceptInvitationResponse)(nil), // 15: acquired.v1.AcceptInvitationResponse
 }
 var file_acquired_v1_project_member_proto_depIdxs = []int32{
 	1, // 0: acquired.v1.AddMembersRequest.members:type_name -> acquired.v1.NewMember
-	7, // 1: acquired.v1.InvitationsResponse.invitations:type_name -> acquired.v1.Invitation
-	2, // [2:2] is the sub-list for method output_type
-	2, // [2:2] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	5, // 1: acquired.v1.ChangeMemberResponse.effects:type_name -> acquired.v1.MembershipEffects
+	8, // 2: acquired.v1.InvitationsResponse.invitations:type_name -> acquired.v1.Invitation
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_project_member_proto_init() }
@@ -1018,7 +1130,7 @@ func file_acquired_v1_project_member_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_project_member_proto_rawDesc), len(file_acquired_v1_project_member_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   15,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -637,7 +637,8 @@ type AskedCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// "open", "approved", "denied", "withdrawn", "expired" or "revoked" (the asker was revoked or
-	// removed). A request that is "outdated" (something that it names has changed) or "suspended"
+	// removed, or left or stopped leading its project).
+	// A request that is "outdated" (something that it names has changed) or "suspended"
 	// (the asker is disabled) has not ended, but cannot be approved.
 	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
 	// The principal that made the request.
@@ -682,8 +683,10 @@ type AskedCommand struct {
 	AwaitsAnswer bool `protobuf:"varint,25,opt,name=awaits_answer,json=awaitsAnswer,proto3" json:"awaits_answer,omitempty"`
 	// When the request was decided or withdrawn, or expired.
 	ClosedUnixNanos int64 `protobuf:"varint,30,opt,name=closed_unix_nanos,json=closedUnixNanos,proto3" json:"closed_unix_nanos,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Set in a list for an open request of a project that the caller leads, if the caller cannot decide it.
+	ReadOnly      bool `protobuf:"varint,31,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AskedCommand) Reset() {
@@ -896,6 +899,13 @@ func (x *AskedCommand) GetClosedUnixNanos() int64 {
 		return x.ClosedUnixNanos
 	}
 	return 0
+}
+
+func (x *AskedCommand) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
+	}
+	return false
 }
 
 // RequestedChange is one value, in words, before and after approval.
@@ -1460,7 +1470,7 @@ const file_acquired_v1_request_proto_rawDesc = "" +
 	"\aproject\x18\x05 \x01(\tR\aproject\"a\n" +
 	"\x10RequestsResponse\x125\n" +
 	"\brequests\x18\x01 \x03(\v2\x19.acquired.v1.AskedCommandR\brequests\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xcc\a\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xef\a\n" +
 	"\fAskedCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x14\n" +
@@ -1489,7 +1499,8 @@ const file_acquired_v1_request_proto_rawDesc = "" +
 	"\x17approved_end_unix_nanos\x18\x17 \x01(\x03B\x04\x80\xa6&\x01R\x14approvedEndUnixNanos\x12=\n" +
 	"\bcomments\x18\x18 \x03(\v2\x1b.acquired.v1.RequestCommentB\x04\x80\xa6&\x01R\bcomments\x12)\n" +
 	"\rawaits_answer\x18\x19 \x01(\bB\x04\x80\xa6&\x01R\fawaitsAnswer\x120\n" +
-	"\x11closed_unix_nanos\x18\x1e \x01(\x03B\x04\x80\xa6&\x01R\x0fclosedUnixNanos\"S\n" +
+	"\x11closed_unix_nanos\x18\x1e \x01(\x03B\x04\x80\xa6&\x01R\x0fclosedUnixNanos\x12!\n" +
+	"\tread_only\x18\x1f \x01(\bB\x04\x80\xa6&\x01R\breadOnly\"S\n" +
 	"\x0fRequestedChange\x12\x12\n" +
 	"\x04what\x18\x01 \x01(\tR\x04what\x12\x16\n" +
 	"\x06before\x18\x02 \x01(\tR\x06before\x12\x14\n" +

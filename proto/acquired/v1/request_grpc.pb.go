@@ -36,8 +36,8 @@ const (
 //
 // Request lets a user ask for approval of a command that they may not run, or not alone. The
 // cluster stores the command until someone with the required permissions approves it, and then runs
-// it as the approver. The asker, possible approvers and auditors can see a request. Once it is closed,
-// so can those who manage, administer or audit its project.
+// it as the approver. The asker, possible approvers, auditors, and the manager and deputies of its project
+// can see a request. Once it is closed, so can all who administer or audit its project.
 type RequestClient interface {
 	// Make creates a request. Requires no permission. Reads, calls with secrets and cluster
 	// administration cannot be requested. From format 4, the command is tried first, and refused if
@@ -60,8 +60,8 @@ type RequestClient interface {
 	// Describe returns a request that the caller may see. It is kept for as long as the history of
 	// permissions if an approver answered it or it waited for a week, and otherwise for 90 days.
 	Describe(ctx context.Context, in *DescribeRequestRequest, opts ...grpc.CallOption) (*AskedCommand, error)
-	// Requests lists the requests of the caller and the open ones that the caller could approve,
-	// the oldest first.
+	// Requests lists the requests of the caller and the open ones that the caller could approve or that
+	// are about a project that the caller leads, the oldest first.
 	Requests(ctx context.Context, in *RequestsRequest, opts ...grpc.CallOption) (*RequestsResponse, error)
 }
 
@@ -169,8 +169,8 @@ func (c *requestClient) Requests(ctx context.Context, in *RequestsRequest, opts 
 //
 // Request lets a user ask for approval of a command that they may not run, or not alone. The
 // cluster stores the command until someone with the required permissions approves it, and then runs
-// it as the approver. The asker, possible approvers and auditors can see a request. Once it is closed,
-// so can those who manage, administer or audit its project.
+// it as the approver. The asker, possible approvers, auditors, and the manager and deputies of its project
+// can see a request. Once it is closed, so can all who administer or audit its project.
 type RequestServer interface {
 	// Make creates a request. Requires no permission. Reads, calls with secrets and cluster
 	// administration cannot be requested. From format 4, the command is tried first, and refused if
@@ -193,8 +193,8 @@ type RequestServer interface {
 	// Describe returns a request that the caller may see. It is kept for as long as the history of
 	// permissions if an approver answered it or it waited for a week, and otherwise for 90 days.
 	Describe(context.Context, *DescribeRequestRequest) (*AskedCommand, error)
-	// Requests lists the requests of the caller and the open ones that the caller could approve,
-	// the oldest first.
+	// Requests lists the requests of the caller and the open ones that the caller could approve or that
+	// are about a project that the caller leads, the oldest first.
 	Requests(context.Context, *RequestsRequest) (*RequestsResponse, error)
 	mustEmbedUnimplementedRequestServer()
 }
