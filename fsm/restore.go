@@ -80,8 +80,12 @@ func Restore(backup kv.Engine, cluster kv.Reader, options RestoreOptions) (Resto
 	tx := &command.Tx{Tx: store.Begin(), Index: at.index, Time: at.time, Entropy: options.Entropy, Entry: new(command.Entry)}
 	if format >= 4 {
 		tx.Format, tx.Caller, tx.Command = format, options.By, "cluster.restore"
+		tx.Commands = make(map[string]*command.Definition) // requests that have lapsed decode theirs
 		for _, d := range Domains {
 			tx.Hooks = append(tx.Hooks, d.Hooks)
+			for _, definition := range d.Commands.Commands {
+				tx.Commands[definition.Name] = definition
+			}
 		}
 		system.SetOrigin(tx, origin)
 		raiseCounters(tx, r)
