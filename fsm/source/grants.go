@@ -3,6 +3,7 @@ package source
 import (
 	"slices"
 
+	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
@@ -87,6 +88,7 @@ func (r *reconciler) setGrants() {
 		r.setGrantsFormat3()
 		return
 	}
+	r.adoptHandedOver()
 	var kept []tree.Ref
 	for _, given := range r.link.grants {
 		switch n := given.Find(r.tx); {
@@ -134,7 +136,7 @@ func (r *reconciler) assert(target tree.Ref) bool {
 		}
 	}
 	if r.applied(target.Path) != nil {
-		return len(r.othersListing(target)) > 0
+		return len(r.othersListing(target)) > 0 || r.adoptImported(target.Path)
 	}
 	if !r.grant(target.Path) {
 		return false
@@ -169,6 +171,25 @@ func (r *reconciler) retract(target tree.Ref) bool {
 		r.storeWithdrawals(w)
 	}
 	return true
+}
+
+// listWithdrawn returns the grants that a directory has withdrawn from a link's principal and still maps,
+// as far as the caller may view them.
+func (s *Source) listWithdrawn(v *command.Reading, l link) (targets []string) {
+	if s.Kind != LDAP {
+		return nil
+	}
+	w, _ := withdrawn.Get(v, kv.Uint64Key(l.principal.Born))
+	for _, grant := range w.grants {
+		n := grant.Find(v)
+		if n == nil || !s.mapsTo(n.Path) {
+			continue
+		}
+		if acl.Allow(v, &v.Caller, v.Time, []command.Need{{Operation: command.View, Path: n.Path}}) == nil {
+			targets = append(targets, string(n.Path))
+		}
+	}
+	return targets
 }
 
 func (r *reconciler) withdrawals() withdrawals {

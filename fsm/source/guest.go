@@ -2,13 +2,23 @@ package source
 
 import (
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
-// guestFormat is the first format in which an invitation creates an account.
-const guestFormat = 5
+const (
+	// guestFormat is the first format in which an invitation creates an account.
+	guestFormat = 5
+	// From separateGuestsFormat on, guests have their own directory, and an existing provider starts to
+	// admit them only when it is told to.
+	separateGuestsFormat = 6
+)
 
 // guestPolicy says whether invitations create accounts at a provider. It is stored.
 type guestPolicy uint8
@@ -20,21 +30,122 @@ const (
 	guestsRefused
 )
 
-func guestPolicyOf(tx *command.Tx, c *pb.SourceConfig) guestPolicy {
+func guestPolicyOf(tx *command.Tx, req *statev1.RecordSourceRequest) guestPolicy {
+	c := req.Source
 	switch {
 	case tx.Format < guestFormat || c.Kind == LDAP:
 		return guestsUnset
 	case c.NoGuests:
 		return guestsRefused
+	case tx.Format < separateGuestsFormat || req.AdmitGuests:
+		return guestsAdmitted
+	}
+	if stored, ok := sources.Get(tx, kv.StringKey(c.Name)); ok {
+		return stored.guests
 	}
 	return guestsAdmitted
 }
 
-// createGuest creates the principal of somebody who logs in with an invitation.
+func checkAdmitGuests(req *statev1.RecordSourceRequest) error {
+	switch {
+	case req.AdmitGuests && req.Source.Kind == LDAP:
+		return fault.Invalid.New("--guests does not apply to a source of kind ldap")
+	case req.AdmitGuests && req.Source.NoGuests:
+		return fault.Invalid.New("--guests cannot be combined with --no-guests")
+	}
+	return nil
+}
+
+// guestDirectory is directly below /user, so that guests inherit no role or share from the source's
+// directory, or from one above it.
+func (s *Source) guestDirectory() path.Path { return tree.Users + "/" + path.Path(s.Name) + "-guests" }
+
+// isGuest reports whether a linked principal is a guest. No other is outside the source's directory,
+// and no principal can move to another.
+func (s *Source) isGuest(tx *command.Tx, p path.Path) bool {
+	return tx.Format >= separateGuestsFormat && p.Parent() != s.into.Current(tx)
+}
+
+// hasGuest reports whether a node is a guest who is linked to the source.
+func (s *Source) hasGuest(tx *command.Tx, n *tree.Node) bool {
+	if !s.isGuest(tx, n.Path) {
+		return false
+	}
+	_, linked := s.linkOf(tx, n)
+	return linked
+}
+
+// actForGuest lets the source maintain a guest's account until restore is called. Its workload may have
+// permissions only on the source's directory.
+func actForGuest(tx *command.Tx) (restore func()) {
+	caller := tx.Caller
+	tx.Caller.Operator = true
+	return func() { tx.Caller = caller }
+}
+
+// createGuest creates the principal of somebody who logs in with an invitation. p is the path that
+// one of the source's own users would get.
 func (m *matcher) createGuest(p path.Path) error {
 	of, inviter, err := project.AdmitGuest(m.tx, m.invitation)
 	if err != nil {
 		return err
 	}
-	return m.createAt(p, "create as a guest of "+string(of)+", invited by "+string(inviter))
+	action := "create as a guest of " + string(of) + ", invited by " + string(inviter)
+	if m.tx.Format < separateGuestsFormat {
+		return m.createAt(p, action)
+	}
+	defer actForGuest(m.tx)()
+	if err := m.ensureGuestDirectory(); err != nil {
+		return err
+	}
+	p = m.source.guestDirectory() + "/" + path.Path(p.Base())
+	if namesake := tree.FindUserInAnyCase(m.tx, p); namesake != nil {
+		return m.nameTaken(string(namesake.Path))
+	}
+	return m.createAt(p, action)
+}
+
+func (m *matcher) ensureGuestDirectory() error {
+	directory := m.source.guestDirectory()
+	for other := range sources.All(m.tx) {
+		if other.Name != m.source.Name && other.into.Current(m.tx) == directory {
+			return fault.Denied.New("%s is for guests, but holds the users of another source: ask %s", directory, m.contact("an admin to rename it"))
+		}
+	}
+	if tree.Find(m.tx, directory) != nil {
+		return nil
+	}
+	return change(m.tx, &pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: string(directory), Directory: true}}})
+}
+
+// findUnlinkedGuest returns the guest whom an admin has opened to the next account of this name, or nil.
+func (m *matcher) findUnlinkedGuest() *tree.Node {
+	if m.tx.Format < separateGuestsFormat {
+		return nil
+	}
+	p, err := path.Parse(string(m.source.guestDirectory()) + "/" + m.user.Name)
+	if err != nil {
+		return nil
+	}
+	if n := tree.FindUserInAnyCase(m.tx, p); m.isInvited(n) {
+		return n
+	}
+	return nil
+}
+
+// retireGuest frees the identifiers of a guest who now has an entry in the directory. The guest's principal
+// is disabled, because its keys would outlast that entry.
+func (m *matcher) retireGuest(l link, p path.Path) error {
+	if !identity.Disabled(m.tx, p) {
+		defer actForGuest(m.tx)()
+		if err := perform(m.tx, identity.Disable, &pb.DisableRequest{Principal: string(p)}); err != nil {
+			return err
+		}
+	}
+	old := l.linkKey
+	l.setIdentifiers(nil)
+	l.known.values = nil
+	l.replace(m.tx, old)
+	m.did("disable the former guest account "+string(p), nil)
+	return nil
 }

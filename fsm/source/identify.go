@@ -184,6 +184,10 @@ func (m *matcher) checkKnown(known link, by *statev1.SourceIdentifier) (reassign
 		}
 		return false, m.mismatch("the login matches nobody in the directory now, so its identifier may have been reassigned")
 	}
+	if m.source.linkRules.attribute != "" && m.entry != nil && m.source.isGuest(m.tx, n.Path) {
+		err := m.retireGuest(known, n.Path)
+		return err == nil, err
+	}
 	if m.source.linkRules.attribute != "" && m.entry != nil && m.realm.Directory != nil && !inDirectory {
 		return false, m.duplicate(n)
 	}
@@ -246,6 +250,9 @@ func (m *matcher) admitEntry() (err error) {
 
 // join makes r.link the source's link to an existing principal.
 func (m *matcher) join(n *tree.Node, how origin) error {
+	if m.source.hasGuest(m.tx, n) {
+		defer actForGuest(m.tx)()
+	}
 	if err := acl.Allow(m.tx, &m.tx.Caller, m.tx.Time, []command.Need{{Operation: command.Admin, Path: n.Path}}); err != nil {
 		return err
 	}

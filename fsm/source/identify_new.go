@@ -35,6 +35,10 @@ func (m *matcher) findByAttribute() (*tree.Node, error) {
 			if !matches || n == nil || l.kind == LDAP || m.inDirectory(n) {
 				continue
 			}
+			// An entry needs a principal in the source's directory.
+			if s.Kind == LDAP && s.isGuest(m.tx, n.Path) {
+				continue
+			}
 			// Addresses are reassigned like names.
 			isName := strings.Contains(value, "@") || sameWord(value, m.user.Name) || sameWord(value, l.known.name)
 			switch {
@@ -82,7 +86,7 @@ func (m *matcher) findByName() (*tree.Node, error) {
 	if inOtherDomain != nil && !m.realm.namedDomains {
 		return nil, m.mismatch("it differs from " + string(inOtherDomain.Path) + " only in its domain, and no --link-domain says which domains are this organisation's")
 	}
-	return nil, nil
+	return m.findUnlinkedGuest(), nil
 }
 
 // isInvited reports whether an admin has opened the principal to the next account of its name.

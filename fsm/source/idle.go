@@ -49,6 +49,9 @@ func (s *Source) DisableIfIdle(tx *command.Tx, p path.Path) Outcome {
 	if tx.Time-last.at < int64(s.disableAfterSeconds)*calendar.Second {
 		return r.Outcome
 	}
+	if s.isGuest(tx, p) {
+		defer actForGuest(tx)()
+	}
 	action := "disable (no login for " + describeSeconds(s.disableAfterSeconds) + ")"
 	if r.withdrew(action, perform(tx, identity.Disable, &pb.DisableRequest{Principal: string(p)})) {
 		last.disabledAt = identity.DisabledAt(tx, p)

@@ -77,7 +77,7 @@ func (s *Source) linkAccount(tx *command.Tx, p path.Path, account string) error 
 	switch {
 	case n == nil:
 		return command.NotFound(p)
-	case into == nil || !identity.IsPrincipal(n) || p.Parent() != into.Path:
+	case into == nil || !identity.IsPrincipal(n) || p.Parent() != into.Path && !s.hasGuest(tx, n):
 		return fault.Conflict.New("%s is not a principal in %s, the directory of source %s", p, s.into.Current(tx), s.Name).With("path", string(p))
 	}
 	l, linked := s.linkOf(tx, n)
@@ -191,7 +191,7 @@ func listLinks(v *command.Reading, req *pb.SourceLinksRequest) (*pb.SourceLinksR
 		byName := l.released() || l.weakestOrigin().mayBeName()
 		p := l.principal.Current(v)
 		if s.owns(l) && (byName || !req.ByName) && acl.Allow(v, &v.Caller, v.Time, []command.Need{{Operation: command.View, Path: p}}) == nil {
-			res.Links = append(res.Links, &pb.SourceLink{Principal: string(p), LinkedBy: linkedBy, Accounts: l.identifiers()})
+			res.Links = append(res.Links, &pb.SourceLink{Principal: string(p), LinkedBy: linkedBy, Accounts: l.identifiers(), Withdrawn: s.listWithdrawn(v, l)})
 		}
 	}
 	return res, nil

@@ -42,6 +42,8 @@ type Outcome struct {
 	// LostKey reports that an ssh key was removed and none was added.
 	LostKey          bool
 	Granted, Revoked []path.Path
+	// Effects says what ended with each revoked membership. An element is nil if nothing did.
+	Effects []*pb.MembershipEffects
 	// Skipped describes the changes that were refused. The others were made.
 	Skipped []string
 	// KeptAccess is the first of Skipped that would have taken access away, or "".
@@ -82,6 +84,10 @@ func (s *Source) reconcile(tx *command.Tx, user *statev1.SourceUser, invitation 
 	if r.Principal == "" {
 		return r.Outcome
 	}
+	isGuest := s.isGuest(tx, r.Principal)
+	if isGuest {
+		defer actForGuest(tx)()
+	}
 	r.endIdleness()
 	if s.Kind == LDAP {
 		r.setDisabled(user.Locked || user.Gone)
@@ -90,7 +96,9 @@ func (s *Source) reconcile(tx *command.Tx, user *statev1.SourceUser, invitation 
 		r.rename()
 		r.setUnixName()
 		r.setTexts()
-		r.setGrants()
+		if !isGuest { // mappings are for the source's own users
+			r.setGrants()
+		}
 	}
 	r.link.source = s.Name
 	if !linked || stored.source != s.Name || stored.disabledAt != r.link.disabledAt || stored.unverifiedEmail != r.link.unverifiedEmail ||
@@ -278,7 +286,13 @@ func (r *reconciler) revoke(target path.Path) bool {
 	if !tree.IsProject(target) {
 		return r.withdrew("revoke "+name, r.unannotate(tagRole, r.applied(target).Unique))
 	}
-	err := perform(r.tx, project.RemoveMember, &pb.RemoveMemberRequest{Project: name, Principal: string(r.Principal)})
+	err := r.tx.Step(func() error {
+		res, err := acl.Perform(r.tx, project.RemoveMember.Definition, &pb.RemoveMemberRequest{Project: name, Principal: string(r.Principal)})
+		if err == nil {
+			r.Effects = append(r.Effects, res.(*pb.RemoveMemberResponse).Effects)
+		}
+		return err
+	})
 	if fault.KindOf(err) == fault.Conflict { // a manager has access by an admin's choice
 		return r.did("leave "+name, err)
 	}

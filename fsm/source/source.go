@@ -144,6 +144,9 @@ func mayRecord(r kv.Reader, req *statev1.RecordSourceRequest) ([]command.Need, e
 	if err := checkConfig(req.Source); err != nil {
 		return nil, err
 	}
+	if err := checkAdmitGuests(req); err != nil {
+		return nil, err
+	}
 	if req.EndLocalPasswords && req.Source.LocalPasswords {
 		return nil, fault.Invalid.New("--end-local-passwords cannot be combined with --local-passwords")
 	}
@@ -185,7 +188,7 @@ func record(tx *command.Tx, req *statev1.RecordSourceRequest) (*pb.PutSourceResp
 		syncSettings: syncSettingsOf(c),
 		linkRules:    linkRules{c.Link, c.LinkDomains},
 		loginRules:   loginRulesOf(c),
-		guests:       guestPolicyOf(tx, c),
+		guests:       guestPolicyOf(tx, req),
 	}
 	if by != "" {
 		s.by = tree.RefTo(tx, by)
@@ -251,6 +254,9 @@ func noteRecord(req *statev1.RecordSourceRequest) *command.Note {
 	}
 	note.Details += describeLoginRules(c)
 	note.Details += describeLinkRules(c)
+	if req.GetAdmitGuests() {
+		note.Details += "; admits guests"
+	}
 	return note
 }
 

@@ -20,7 +20,7 @@ func TestGuestsAndStrangers(t *testing.T) {
 	t.Parallel()
 	estate.Need(t, "node")
 	o := startOpenID(t, startSite(t, 1))
-	const gina, stranger, password = "/user/uni/gina", "uninvited-person", "typed-in-the-wrong-field"
+	const gina, stranger, password = "/user/sso-guests/gina", "uninvited-person", "typed-in-the-wrong-field"
 	link := o.invite("sso")
 	wantRefused := func(address, pattern string) {
 		t.Helper()
@@ -30,6 +30,8 @@ func TestGuestsAndStrangers(t *testing.T) {
 	o.put("sso", "--no-guests")
 	wantRefused(link, "no account here")
 	o.put("sso")
+	wantRefused(link, "no account here")
+	o.put("sso", "--guests")
 	wantRefused(o.console+"/login/sso", stranger+", but have no account here")
 	wantRefused(link+"0", "no account here")
 

@@ -138,8 +138,9 @@ func (f federation) metadataChecks() {
 	// The answer comes without cookies, so the invitation travels in RelayState.
 	b = f.newBrowser()
 	b.submit(b.answer(f.invite("fed")))
-	f.audited(fedRosa, "guest of /project/physics")
-	f.Run("acl", "rm", fedRosa)
+	const guest = "/user/fed-guests/rosa@example.org"
+	f.audited(guest, "guest of /project/physics")
+	f.Run("acl", "rm", guest)
 }
 
 func (f federation) users() {
