@@ -49,6 +49,7 @@ type sourceFlags struct {
 	ldap, openID, saml           string
 	secretFile, caFile, signedBy string
 	interval, disableAfter       time.Duration
+	guests                       bool
 	rules                        loginRuleFlags
 }
 
@@ -68,8 +69,8 @@ that fails.
 name. The source makes these changes with the permissions of the workload --by, and takes away
 only what it gave.
 
-put replaces all settings of an existing source. You may leave out --secret-file if the URL, the CA
-and the bind DN or client stay the same.`,
+put replaces all settings of an existing source, except that only --guests and --no-guests change whether
+it admits guests. You may leave out --secret-file if the URL, the CA and the bind DN or client stay the same.`,
 		Example: `  acquired identity source put uni --ldap ldaps://ldap.example.org --bind-dn cn=acquired,dc=example,dc=org --secret-file bind.txt \
     --base dc=example,dc=org --into /user/uni --by /workload/uni --member 'hpc-{p}=/project/{p}'
   acquired identity source put sso --openid https://login.example.org --client acquired --secret-file secret.txt --into /user/uni \
@@ -129,6 +130,7 @@ and the bind DN or client stay the same.`,
 	flags.StringVar(&c.GroupFilter, "group-filter", "", "LDAP: filter for groups (default: the usual object classes)")
 	cli.DurationVar(flags, &f.interval, "interval", 0, "LDAP: time between syncs (default: 5m)")
 	flags.BoolVar(&c.Create, "create", false, "OpenID, SAML: create unknown users at their first login")
+	flags.BoolVar(&f.guests, "guests", false, "OpenID, SAML: create accounts in /user/NAME-guests for people who are invited to a project (default for a new source)")
 	flags.BoolVar(&c.NoGuests, "no-guests", false, "OpenID, SAML: do not create accounts for people who are invited to a project")
 	cli.DurationVar(flags, &f.disableAfter, "disable-after", 0, "OpenID, SAML: disable users who are in no LDAP source after this time without a login (default: never)")
 	flags.StringVar(&c.Title, "title", "", "OpenID, SAML: name on the login page (default: NAME)")
@@ -174,7 +176,7 @@ func (f *sourceFlags) request(in io.Reader, c *pb.SourceConfig) (req *pb.PutSour
 	if c.SignedBy, err = readPEM(in, f.signedBy); err != nil {
 		return nil, err
 	}
-	req = &pb.PutSourceRequest{Source: c}
+	req = &pb.PutSourceRequest{Source: c, AdmitGuests: f.guests}
 	var secret []byte
 	switch f.secretFile {
 	case "":
@@ -253,6 +255,14 @@ func printChanges(w io.Writer, changes []*pb.SourceChange, count uint32) {
 	}
 }
 
+func printKept(w io.Writer, kept []*pb.SourceGrant, count uint32) {
+	var lines []*pb.SourceProblem
+	for _, grant := range kept {
+		lines = append(lines, &pb.SourceProblem{Subject: grant.Principal, Message: grant.Target})
+	}
+	printProblems(w, "Not in the mapped group, but keeping access (see --adopt)", lines, count)
+}
+
 var syncSource = cli.Verb{
 	Method:   pb.Source_Sync_FullMethodName,
 	Use:      "sync NAME",
@@ -261,9 +271,17 @@ var syncSource = cli.Verb{
 	Long: `sync reads the directory and applies the differences, as the leader does at the source's interval. If the
 search fails, nothing changes. If many users would lose access because entries or groups are missing,
 those losses wait for --force, and the sync counts as failed. Locks, end dates and removed keys always
-apply. --dry-run shows what --force would do.`,
-	Example: "  acquired identity source sync uni --dry-run",
-	Flags:   map[string]string{"dry-run": "show what would change, and change nothing", "force": "also apply the losses of access that are held back"},
+apply. --dry-run shows what --force would do.
+
+sync also lists the users who keep a membership or role although they are not in the group that maps to
+it, usually because it was granted by hand. --adopt hands such grants to the directory: users outside
+the group lose them now, and the others when they leave it.`,
+	Example: "  acquired identity source sync uni --dry-run\n  acquired identity source sync uni --adopt /project/physics --dry-run",
+	Flags: map[string]string{
+		"dry-run": "show what would change, and change nothing",
+		"force":   "also apply the losses of access that are held back",
+		"adopt":   "hand the mapped memberships and roles of this project, role or user, and of all below it, to the directory",
+	},
 	Print: func(w io.Writer, answer proto.Message) {
 		r := answer.(*pb.SyncSourceResponse)
 		cli.Row(w, "directory", fmt.Sprintf("%d users, %d groups", r.Users, r.Groups))
@@ -273,6 +291,7 @@ apply. --dry-run shows what --force would do.`,
 			cli.Row(w, "requires --force", r.NeedsForce)
 		}
 		printChanges(w, r.Changes, r.ChangeCount)
+		printKept(w, r.Kept, r.KeptCount)
 		printProblems(w, "Skipped", r.Problems, r.ProblemCount)
 	},
 	Verify: func(answer proto.Message) error {

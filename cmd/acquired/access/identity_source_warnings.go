@@ -16,7 +16,13 @@ import (
 func sourceWarnings(ctx context.Context, c *client.Client, saved *pb.SourceConfig, register string) []string {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	warnings := missingLinkWarnings(ctx, c, saved)
+	listed, _ := c.Source.List(ctx, &pb.SourcesRequest{})
+	warnings := missingLinkWarnings(listed, saved)
+	for _, stored := range listed.GetSources() {
+		if stored.Source.Name == saved.Name && stored.Source.NoGuests && !saved.NoGuests {
+			warnings = append(warnings, "source "+saved.Name+" still admits no guests: choose --guests or --no-guests")
+		}
+	}
 	if isAddressOfOneNode(ctx, c, register) {
 		warnings = append(warnings, "without https.url, each node's console has its own address, and "+register+
 			" is the leader's: register it with the port of the console that you open, or set https.url on all nodes")
@@ -34,8 +40,7 @@ func sourceWarnings(ctx context.Context, c *client.Client, saved *pb.SourceConfi
 
 // missingLinkWarnings names the providers that share their users with a directory, but have no --link.
 // Either of the two may be the source that was saved.
-func missingLinkWarnings(ctx context.Context, c *client.Client, saved *pb.SourceConfig) []string {
-	listed, _ := c.Source.List(ctx, &pb.SourcesRequest{})
+func missingLinkWarnings(listed *pb.SourcesResponse, saved *pb.SourceConfig) []string {
 	var warnings []string
 	for _, other := range listed.GetSources() {
 		provider, directory := saved, other.Source

@@ -117,6 +117,7 @@ func (p *planner) grantsOf(user idp.User) (grants []string) {
 	for _, name := range doubtful {
 		held, _ := p.source.Grants(p.tx, p.source.Principal(p.tx, user.ID))
 		for _, target := range p.targetsOf(name) {
+			p.doubtful[user.ID] = append(p.doubtful[user.ID], target)
 			if slices.Contains(held, target) {
 				grants = append(grants, target)
 			}
@@ -186,22 +187,27 @@ func (p *syncPlan) readGroups(groups []*idp.Group) {
 			p.chooseGroup(spelling[key], named[key])
 		}
 	}
+	p.pinnedTargets = make(map[string]bool)
 	for _, name := range slices.Collect(p.source.PinnedNames(p.tx)) {
-		if !p.isRequired(name) && !p.mapsAnywhere(p.source.PinnedGroup(p.tx, name), spelling[name]) {
+		targets := p.targetsOfPin(p.source.PinnedGroup(p.tx, name), spelling[name])
+		for _, target := range targets {
+			p.pinnedTargets[target] = true
+		}
+		if !p.isRequired(name) && len(targets) == 0 {
 			p.pin(&statev1.SourceGroup{Name: name})
 		}
 	}
 	p.reportAbsentGroups(groups, named)
 }
 
-// mapsAnywhere reports whether a pinned name still maps to a project or role. Its case can matter for
+// targetsOfPin returns the projects and roles that a pinned name maps to. Its case can matter for
 // that, and while no group has the name, only the DN tells it.
-func (p *syncPlan) mapsAnywhere(pin *statev1.SourceGroup, spelling string) bool {
+func (p *syncPlan) targetsOfPin(pin *statev1.SourceGroup, spelling string) []string {
 	if at := strings.Index(strings.ToLower(pin.Dn), pin.Name); spelling == "" && at >= 0 {
 		spelling = pin.Dn[at : at+len(pin.Name)] // a canonical DN is ASCII
 	}
 	found, _ := p.mapper.Map(p.tx, cmp.Or(spelling, pin.Name))
-	return len(found) > 0
+	return found
 }
 
 func (p *syncPlan) noteMapped(group string) {

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	clientperson "acquired/client/person"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/path"
 	"acquired/fsm/source"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
@@ -25,6 +27,8 @@ type directoryContent struct {
 	linked []string
 	// fallback is the URL of the server that was read, unless that is the source's first.
 	fallback string
+	// adopt has the paths whose memberships and roles an administrator hands to the directory.
+	adopt map[path.Path]bool
 }
 
 // plan returns the changes of a sync.
@@ -43,11 +47,15 @@ func planGuarded(ctx context.Context, v *command.Reading, s loaded, content dire
 	if err != nil || req.Force || p.lost.missing == 0 && len(p.lost.revoked) == 0 {
 		return p, err
 	}
+	adopting := make(map[string]bool)
+	for _, update := range p.updates {
+		adopting[update.Id] = len(update.Adopted) > 0
+	}
 	before := v.Trial(p.tx.Format)
-	for _, principal := range s.Linked(v) {
+	for id, principal := range s.Linked(v) {
 		if !identity.Disabled(v, principal) {
 			p.lost.active++
-			if grants, _ := s.Grants(before, principal); len(grants) > 0 {
+			if grants, _ := s.Grants(before, principal); len(grants) > 0 || adopting[id] {
 				p.lost.holders++
 			}
 		}
@@ -58,6 +66,9 @@ func planGuarded(ctx context.Context, v *command.Reading, s loaded, content dire
 			return nil, err
 		}
 		p.res.Failure = hold.reason + ", so those changes wait: check with sync --dry-run, and confirm with sync --force"
+		if len(content.adopt) > 0 {
+			p.res.Failure += ", each with the same --adopt"
+		}
 	}
 	p.res.NeedsForce = hold.reason
 	return p, nil
@@ -71,7 +82,7 @@ func planSync(ctx context.Context, v *command.Reading, s loaded, content directo
 	}
 	users := content.users
 	res := &pb.SyncSourceResponse{Users: uint32(len(users)), Groups: uint32(len(content.groups))}
-	p := &syncPlan{planner: planner, res: res, hold: hold, mapped: make(map[string]bool), unadmitted: make(map[string]bool)}
+	p := &syncPlan{planner: planner, res: res, hold: hold, adopt: content.adopt, mapped: make(map[string]bool), unadmitted: make(map[string]bool)}
 	if content.fallback != "" {
 		p.skip("server "+content.fallback, "it was read because %s failed, and may be behind, so nobody is enabled", s.config.Url)
 	}
@@ -135,6 +146,10 @@ type syncPlan struct {
 	groups []*statev1.SourceGroup
 	// mapped has the projects and roles that a group of the directory maps to.
 	mapped map[string]bool
+	// pinnedTargets has those that a pinned name maps to, even if its group was deleted.
+	pinnedTargets map[string]bool
+	// adopt is as in directoryContent.
+	adopt map[path.Path]bool
 	// unadmitted has the ids of the entries that are in no required group. While missing users are held,
 	// these keep their grants, and what their entries say about themselves still applies.
 	unadmitted map[string]bool
@@ -155,7 +170,9 @@ func (p *syncPlan) add(label string, want *statev1.SourceUser) {
 	} else {
 		wasHolder = p.compareGrants(want)
 	}
+	want.Adopted = p.grantsToAdopt(want)
 	o := p.try(label, want)
+	p.noteKept(o.Principal, want)
 	p.lost.noteLoss(want, o, wasHolder)
 	if o.UnixNameRefusal != nil {
 		p.withoutUnixName = append(p.withoutUnixName, want)
@@ -167,7 +184,7 @@ func (p *syncPlan) add(label string, want *statev1.SourceUser) {
 		p.res.Failure = fmt.Sprintf("%s keeps access that the directory has withdrawn: %s", o.Principal, clipText(o.KeptAccess))
 	}
 	if len(o.Actions) > 0 && !o.Created {
-		change := &pb.SourceChange{Principal: string(o.Principal), Actions: clipText(strings.Join(o.Actions, "; "))}
+		change := &pb.SourceChange{Principal: string(o.Principal), Actions: describeOutcome(o)}
 		if o.Disabled || o.LostKey || len(o.Revoked) > 0 {
 			p.losses = append(p.losses, change)
 		} else {
@@ -186,6 +203,17 @@ func (p *syncPlan) add(label string, want *statev1.SourceUser) {
 	count(&p.res.Updated, o.Updated && !o.Created)
 	p.res.Granted += uint32(len(o.Granted))
 	p.res.Revoked += uint32(len(o.Revoked))
+}
+
+// describeOutcome lists the changes to a user, and what ended with the memberships.
+func describeOutcome(o source.Outcome) string {
+	parts := slices.Clone(o.Actions)
+	for _, effects := range o.Effects {
+		if text := clientperson.DescribeEffects(effects); text != "" {
+			parts = append(parts, text)
+		}
+	}
+	return clipText(strings.Join(parts, "; "))
 }
 
 // compareGrants makes an account keep the grants that are held, and lose those that an exclusive directory

@@ -20,11 +20,12 @@ import (
 // centre has a directory that requires the group hpc, and maps the group staff to a role.
 type centre struct {
 	*fsmtest.Machine
-	t *testing.T
+	t     *testing.T
+	adopt map[path.Path]bool
 }
 
 func newCentre(t *testing.T) centre {
-	c := centre{fsmtest.New(t), t}
+	c := centre{Machine: fsmtest.New(t), t: t}
 	c.Upgrade()
 	c.Clause("/", command.View)
 	c.Principal("/workload/uni", "/role/cloudadmin")
@@ -57,7 +58,7 @@ func (c centre) sync(users []idp.User, groups ...*idp.Group) *pb.SyncSourceRespo
 		if err != nil {
 			c.t.Fatal(err)
 		}
-		content := directoryContent{users: slices.Clone(users), groups: groups}
+		content := directoryContent{users: slices.Clone(users), groups: groups, adopt: c.adopt}
 		for id := range s.Linked(v) {
 			content.linked = append(content.linked, id)
 		}

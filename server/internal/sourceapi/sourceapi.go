@@ -134,7 +134,7 @@ func (a *API) Put(ctx context.Context, req *pb.PutSourceRequest) (*pb.PutSourceR
 	if err := a.authorize(ctx); err != nil {
 		return nil, err
 	}
-	record := &statev1.RecordSourceRequest{Source: req.Source, EndLocalPasswords: req.EndLocalPasswords}
+	record := &statev1.RecordSourceRequest{Source: req.Source, EndLocalPasswords: req.EndLocalPasswords, AdmitGuests: req.AdmitGuests}
 	secret, err := a.preparePut(record, req.Secret)
 	if err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/internal/call"
 	"acquired/server/internal/idp"
 )
 
@@ -95,22 +96,26 @@ func (a *API) sync(caller context.Context, req *pb.SyncSourceRequest) (*pb.SyncS
 	}
 	s, err := a.load(v, req.Name)
 	// Only accounts that were linked before the search can be missed by it: a login may link one meanwhile.
-	var linked []string
+	var content directoryContent
 	if s.Source != nil {
 		for id := range s.Linked(v) {
-			linked = append(linked, id)
+			content.linked = append(content.linked, id)
 		}
 	}
+	adopt, errAdopt := parseAdopt(v, req.Adopt)
 	v.Close()
 	switch {
 	case s.Source == nil:
 		return nil, err
 	case s.Kind != source.LDAP:
 		return nil, fault.Conflict.New("source %s is not an LDAP directory: its users are updated when they log in", s.Name)
+	case errAdopt != nil:
+		return nil, errAdopt
 	}
+	content.adopt = adopt
 	var res *pb.SyncSourceResponse
 	if err == nil {
-		res, err = a.readAndApply(ctx, s, linked, req)
+		res, err = a.readAndApply(ctx, s, content, req)
 	}
 	if req.DryRun || caller.Err() != nil {
 		return res, err
@@ -119,12 +124,12 @@ func (a *API) sync(caller context.Context, req *pb.SyncSourceRequest) (*pb.SyncS
 	return res, cmp.Or(err, recorded)
 }
 
-func (a *API) readAndApply(ctx context.Context, s loaded, linked []string, req *pb.SyncSourceRequest) (*pb.SyncSourceResponse, error) {
+func (a *API) readAndApply(ctx context.Context, s loaded, content directoryContent, req *pb.SyncSourceRequest) (*pb.SyncSourceResponse, error) {
 	read, err := idp.ReadDirectory(ctx, s.config, s.secret)
 	if err != nil {
 		return nil, err
 	}
-	content := directoryContent{users: read.Users, groups: read.Groups, linked: linked}
+	content.users, content.groups = read.Users, read.Groups
 	if read.Server != s.config.Url {
 		content.fallback = read.Server
 	}
@@ -140,6 +145,11 @@ func (a *API) readAndApply(ctx context.Context, s loaded, linked []string, req *
 	for batch := range slices.Chunk(p.groups, batchUsers) {
 		if err := a.update(ctx, s, &statev1.UpdateSourceUsersRequest{Groups: batch}); err != nil {
 			return nil, err
+		}
+	}
+	for _, update := range p.updates {
+		if len(update.Adopted) > 0 {
+			update.HandedOverBy = string(call.Of(ctx).Caller.Principal)
 		}
 	}
 	for changes := p.updates; len(changes) > 0; {

@@ -203,7 +203,9 @@ func (a *API) tryBrowser(r *report, s loaded, user string) {
 	if directory := s.Realm(v).Directory; directory != nil && s.config.Link == "" {
 		r.add("link", "none, so a name opens a user of %s who is not in use yet, and no other: set --link", directory.Name)
 	}
-	if user != "" {
+	if p, err := path.Parse(user); err == nil && s.Account(v, p) != "" { // a guest is outside the source's directory
+		explainPrincipal(r, v, s, p)
+	} else if user != "" {
 		explainPrincipal(r, v, s, path.Path(s.config.Into+"/"+strings.TrimPrefix(user, s.config.Into+"/")))
 	}
 	for _, failure := range s.FailedLogins(v) {

@@ -35,6 +35,8 @@ type planner struct {
 	targets map[string][]string
 	// pins caches the group that each name stands for.
 	pins map[string]*statev1.SourceGroup
+	// doubtful has, by account id, the projects and roles of the groups that the account may or may not be in.
+	doubtful map[string][]string
 	// problems lists what is skipped.
 	problems []*pb.SourceProblem
 }
@@ -43,6 +45,7 @@ type planner struct {
 func newPlanner(v *command.Reading, s loaded) (*planner, error) {
 	p := &planner{source: s, tx: v.Trial(system.CurrentFormat(v)), targets: make(map[string][]string)}
 	p.pins = make(map[string]*statev1.SourceGroup)
+	p.doubtful = make(map[string][]string)
 	var err error
 	if p.tx.Caller, err = s.Caller(v); err != nil {
 		return nil, err
