@@ -17,6 +17,7 @@ import (
 	"acquired/cmd/acquired/internal/connector"
 	"acquired/cmd/acquired/internal/endflag"
 	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/internal/imported"
 	"acquired/cmd/acquired/internal/portal"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -38,7 +39,8 @@ type importer struct {
 	// byUnixName has the principals that have a Unix name, by the name in lower case, and unixNames the reverse.
 	byUnixName, unixNames map[string]string
 	// known has the principals that exist, or that a dry run would have created.
-	known map[string]bool
+	known   map[string]bool
+	leavers imported.Leavers
 
 	DryRun   bool              `json:"dry_run"`
 	Accounts []importedAccount `json:"accounts" csv:"rows"`
@@ -240,6 +242,9 @@ func (im *importer) readExisting(ctx context.Context) error {
 		return err
 	}
 	im.existing = existing
+	if im.leavers, err = imported.ReadLeavers(ctx, im.client); err != nil {
+		return err
+	}
 	for _, a := range existing.Accounts {
 		im.bound[a.Account], im.boundTo[a.Project], im.managed[a.Account] = a.Project, a.Account, a.Managed
 	}
@@ -300,6 +305,8 @@ func (im *importer) importAccount(ctx context.Context, result *importedAccount, 
 		principal, err := im.principalOf(user)
 		switch {
 		case err != nil || members[principal]:
+		case im.leavers.HasLeft(principal, result.Project):
+			fmt.Fprintf(im.warnings, "warning: the Slurm user %s is not added to %s, having left its group in the directory\n", cli.Printable(user), result.Project)
 		case portal.DecidesMembers(node.GetAnnotations()):
 			fmt.Fprintf(im.warnings, "warning: the Slurm user %s is not added to %s, which has its members from a portal's export\n", cli.Printable(user), result.Project)
 		default:
@@ -334,7 +341,7 @@ func (im *importer) createProject(ctx context.Context, project string, coordinat
 	}
 	err = im.ensurePrincipal(ctx, manager)
 	if err == nil && !im.DryRun {
-		_, err = im.client.Project.Create(ctx, &pb.CreateProjectRequest{Path: project, Manager: manager})
+		err = imported.CreateProject(ctx, im.client, &pb.CreateProjectRequest{Path: project, Manager: manager})
 	}
 	if err != nil {
 		return err
@@ -352,7 +359,7 @@ func (im *importer) addDeputy(ctx context.Context, project, user string) error {
 	if err != nil {
 		return err
 	}
-	err = im.ensurePrincipal(ctx, principal)
+	err = im.addMember(ctx, project, principal)
 	if err != nil || im.DryRun {
 		return err
 	}
@@ -383,8 +390,7 @@ func (im *importer) addMember(ctx context.Context, project, principal string) er
 	if err := im.ensurePrincipal(ctx, principal); err != nil || im.DryRun {
 		return err
 	}
-	_, err := im.client.Project.AddMember(ctx, &pb.AddMemberRequest{Project: project, Principal: principal})
-	return ignoreExists(err) // the manager
+	return imported.AddMember(ctx, im.client, &pb.AddMemberRequest{Project: project, Principal: principal})
 }
 
 func (im *importer) ensurePrincipal(ctx context.Context, principal string) error {

@@ -12,6 +12,7 @@ import (
 
 	"acquired/client/sheet"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/imported"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -64,7 +65,7 @@ func (p *planner) planMember(ctx context.Context, r row) (Outcome, error) {
 	existing := of.members[user.Path]
 	add := func(ctx context.Context) (err error) {
 		if existing == nil {
-			_, err = p.client.Project.AddMember(ctx, &pb.AddMemberRequest{Project: of.path, Principal: user.Path, EndUnixNanos: end, Quiet: true})
+			err = imported.AddMember(ctx, p.client, &pb.AddMemberRequest{Project: of.path, Principal: user.Path, EndUnixNanos: end, Quiet: true})
 		}
 		return err
 	}
@@ -73,6 +74,8 @@ func (p *planner) planMember(ctx context.Context, r row) (Outcome, error) {
 		return Outcome{Result: unchanged, Detail: user.Login + " manages " + of.path}, nil
 	case user.Disabled:
 		return Outcome{Result: skipped, Detail: user.Login + " is disabled"}, nil
+	case existing == nil && p.leavers.HasLeft(user.Path, of.path):
+		return Outcome{Result: skipped, Detail: user.Login + " has left the directory's group for " + of.path}, nil
 	case existing == nil && !deputy:
 		return Outcome{Result: toChange, Detail: detail, write: add}, nil
 	case deputy && !isDeputy(existing) && (existing == nil || !p.Update):
@@ -88,7 +91,10 @@ func (p *planner) planMember(ctx context.Context, r row) (Outcome, error) {
 	if r.hasColumn("role") && deputy != isDeputy(existing) {
 		change.Deputy = &deputy
 	}
-	if r.hasColumn("end") && end != existing.EndUnixNanos {
+	followsGroup := existing.GrantedBy != "" && existing.EndUnixNanos == 0
+	if followsGroup && end != 0 {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%s:%d: the end is not imported, because %s is a member through a group of the source %s", r.file, r.Line, user.Login, existing.GrantedBy))
+	} else if r.hasColumn("end") && end != existing.EndUnixNanos {
 		change.EndUnixNanos = &end
 	}
 	return p.changeMember(user.Login, change), nil

@@ -16,6 +16,7 @@ import (
 	"acquired/client"
 	"acquired/client/sheet"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/imported"
 	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -131,6 +132,7 @@ type planner struct {
 	pools     map[string]*source
 	// everMember has each project and user that --members lists, with any status.
 	everMember map[[2]string]bool
+	leavers    imported.Leavers
 	// lookupErr is a failed call that belongs to no row.
 	lookupErr error
 }
@@ -154,6 +156,9 @@ func NewPlan(ctx context.Context, c *client.Client, config Config) (*Plan, error
 		return nil, &cli.UsageError{Err: err}
 	}
 	if err := p.findPeople(ctx, slices.Concat(projects, members)); err != nil {
+		return nil, err
+	}
+	if p.leavers, err = imported.ReadLeavers(ctx, c); err != nil {
 		return nil, err
 	}
 	if err := p.resolveAccounts(ctx, projects, slices.Concat(members, allocations)); err != nil {

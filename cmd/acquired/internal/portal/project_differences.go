@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"acquired/cmd/acquired/internal/award"
+	"acquired/cmd/acquired/internal/imported"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -77,6 +78,11 @@ func (of *project) fieldValue(name string) string {
 
 func (p *planner) changeProject(detail string, req *pb.ChangeProjectRequest) Outcome {
 	return p.difference(detail, func(ctx context.Context) error {
+		if req.Manager != "" && p.projects[req.Path].members[req.Manager] == nil { // Change would add the member too, but not as imported
+			if err := imported.AddMember(ctx, p.client, &pb.AddMemberRequest{Project: req.Path, Principal: req.Manager}); err != nil {
+				return err
+			}
+		}
 		_, err := p.client.Project.Change(ctx, req)
 		return err
 	})

@@ -14,6 +14,7 @@ import (
 	"acquired/client/sheet"
 	"acquired/cmd/acquired/internal/accountmap"
 	"acquired/cmd/acquired/internal/award"
+	"acquired/cmd/acquired/internal/imported"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -216,8 +217,7 @@ func (p *planner) planProject(ctx context.Context, r row) (Outcome, error) {
 		return Outcome{}, err
 	}
 	return Outcome{Result: toChange, Detail: fmt.Sprintf("create %s, managed by %s", name, manager.Login), write: func(ctx context.Context) error {
-		_, err := p.client.Project.Create(ctx, req)
-		return err
+		return imported.CreateProject(ctx, p.client, req)
 	}}, nil
 }
 

@@ -1,0 +1,86 @@
+// Package imported adds the members that importers copy from other systems, without taking them out of a
+// directory's control.
+package imported
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"acquired/client"
+	"acquired/cmd/acquired/internal/accountmap"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// CreateProject creates a project whose manager's membership is marked as imported.
+func CreateProject(ctx context.Context, c *client.Client, req *pb.CreateProjectRequest) error {
+	return callMarked(&req.Imported, func() error {
+		_, err := c.Project.Create(ctx, req)
+		return err
+	})
+}
+
+// AddMember adds a membership that is marked as imported. An existing one stays as it is.
+func AddMember(ctx context.Context, c *client.Client, req *pb.AddMemberRequest) error {
+	return callMarked(&req.Imported, func() error {
+		_, err := c.Project.AddMember(ctx, req)
+		if errors.Is(err, fault.Exists) {
+			return nil
+		}
+		return err
+	})
+}
+
+// callMarked makes a call with the mark, or without it if the cluster is too old to store it.
+func callMarked(mark *bool, call func() error) error {
+	*mark = true
+	if err := call(); !needsUpgrade(err) {
+		return err
+	}
+	*mark = false
+	return call()
+}
+
+func needsUpgrade(err error) bool {
+	f, ok := errors.AsType[*fault.Fault](err)
+	return ok && f.Details["needs_format"] != ""
+}
+
+// Leavers lists, for each principal, the projects that it lost by leaving a directory's group. Other
+// systems often keep such members, and an import must not bring them back.
+type Leavers map[string][]string
+
+// HasLeft reports whether a principal has left the group of a project.
+func (l Leavers) HasLeft(principal, project string) bool {
+	return slices.Contains(l[principal], project)
+}
+
+// ReadLeavers returns nobody if the caller may not list identity sources.
+func ReadLeavers(ctx context.Context, c *client.Client) (Leavers, error) {
+	listed, err := c.Source.List(ctx, &pb.SourcesRequest{})
+	if errors.Is(err, fault.Denied) || errors.Is(err, fault.NotFound) || accountmap.IsBeforeFormat4(err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	leavers := make(Leavers)
+	for _, status := range listed.Sources {
+		if status.Source.Kind != "ldap" || len(status.Source.Members) == 0 {
+			continue
+		}
+		for page, err := range client.Pages(ctx, c.Source.Links, &pb.SourceLinksRequest{Name: status.Source.Name, Limit: 1000}) {
+			if accountmap.IsBeforeFormat4(err) {
+				return nil, nil
+			}
+			if err != nil {
+				return nil, err
+			}
+			for _, link := range page.Links {
+				leavers[link.Principal] = link.Withdrawn
+			}
+		}
+	}
+	return leavers, nil
+}
