@@ -2,10 +2,11 @@ package usage
 
 import (
 	"math/big"
-	"strconv"
 	"strings"
 
+	"acquired/fsm/command"
 	"acquired/fsm/ledger"
+	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/posting"
@@ -41,12 +42,13 @@ func (f *verifier) verifyPostings() {
 		case isUnbilled(charge):
 			p = movementOf(charge, isUnbilledRefund(charge))
 		case strings.HasPrefix(charge.Step, "usage#"):
-			p = movementOf(charge, f.isRefundOfBill(charge))
+			p = movementOf(charge, false) // see reverseRefunds
 		default: // such as the grant of an allocation
 			continue
 		}
 		moved.Add(postedAccount{p.Account, p.Asset, ledger.ScaleOf(f.v, p.Asset)}, p.Amount)
 	}
+	f.reverseRefunds(&moved)
 	for _, account := range moved.Keys {
 		inFiles, inLedger := schema.OrZero(posted.Sums[account]), moved.Sums[account]
 		if inFiles.Cmp(inLedger) != 0 {
@@ -56,12 +58,23 @@ func (f *verifier) verifyPostings() {
 	}
 }
 
-// isRefundOfBill reads the bill's plan from the step, which is "usage#PROJECT.RESOURCE.PLAN/MONTH/NUMBER".
-func (f *verifier) isRefundOfBill(c *ledger.Charge) bool {
-	_, rest, _ := strings.Cut(c.Step, ".")
-	born, rest, _ := strings.Cut(rest, ".")
-	resource, _ := strconv.ParseUint(born, 10, 64)
-	parts := strings.Split(rest, "/")
-	planName := strings.Join(parts[:max(len(parts)-2, 0)], "/")
-	return bill.IsRefund(f.versions(resource, planName), c.Payment)
+// reverseRefunds corrects the sums for the refunds of bills, which were counted as payments by the revenue
+// account. The journal cannot tell them apart: descriptions can be erased, and an account can both pay and earn.
+func (f *verifier) reverseRefunds(moved *schema.Tally[postedAccount]) {
+	paths := make(map[command.ID]path.Path)
+	for _, account := range moved.Keys {
+		paths[account.ID] = account.Path
+	}
+	for b := range bill.Table.All(f.v) {
+		for m := range b.Movements(f.v) {
+			if !m.IsRefund {
+				continue
+			}
+			revenue := project.Paying{ID: m.Payee, Path: paths[m.Payee]}
+			scale := ledger.ScaleOf(f.v, m.Asset)
+			refund := schema.Sub(nil, m.Amount.Big())
+			moved.Add(postedAccount{revenue, m.Asset, scale}, refund)
+			moved.Add(postedAccount{m.Payer, m.Asset, scale}, refund)
+		}
+	}
 }

@@ -26,7 +26,8 @@ func (b *Bill) Purpose(refund bool) string {
 	return what + " in " + schema.MonthName(b.Key.Month) + " by " + string(b.ProjectPath) + " of " + string(b.ResourcePath) + " (plan " + b.Key.Plan + ")"
 }
 
-// IsRefund reports whether an entry of a bill of this plan went back to the payer.
+// IsRefund reports whether an entry of a bill of this plan went back to the payer. The entry must be
+// new or from before format 5, or its description may have been erased. For others, use Bill.Movements.
 func IsRefund(versions plan.Versions, p ledger.Payment) bool {
 	if p.Description != "" { // since format 3
 		return strings.HasPrefix(p.Description, refundPrefix)
