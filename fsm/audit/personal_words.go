@@ -17,8 +17,13 @@ type wordFinder struct {
 	r      kv.Reader
 	person *personal.Person
 	line   *Line
-	// isOwn is set if the line is by or about the person. A bare login then means the person too.
+	// isOwn is set if the line is by or about the person. A shared full name then means the person too.
 	isOwn bool
+	// isPrivate is set if the line has no texts of other people. A bare login then means the person anywhere
+	// in it, and otherwise only in the person's settings.
+	isPrivate bool
+	// settings are the names and values of the line's changes to the person, which its summary may repeat.
+	settings []string
 	// outdated are former paths that still mean the person in the line's changes.
 	outdated []path.Path
 }
@@ -28,7 +33,40 @@ func newWordFinder(r kv.Reader, p *personal.Person, l *Line) *wordFinder {
 	for _, text := range []string{l.What, l.Details, l.Message} {
 		isOwn = isOwn || p.Scrub(text, l.Time) != text
 	}
-	return &wordFinder{r, p, l, isOwn, outdatedPaths(p, l)}
+	isAuthor := p.Wrote(l.Command, l.What, l.Time, l.isBy(p)) && !l.describesOtherUser(p)
+	isPrivate := isOwn && (p.Format5 || isAuthor || l.isOnlyAbout(p) || l.namesClient())
+	return &wordFinder{r, p, l, isOwn, isPrivate, settingsOf(p, l), outdatedPaths(p, l)}
+}
+
+// describesOtherUser reports whether a line changes somebody else's name, or a note on that user.
+func (l *Line) describesOtherUser(p *personal.Person) bool {
+	return slices.ContainsFunc(l.Changes, func(c Change) bool {
+		return c.Kind == "annotation" && c.Node.Born != p.ID && tree.Users.Covers(c.Node.Path)
+	})
+}
+
+// isOnlyAbout reports whether a line concerns a person, and nothing else but the directories above.
+func (l *Line) isOnlyAbout(p *personal.Person) bool {
+	for ref := range l.Concerns() {
+		isAbove := slices.ContainsFunc(p.Tenures, func(t personal.Tenure) bool { return ref.Path.Covers(t.Path) })
+		if !isAbove && !l.means(p, ref) {
+			return false
+		}
+	}
+	return l.isAbout(p)
+}
+
+func settingsOf(p *personal.Person, l *Line) (texts []string) {
+	for _, c := range l.Changes {
+		if c.Node.Born != p.ID {
+			continue
+		}
+		texts = append(texts, c.Name)
+		for _, field := range c.Fields {
+			texts = append(texts, field.Before, field.After)
+		}
+	}
+	return slices.DeleteFunc(texts, func(text string) bool { return text == "" })
 }
 
 // outdatedPaths returns the former paths of a person whom a line concerns, unless it concerns their new
@@ -83,11 +121,14 @@ func (f *wordFinder) find(at *string, owner uint64, change *Change) marks {
 	}
 	isOwn := f.isOwn && !isOfOtherUser
 	for _, name := range p.Words() {
-		switch isDistinctive := strings.ContainsAny(name, " @"); {
-		case isDistinctive && (isOwn || !p.Shares(name)):
+		switch {
+		case personal.IsDistinctive(name) && (isOwn || !p.Shares(name)):
 			f.markName(found, text, text, name)
-		case isOwn && !isFieldName(at, change):
-			f.markName(found, text, separators.Replace(text), separators.Replace(name))
+		case !isOwn || isFieldName(at, change):
+		case f.isPrivate || isOfPerson:
+			f.markLogin(found, text, name)
+		case change == nil:
+			f.markLoginInSettings(found, text, name)
 		}
 	}
 	if isOwn && change == nil && f.line.namesClient() {
@@ -127,6 +168,24 @@ func isFieldName(at *string, c *Change) bool {
 
 // separators lets a search find a login in "rosa-laptop" or "rosa@host". It keeps all offsets.
 var separators = strings.NewReplacer("-", " ", "_", " ", "@", " ", ".", " ")
+
+func (f *wordFinder) markLogin(found marks, text, login string) {
+	f.markName(found, text, separators.Replace(text), separators.Replace(login))
+}
+
+// markLoginInSettings marks a login where a summary repeats one of the person's settings exactly.
+func (f *wordFinder) markLoginInSettings(found marks, summary, login string) {
+	for _, setting := range f.settings {
+		if !strings.Contains(personal.Fold(setting), personal.Fold(login)) {
+			continue
+		}
+		for _, start := range personal.FindWord(summary, setting) {
+			if strings.HasPrefix(summary[start:], setting) && !f.namesOtherNode(summary, start) {
+				f.markLogin(found[start:], setting, login)
+			}
+		}
+	}
+}
 
 // parsedWords are those by which the ledger recognizes lines. They may also be somebody's initials.
 var parsedWords = strings.Fields(`archive asked audit by change close create descriptions drop each entries erased

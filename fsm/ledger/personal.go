@@ -63,7 +63,7 @@ func exportExpense(r kv.Reader, _ *personal.Person, e *Expense, out *personal.Re
 func eraseExpense(_ *command.Tx, p *personal.Person, e *Expense) (keep bool) {
 	p.ScrubAll(e.Day, &e.Reason)
 	if e.Person.Born == p.ID {
-		e.Reason = p.ScrubOwn(e.Reason)
+		e.Reason = p.ScrubAbout(e.Reason)
 	}
 	return true
 }

@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"strings"
+
 	"acquired/fsm/audit"
 	"acquired/fsm/command"
 	"acquired/fsm/internal/personal"
@@ -14,7 +16,7 @@ var journalRule = personal.For(entries, personal.Rule[entry]{
 })
 
 // describesPerson reports whether an entry's description names a person. A bare login counts only if the
-// person made the entry.
+// person wrote it.
 func describesPerson(r kv.Reader, p *personal.Person, e *entry) bool {
 	if e.description == "" {
 		return false
@@ -25,8 +27,17 @@ func describesPerson(r kv.Reader, p *personal.Person, e *entry) bool {
 	if p.ScrubOwn(e.description) == e.description {
 		return false
 	}
+	if !p.Format5 && e.isDescribedByCluster(r) {
+		return false
+	}
 	l, _ := first(auditsBehind(r, e.id))
-	return l.ID.Index == e.id.Index && l.Born == p.ID
+	return l.ID.Index == e.id.Index && p.Wrote(l.Command, l.What, l.Time, l.Born == p.ID)
+}
+
+// isDescribedByCluster reports whether another domain made the entry, such as the payment of a bill.
+// Whoever caused it did not choose its words.
+func (e *entry) isDescribedByCluster(r kv.Reader) bool {
+	return strings.Contains(e.name, "#") || stepPurposes.Ref(r, kv.StringKey(e.name)) != nil
 }
 
 func exportEntry(r kv.Reader, _ *personal.Person, e *entry, out *personal.Record) {

@@ -41,7 +41,7 @@ func exportRequest(_ kv.Reader, p *personal.Person, r *request, out *personal.Re
 	}
 }
 
-// storedCommand is decode for callers that have no definitions, such as a restore.
+// storedCommand is decode for callers that have no definitions, such as an export.
 func (r *request) storedCommand() protoreflect.Message {
 	kind, err := protoregistry.GlobalTypes.FindMessageByName(protoreflect.FullName(r.kind))
 	if err != nil {
@@ -59,9 +59,15 @@ func eraseRequest(_ *command.Tx, p *personal.Person, r *request) (keep bool) {
 	isAboutPerson := isPerson(r.asker) || slices.ContainsFunc(r.targets.nodes, isPerson)
 	scrub := func(text string, isFreeText bool) string {
 		if isAboutPerson && isFreeText {
-			return p.ScrubOwn(text)
+			return p.ScrubAbout(text)
 		}
 		return p.Scrub(text, r.asked)
+	}
+	scrubArgument := func(text string, isFreeText bool) string {
+		if isPerson(r.asker) && isFreeText {
+			return p.ScrubOwn(text)
+		}
+		return scrub(text, isFreeText)
 	}
 	eraseText := func(text *string, author tree.Ref) {
 		if isPerson(author) && *text != "" {
@@ -81,7 +87,7 @@ func eraseRequest(_ *command.Tx, p *personal.Person, r *request) (keep bool) {
 	for i := range r.targets.annotations {
 		p.ErasePaths(r.targets.index, &r.targets.annotations[i].path)
 	}
-	if m := r.storedCommand(); scrubStrings(m, scrub) {
+	if m := r.storedCommand(); scrubStrings(m, scrubArgument) {
 		encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(m.Interface())
 		if err != nil {
 			panic("request " + r.id() + ": " + err.Error())

@@ -81,7 +81,9 @@ func exportLastLogin(_ kv.Reader, _ *personal.Person, l *lastLogin, out *persona
 
 // eraseStatus drops the problems that name the person. The next sync lists those that persist.
 func eraseStatus(_ *command.Tx, p *personal.Person, s *status) (keep bool) {
-	s.problems = slices.DeleteFunc(s.problems, func(one problem) bool { return p.IsNamedIn(one.subject + " " + one.message) })
+	s.problems = slices.DeleteFunc(s.problems, func(one problem) bool {
+		return p.IsNamedIn(one.subject+" "+one.message) || p.HasLogin(one.subject) && !p.Shares(one.subject)
+	})
 	s.failedLogins = slices.DeleteFunc(s.failedLogins, func(l FailedLogin) bool { return p.IsNamedIn(l.Reason) })
 	if p.IsNamedIn(s.syncError) {
 		s.syncError = p.ScrubOwn(s.syncError)

@@ -22,12 +22,10 @@ import (
 var Personal = &personal.Hook{Identify: past.AddLogins, EndStep: past.EraseNames, Rules: personalRules()}
 
 func personalRules() []personal.TableRule {
-	ofPostings := schema.ReasonRule(func(p *posting.Posting) []*string { return []*string{&p.Reason} })
-	ofPostings.Merge = func(into, from *posting.Posting) { into.Amount = schema.Add(into.Amount, from.Amount) }
 	ofBreakdowns := schema.ReasonRule(func(b *format4.Breakdown) []*string { return []*string{&b.WhyWrittenOff} })
 	rules := []personal.TableRule{
 		tenure.Rule, item.PersonalRule, slurm.PersonalRule,
-		personal.For(posting.Table, ofPostings), personal.For(format4.Breakdowns, ofBreakdowns),
+		posting.PersonalRule, personal.For(format4.Breakdowns, ofBreakdowns),
 	}
 	return slices.Concat(rules, bill.PersonalRules(), daily.PersonalRules(), funds.PersonalRules(), meter.PersonalRules(), sale.PersonalRules())
 }

@@ -54,7 +54,7 @@ func TestErasureReachesReasonsAndLateRecords(t *testing.T) {
 	late, failing := e.runNow(3, "marzipan", 4), e.run(4, "marzipan", "/project/none", 8)
 	e.connect(failing)
 	e.wait(2)
-	fsmtest.Must(e.Operator, usage.RefundSlurmJobs, &pb.RefundSlurmJobsRequest{Jobs: []string{"2"}, Reason: "the job of marzipan hung"})
+	fsmtest.Must(e.Operator, usage.RefundSlurmJobs, &pb.RefundSlurmJobsRequest{Jobs: []string{"2"}, Reason: "the job of /user/marzipan hung"})
 	exported := erasuretest.Export(t, e.Machine, id)
 	for _, want := range []string{"usage records: id=1-", "usage records: id=2-", "usage records: failed=no-project", "usage totals: billing=1\n"} {
 		if !strings.Contains(exported, want) {

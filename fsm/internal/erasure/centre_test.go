@@ -78,7 +78,7 @@ func newCentre(t testing.TB) *centre {
 	}
 	c.manager = c.Principal("/user/pat")
 	op := c.Operator
-	fsmtest.Must(op, notify.RecordMailServer, &statev1.RecordMailServerRequest{Address: "localhost:25", From: "hpc@example.org"})
+	fsmtest.Must(op, notify.RecordMailServer, &statev1.RecordMailServerRequest{Address: "localhost:25", From: "centre@example.org"})
 	fsmtest.Must(op, people.SetTerms, &pb.SetTermsRequest{Text: "Be fair."})
 	fsmtest.Must(op, ledger.CreateAsset, &pb.CreateAssetRequest{Code: "USD", Scale: 2})
 	fsmtest.Must(op, ledger.OpenAccount, &pb.OpenAccountRequest{Path: bank, Asset: "USD", Overdraft: ledger.Unlimited, HoldOverdraft: true})
@@ -108,6 +108,8 @@ func newCentre(t testing.TB) *centre {
 type user struct {
 	entry, login, unixName, name, address string
 	id                                    uint64
+	// postscript ends each mention.
+	postscript string
 }
 
 func (u *user) path() string { return "/user/uni/" + u.login }
@@ -115,7 +117,7 @@ func (u *user) path() string { return "/user/uni/" + u.login }
 // signature is what the user writes into free texts, and mention what others write about the user.
 func (u *user) signature() string { return u.mention() + ", login " + u.login }
 
-func (u *user) mention() string { return fmt.Sprintf("%s <%s>", u.name, u.address) }
+func (u *user) mention() string { return fmt.Sprintf("%s <%s>%s", u.name, u.address, u.postscript) }
 
 func (c *centre) now() int64 { return c.Position().Time }
 
@@ -234,8 +236,9 @@ func (c *centre) logIn(u *user) {
 	renewing := c.As(command.Caller{Principal: path.Path(u.path()), Method: command.ByCertificate, Issued: c.now(), Session: serial})
 	fsmtest.Must(renewing, identity.RecordRenewal, &statev1.RecordRenewalRequest{Serial: serial, ExpiresUnixNanos: c.now() + calendar.Day})
 
-	fsmtest.Must(c.Cluster, identity.RecordAskedLogin, &statev1.RecordAskedLoginRequest{Code: "BCDF-GHJK", Secret: []byte{5}, Label: "laptop of " + u.login, Source: "192.0.2.1"})
-	fsmtest.Must(c.as(u), identity.AnswerLogin, &pb.AnswerLoginRequest{Code: "BCDF-GHJK"})
+	code := strings.Map(func(digit rune) rune { return rune("BCDFGHJKLM"[digit-'0']) }, fmt.Sprintf("%04d", c.ids)) + "-GHJK"
+	fsmtest.Must(c.Cluster, identity.RecordAskedLogin, &statev1.RecordAskedLoginRequest{Code: code, Secret: []byte{5}, Label: "laptop of " + u.login, Source: "192.0.2.1"})
+	fsmtest.Must(c.as(u), identity.AnswerLogin, &pb.AnswerLoginRequest{Code: code})
 	c.logInToWiki(u)
 }
 
@@ -361,4 +364,12 @@ func (c *centre) askAndDecide(u *user) {
 	fsmtest.Must(c.manager, request.Comment, &pb.CommentOnRequestRequest{Id: own, Text: "Dear " + u.name})
 	others := ask(c.manager, &pb.ChangeProjectRequest{Path: physics, Title: new(c.newID())}, "as agreed with "+u.mention())
 	fsmtest.Must(c.as(u), request.Deny, &pb.DenyRequestRequest{Id: others, Reason: u.signature()})
+	c.payOnRequest(c.as(u), c.manager, "for "+u.unixName)
+}
+
+func (c *centre) payOnRequest(asker, approver *fsmtest.Client, description string) {
+	payment := &pb.Transfer{Id: c.newID(), Debit: bank, Credit: revenue, Amount: "1", Description: description}
+	packed, _ := anypb.New(&pb.TransferRequest{Transfers: []*pb.Transfer{payment}})
+	asked := fsmtest.Must(asker, request.Make, &pb.MakeRequestRequest{Command: packed})
+	fsmtest.Must(approver, request.Approve, &pb.ApproveRequestRequest{Id: asked.Id})
 }

@@ -29,8 +29,13 @@ type matcher struct {
 	buffer  []byte
 }
 
-func newMatcher(p *personal.Person) *matcher {
-	m := &matcher{Person: p, needles: [][]byte{personal.FoldBytes(kv.AppendUint(nil, p.ID))}}
+// onlyThatPersonFormat is the first in which an erasure leaves closed monthly files, and bare logins in
+// other people's texts.
+const onlyThatPersonFormat = 6
+
+func newMatcher(p personal.Person, format uint32) *matcher {
+	p.Format5 = format < onlyThatPersonFormat
+	m := &matcher{Person: &p, needles: [][]byte{personal.FoldBytes(kv.AppendUint(nil, p.ID))}}
 	for _, word := range p.Words() {
 		m.needles = append(m.needles, personal.FoldBytes([]byte(word)))
 	}

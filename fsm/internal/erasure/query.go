@@ -39,7 +39,8 @@ func newSearch(v *command.Reading, user, cursorText string) (*search, error) {
 	if err != nil {
 		return nil, err
 	}
-	users := readCensus(v.Trial(system.CurrentFormat(v)))
+	format := system.CurrentFormat(v)
+	users := readCensus(v.Trial(format))
 	id, err := users.find(user)
 	if err != nil {
 		return nil, err
@@ -48,7 +49,7 @@ func newSearch(v *command.Reading, user, cursorText string) (*search, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &search{v: v, catalog: newCatalog(), matcher: newMatcher(p), from: from}, nil
+	return &search{v: v, catalog: newCatalog(), matcher: newMatcher(*p, format), from: from}, nil
 }
 
 // isPageFull is false on its first call, so that every page makes progress.

@@ -79,7 +79,7 @@ func newStep(tx *command.Tx) *step {
 		if one.next == next && len(s.targets) < maxTogether {
 			t := &target{sweep: one}
 			noteSuccessors(tx, &t.person)
-			t.matcher = newMatcher(&t.person)
+			t.matcher = newMatcher(t.person, tx.Format)
 			s.targets = append(s.targets, t)
 		}
 	}

@@ -129,6 +129,8 @@ type centre struct {
 	accountIDs  []command.ID
 	// sharingAccounts have been in a payer with shares.
 	sharingAccounts []string
+	// clerks are the ids of the users who have acted as the operator.
+	clerks []uint64
 	books
 }
 

@@ -14,7 +14,7 @@
 // the ledger. A refused step and a second settlement move nothing. The statements and the file of a
 // closed month never change, and usage verify finds nothing. These checks also run on histories that
 // start at format 4 and upgrade to the newest halfway. That must keep every balance and closed statement,
-// and every debt less the refund that is owed.
+// and every debt less the refund that is owed. Other histories erase people, which must change no result.
 //
 // The histories leave these to the tests of package usage:
 //

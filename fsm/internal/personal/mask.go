@@ -7,7 +7,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Mask overwrites the person's names in a text of a log index, whose length must stay the same.
+// Mask overwrites the person's paths, full names and addresses in anybody's text of a log index, whose
+// length must stay the same.
 func (p *Person) Mask(text string, index uint64) string {
 	stars := func(name string) string { return strings.Repeat("*", len(name)) }
 	for _, t := range p.Tenures {
@@ -16,7 +17,7 @@ func (p *Person) Mask(text string, index uint64) string {
 		}
 	}
 	for _, name := range p.Words() {
-		if !p.Shares(name) {
+		if !p.Shares(name) && (IsDistinctive(name) || p.Format5) {
 			text = replaceWord(text, name, stars(name))
 		}
 	}

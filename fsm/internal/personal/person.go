@@ -35,6 +35,9 @@ type Person struct {
 	Logins, Names, Addresses []string
 	// Shared are the paths, logins, names and addresses that could also mean somebody else.
 	Shared []string
+	// Format5 selects the rules of that format, which take a word in other people's texts for a login, and
+	// rewrite closed monthly files. It is not stored: an erasure that outlasts an upgrade changes its rules.
+	Format5 bool
 }
 
 // Tenure is a period in which the person had a path, in log times and log indexes. It includes both ends.

@@ -17,7 +17,35 @@ func (p *Person) Scrub(text string, nanos int64) string {
 		}
 	}
 	for _, name := range longestFirst(p.Addresses, p.Names) {
-		if strings.ContainsAny(name, " @") && !p.Shares(name) {
+		if IsDistinctive(name) && !p.Shares(name) {
+			text = replaceWord(text, name, p.Alias)
+		}
+	}
+	return text
+}
+
+// IsDistinctive reports whether a name cannot be an ordinary word, as a full name or an address cannot.
+func IsDistinctive(name string) bool { return strings.ContainsAny(name, " @") }
+
+// ScrubReason is Scrub for an administrator's text in billing, which has no time.
+func (p *Person) ScrubReason(text string) string {
+	if p.Format5 {
+		return p.scrubReasonFormat5(text)
+	}
+	return p.Scrub(text, UnknownTime)
+}
+
+// ScrubAbout is for somebody else's text in a record about the person. There, a path, full name or address
+// means the person even if a second user has it. A login counts only if it is the whole text.
+func (p *Person) ScrubAbout(text string) string {
+	if p.Format5 {
+		return p.ScrubOwn(text)
+	}
+	for _, at := range p.Paths() {
+		text = replaceWord(text, string(at), string(p.AliasOf(at)))
+	}
+	for _, name := range p.Words() {
+		if IsDistinctive(name) || text == name {
 			text = replaceWord(text, name, p.Alias)
 		}
 	}
@@ -31,7 +59,7 @@ func (p *Person) ScrubAll(nanos int64, texts ...*string) {
 	}
 }
 
-// ScrubOwn replaces all of the person's logins, names and addresses, in a text by or about the person.
+// ScrubOwn replaces all of the person's logins, names and addresses, in the person's own text.
 func (p *Person) ScrubOwn(text string) string {
 	for _, name := range p.Words() {
 		text = replaceWord(text, name, p.Alias)
@@ -39,9 +67,28 @@ func (p *Person) ScrubOwn(text string) string {
 	return text
 }
 
-// IsNamedIn reports whether a text has a login, name or address that only the person has.
+// Wrote reports whether the person chose the texts of an audited command. Its caller did, unless it decides
+// a request. They are then the asker's, whom the audit line names only at the start of its summary.
+func (p *Person) Wrote(command, summary string, nanos int64, isCaller bool) bool {
+	if p.Format5 || command != "request.approve" && command != "request.deny" {
+		return isCaller
+	}
+	askers, _, _ := strings.Cut(summary, ": ")
+	return len(FindWord(p.Scrub(askers, nanos), p.Alias)) > 0
+}
+
+// IsNamedIn reports whether a program's message has a path, name or address that only the person has.
+// A login counts only as a value: in quotes, or as in "uid=jan".
 func (p *Person) IsNamedIn(text string) bool {
-	return slices.ContainsFunc(p.Words(), func(word string) bool { return !p.Shares(word) && len(FindWord(text, word)) > 0 })
+	for _, word := range slices.DeleteFunc(p.Words(), p.Shares) {
+		for _, start := range FindWord(text, word) {
+			isValue := strings.HasSuffix(text[:start], "=") || strings.HasSuffix(text[:start], `"`)
+			if isValue || IsDistinctive(word) || p.Format5 {
+				return true
+			}
+		}
+	}
+	return !p.Format5 && p.Scrub(text, UnknownTime) != text
 }
 
 // Digest stands for an erased name that must be recognized if it comes again. It can confirm a guess, so

@@ -139,7 +139,7 @@ func printPreview(w io.Writer, answer proto.Message) {
 	for _, count := range res.Counts {
 		cli.Row(w, count.Kind, cli.Number(count.Erased), cli.Number(count.Remaining), cli.OrDash(count.Example))
 	}
-	fmt.Fprintln(w, "\nAudit archives, earlier backups and other systems keep the names.")
+	fmt.Fprintln(w, "\nClosed monthly files, audit archives, earlier backups and other systems keep the names.")
 }
 
 // How often a running erasure is polled, and how often its progress is printed.

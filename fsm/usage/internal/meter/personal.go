@@ -51,9 +51,9 @@ func exportRecord(r kv.Reader, p *personal.Person, record *bill.Record, out *per
 
 func eraseRecord(tx *command.Tx, p *personal.Person, r *bill.Record) bool {
 	if r.Person == p.ID {
-		r.Void.Reason = p.ScrubOwn(r.Void.Reason)
+		r.Void.Reason = p.ScrubAbout(r.Void.Reason)
 	}
-	r.Void.Reason = schema.ScrubReason(p, r.Void.Reason)
+	r.Void.Reason = p.ScrubReason(r.Void.Reason)
 	if p.HeldAt(r.Void.By, r.Void.When) {
 		r.Void.By = p.AliasOf(r.Void.By)
 	}
@@ -106,6 +106,6 @@ func exportImport(_ kv.Reader, _ *personal.Person, x *labelledImport, out *perso
 }
 
 func eraseImport(_ *command.Tx, p *personal.Person, x *labelledImport) bool {
-	x.file, x.key.name = schema.ScrubReason(p, x.file), schema.ScrubReason(p, x.key.name)
+	x.file, x.key.name = p.ScrubReason(x.file), p.ScrubReason(x.key.name)
 	return true
 }

@@ -1,8 +1,6 @@
 package schema
 
 import (
-	"slices"
-
 	"acquired/fsm/command"
 	"acquired/fsm/internal/personal"
 	"acquired/fsm/kv"
@@ -15,17 +13,11 @@ const (
 	KindReasons = "reasons and descriptions in billing"
 )
 
-// ScrubReason erases a person in an administrator's text. Such texts name people by their logins.
-func ScrubReason(p *personal.Person, text string) string {
-	unambiguous := personal.Person{Alias: p.Alias, Logins: slices.DeleteFunc(slices.Clone(p.Logins), p.Shares)}
-	return unambiguous.ScrubOwn(p.Scrub(text, personal.UnknownTime))
-}
-
 // ReasonRule returns the rule for records that are about nobody, but have an administrator's texts.
 func ReasonRule[V any](textsOf func(*V) []*string) personal.Rule[V] {
 	return personal.Rule[V]{Kind: KindReasons, Erase: func(_ *command.Tx, p *personal.Person, v *V) bool {
 		for _, text := range textsOf(v) {
-			*text = ScrubReason(p, *text)
+			*text = p.ScrubReason(*text)
 		}
 		return true
 	}}
