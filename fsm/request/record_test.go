@@ -42,6 +42,19 @@ func (w *world) passDays(days int64) {
 	w.Apply()
 }
 
+func TestARestoreArchivesOldDecisions(t *testing.T) {
+	t.Parallel()
+	w := newWorldAt(t, 5)
+	denied := w.pay("a")
+	fsmtest.Must(w.Operator, request.Deny, &pb.DenyRequestRequest{Id: denied})
+	backup := w.Save()
+	w.passDays(100)
+	w.Restore(backup)
+	if got, want := w.closed(w.clerk, ""), []string{denied}; !slices.Equal(got, want) {
+		t.Errorf("the asker sees %v, want %v", got, want)
+	}
+}
+
 func TestDecisionsAreRecords(t *testing.T) {
 	t.Parallel()
 	const lab = "/project/lab"
