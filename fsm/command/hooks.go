@@ -42,6 +42,9 @@ type Hooks struct {
 	MappedBy func(r kv.Reader, principal, target path.Path) string
 	// MembershipEnds lists the projects in which a principal's membership has an end date. One domain has it.
 	MembershipEnds func(r kv.Reader, principal path.Path, add func(project path.Path, end int64))
+	// EndMembership is called from format 6, after a principal has left a project or stopped leading it. It ends the
+	// principal's pending work, and adds that to effects. lost reports whether a project or subproject is affected.
+	EndMembership func(tx *Tx, principal path.Path, lost func(project path.Path) bool, effects *pb.MembershipEffects)
 	// ProjectOfAllocation returns the project of the allocation with an id, or zero values. One domain has it.
 	ProjectOfAllocation func(r kv.Reader, id string) (project path.Path, born uint64)
 	// LoginPolicy returns what identity sources require of a principal. One domain has it.

@@ -275,6 +275,9 @@ func (j *record) stopArray(tx *command.Tx, q *queue, as outcome, reason string) 
 	}
 	for _, class := range classes {
 		for _, task := range slices.Collect(unfinishedTasks.Scan(tx, numbered{j.id, class}, nil, false)) {
+			if task.state == running && reason == reasonMembership { // it may finish
+				continue
+			}
 			task.stop(tx, q, reason)
 		}
 	}

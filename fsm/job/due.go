@@ -60,7 +60,12 @@ func Expire(tx *command.Tx) (all bool) {
 		}
 		j, ok := jobs.Get(tx, d.id)
 		if !ok {
-			panic("job: something is due of a job that is not there")
+			s, isSweep := sweeps.Get(tx, d.id)
+			if !isSweep {
+				panic("job: something is due of a job that is not there")
+			}
+			s.step(tx)
+			continue
 		}
 		if released == maxDue {
 			break
@@ -95,6 +100,8 @@ func (j *record) happen(tx *command.Tx) {
 		j.forget(tx, &q)
 	case j.startBy <= tx.Time:
 		j.endUnstarted(tx, &q)
+	case j.submitterHasLeft(tx): // such as a retry of a job that was running at the time
+		j.end(tx, &q, cancelled, reasonMembership)
 	case j.state == waiting:
 		j.wake(tx, &q)
 	case j.state == ready: // its provider has not started it in time; the last one may take longer

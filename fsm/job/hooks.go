@@ -12,8 +12,11 @@ import (
 )
 
 // Hooks keep projects and resources from being removed while unfinished jobs need them, and cancel
-// the jobs of a removed principal. Ended jobs stay as history.
-var Hooks = command.Hooks{CheckRemove: checkRemove, Remove: onRemove, RunShare: runShare, Holds: listHolds, KeepFormat3: offerFormat3Queues}
+// the jobs of a removed principal or member. Ended jobs stay as history.
+var Hooks = command.Hooks{
+	CheckRemove: checkRemove, Remove: onRemove, EndMembership: onEndMembership,
+	RunShare: runShare, Holds: listHolds, KeepFormat3: offerFormat3Queues,
+}
 
 // reasonSubmitterRemoved is stored: never change it.
 const reasonSubmitterRemoved = "submitter"

@@ -19,7 +19,7 @@ var Personal = &personal.Hook{Rules: []personal.TableRule{
 	personal.For(workers, personal.Rule[worker]{Kind: "workers", Erase: eraseWorker}),
 	personal.Named("jobs", benches),
 	personal.For(tabs, personal.Rule[tab]{Kind: "payments", Export: exportTab}),
-	personal.Skip(places, dues, dependents, tabCosts),
+	personal.Skip(places, dues, dependents, sweeps, tabCosts),
 }}
 
 func isSubmitter(r kv.Reader, p *personal.Person, job command.ID) bool {

@@ -178,9 +178,10 @@ func TestAnotherTryRequiresSpend(t *testing.T) {
 	c.check()
 }
 
+// From format 6 the job is cancelled instead: see TestRunningJobsOfAFormerMemberFinishOnce.
 func TestAnotherTryRequiresMembership(t *testing.T) {
 	t.Parallel()
-	c := newCentre(t)
+	c := newCentreAt(t, 5)
 	const lab = "/project/lab"
 	c.project(lab, "/user/physics/paul")
 	fsmtest.Must(c.Operator, project.SetPayer, &pb.SetPayerRequest{Project: lab, Accounts: []string{physics}, Resources: []string{"/resource"}, Most: "10.00"})

@@ -316,7 +316,7 @@ func (o *order) mayWorkFor(r kv.Reader, now int64) error {
 	if !o.hasProject(r) {
 		return command.NotFound(o.project)
 	}
-	if who := project.PersonIn(r, o.who.currentPath(r), o.project, now); !o.who.operator && !who.Enters() {
+	if !o.who.isMemberOf(r, now, o.project) {
 		refusal := fault.Denied.New("%s is no member of %s", o.who.currentPath(r), o.project).With("path", string(o.project))
 		return admission.Membership.Refuse(r, o.project, refusal)
 	}

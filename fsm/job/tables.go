@@ -216,7 +216,7 @@ func (j *record) fields(f kv.Fields) kv.Fields {
 	return f.Bool(&j.doubtful)
 }
 
-// due is when something happens to a job or a tab.
+// due is when something happens to a job, a tab or a sweep.
 type due struct {
 	nanos int64
 	id    command.ID

@@ -213,7 +213,7 @@ func (s *shape) required(r kv.Reader, q *queue) project.Levels {
 
 // maySubmit says whether somebody may still hand in such jobs.
 func (p *person) maySubmit(r kv.Reader, now int64, q *queue, s *shape) bool {
-	if !p.may(r, now, command.Submit, q.path) || project.IsArchived(r, s.project) {
+	if !p.may(r, now, command.Submit, q.path) || project.IsArchived(r, s.project) || p.hasLeft(r, now, s.project) {
 		return false
 	}
 	for _, data := range s.uses {

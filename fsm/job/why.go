@@ -112,6 +112,8 @@ func (j *record) whyReady(v *command.Reading, o *order) (reason, text string) {
 		return "submitter", "its submitter is disabled: enable the submitter, or cancel the job"
 	case !o.who.stands(v):
 		return "revoked", "everything of its submitter was revoked after it was submitted: cancel it, and submit it again"
+	case o.who.hasLeft(v, v.Time, o.project):
+		return reasonMembership, "its submitter is no longer a member of its project: add the submitter again, or cancel the job"
 	case project.IsArchived(v, o.project):
 		return "archived", "its project is archived: unarchive the project, or cancel the job"
 	case !o.who.maySubmit(v, v.Time, &q, &o.shape):
@@ -202,6 +204,8 @@ func (j *record) whyEnded(v *command.Reading, o *order) (reason, text string) {
 		return reasonCancelled, "it was cancelled"
 	case reasonSubmitterRemoved:
 		return reasonSubmitterRemoved, "it was cancelled because its submitter was removed"
+	case reasonMembership:
+		return reasonMembership, "it was cancelled because its submitter lost the project membership or role that it needed"
 	case reasonLate:
 		if j.runs > 0 {
 			return reasonLate, "its next run did not start before " + calendar.Format(j.startBy)

@@ -65,41 +65,51 @@ func change(tx *command.Tx, req *pb.ChangeProjectRequest) (*pb.ChangeProjectResp
 	if req.Description != nil {
 		of.description = *req.Description
 	}
+	var replaced path.Path
 	if req.Manager != "" {
-		if err := of.appoint(tx, req.Manager); err != nil {
+		if replaced, err = of.appoint(tx, req.Manager); err != nil {
 			return nil, err
 		}
 	}
 	projects.Put(tx.Tx, of)
-	return &pb.ChangeProjectResponse{Index: tx.Index}, nil
+	res := &pb.ChangeProjectResponse{Index: tx.Index}
+	if replaced != "" {
+		res.Effects = endingMembership(tx, replaced, p).endDependents(tx)
+	}
+	return res, nil
 }
 
-// appoint makes a principal the manager in place of the one there is.
-func (p *project) appoint(tx *command.Tx, name string) error {
+// appoint makes a principal the manager, and returns the one that it replaces, if any.
+func (p *project) appoint(tx *command.Tx, name string) (replaced path.Path, err error) {
 	one, err := principals(tx, []string{name})
 	if err != nil {
-		return err
+		return "", err
 	}
 	next, before := one[0], managerOf(tx, p.path)
 	if next == before {
-		return nil
+		return "", nil
 	}
 	if err := acl.CheckGrantEnd(tx, command.Admin, p.path, 0); err != nil {
-		return err
+		return "", err
 	}
 	if err := acl.CheckOwnGrantEnd(tx, next, command.Admin, p.path, 0); err != nil {
-		return err
+		return "", err
 	}
 	var roles []acl.RoleChange
 	m := membershipOf(tx, next, p.path)
 	if m.bindsCallerFormat4(tx) {
-		return fault.Conflict.New("a deputy with an end date cannot become the manager on their own: ask the manager").With("path", string(next))
+		return "", fault.Conflict.New("a deputy with an end date cannot become the manager on their own: ask the manager").With("path", string(next))
 	}
 	if !m.deputy {
 		roles = append(roles, acl.RoleChange{Principal: next, Role: role(p.path, manager)})
 	}
 	if before != "" { // a backup's manager may have been erased since, and handOver can fail
-		roles = append(roles, acl.RoleChange{Principal: before, Role: role(p.path, manager), Take: true})
+		taken := acl.RoleChange{Principal: before, Role: role(p.path, manager), Take: true}
+		if tx.Format >= dependentsFormat && tx.Caller.Principal == command.System {
+			acl.TakeRoles(tx, taken) // a handover must not review all that the manager administers, for each subproject
+		} else {
+			roles = append(roles, taken)
+		}
 	}
 	p.notifyReplaced(tx, before, next)
 	m.forget(tx) // a manager is no deputy, and has no end date
@@ -110,12 +120,12 @@ func (p *project) appoint(tx *command.Tx, name string) error {
 	}
 	if !isMember(tx, next, p.path) {
 		if err := p.admit(tx); err != nil {
-			return err
+			return "", err
 		}
 		roles = append(roles, acl.RoleChange{Principal: next, Role: role(p.path, member)})
 		p.welcome(tx, one, 0)
 	}
-	return acl.ChangeRoles(tx, roles...)
+	return before, acl.ChangeRoles(tx, roles...)
 }
 
 func mayRemove(_ kv.Reader, req *pb.RemoveProjectRequest) ([]command.Need, error) {

@@ -86,4 +86,5 @@ func (l lapse) end(tx *command.Tx) {
 	// An end date holds even if it leaves something that only an operator can administer.
 	acl.TakeRoles(tx, of.dismiss(tx, principal)...)
 	tx.Note(note("remove "+string(principal)+" from "+string(l.project)+": the membership has ended", string(l.project), string(principal)))
+	m.endDependents(tx)
 }

@@ -132,7 +132,12 @@ func removeMember(tx *command.Tx, req *pb.RemoveMemberRequest) (*pb.RemoveMember
 	if tx.Format < 4 {
 		res.MappedBy = ""
 	}
-	return res, acl.ChangeRoles(tx, of.dismiss(tx, principal)...)
+	m := endingMembership(tx, principal, p)
+	if err := acl.ChangeRoles(tx, of.dismiss(tx, principal)...); err != nil {
+		return nil, err
+	}
+	res.Effects = m.endDependents(tx)
+	return res, nil
 }
 
 // sourcesOf returns the identity source that gave a membership, or else one that could give it.

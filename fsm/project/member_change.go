@@ -93,7 +93,11 @@ func changeMember(tx *command.Tx, req *pb.ChangeMemberRequest) (*pb.ChangeMember
 	}
 	m.store(tx)
 	m.moveDependentEnds(tx, before.end)
-	return &pb.ChangeMemberResponse{Index: tx.Index, LimitedToUnixNanos: limit.applied}, nil
+	res := &pb.ChangeMemberResponse{Index: tx.Index, LimitedToUnixNanos: limit.applied}
+	if before.deputy && !m.deputy {
+		res.Effects = m.endDependents(tx)
+	}
+	return res, nil
 }
 
 // movesManagersEnd reports whether a request changes only the end that a subproject's manager already has.

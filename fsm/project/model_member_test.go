@@ -93,6 +93,18 @@ func (w *plain) handOver(p string) {
 	w.appoint(p, next, false)
 }
 
+// endSelfGranted ends what somebody who no longer leads a project has taken in its subproject.
+func (w *plain) endSelfGranted(p, who string) {
+	below := w.projects[names[1]]
+	if p != names[0] || below == nil || !below.selfGranted[who] {
+		return
+	}
+	if below.manager == who {
+		w.appoint(names[1], w.projects[p].manager, false)
+	}
+	below.dismiss(who)
+}
+
 // admit adds a member, or moves an end to a later one.
 func (p *plainProject) admit(who string, end int64, self bool) {
 	if !p.members[who] || !p.leads(who) && later(end, p.ends[who]) {
@@ -145,8 +157,9 @@ func (r *run) memberStep(t *rapid.T) {
 	case "demote":
 		refuse(of != nil && of.manager == other, fault.Conflict)
 		refuse(of != nil && !of.members[other], fault.NotFound)
-		if _, err = fsmtest.Do(c, project.ChangeMember, &pb.ChangeMemberRequest{Project: p, Principal: other, Deputy: new(false)}); want == "" {
+		if _, err = fsmtest.Do(c, project.ChangeMember, &pb.ChangeMemberRequest{Project: p, Principal: other, Deputy: new(false)}); want == "" && of.deputies[other] {
 			delete(of.deputies, other)
+			w.endSelfGranted(p, other)
 		}
 	case "end":
 		refuse(of != nil && of.manager == other && of.ends[other] == 0, fault.Conflict)

@@ -189,6 +189,7 @@ func (r *run) step(t *rapid.T) {
 		refuse(of != nil && of.manager == other, fault.Conflict)
 		if _, err = fsmtest.Do(c, project.RemoveMember, &pb.RemoveMemberRequest{Project: p, Principal: other}); want == "" {
 			of.dismiss(other)
+			w.endSelfGranted(p, other)
 		}
 	case "give":
 		refuse(of != nil && later(of.ends[other], limit), fault.Conflict)
@@ -204,7 +205,9 @@ func (r *run) step(t *rapid.T) {
 	case "appoint":
 		refuse(of != nil && of.manager != other && limit != 0, fault.Conflict)
 		if _, err = fsmtest.Do(c, project.Change, &pb.ChangeProjectRequest{Path: p, Manager: other}); want == "" && of.manager != other {
+			replaced := of.manager
 			w.appoint(p, other, self)
+			w.endSelfGranted(p, replaced)
 		}
 	case "forget": // and make another principal of that name
 		want = ""

@@ -65,20 +65,11 @@ func listMembershipEnds(r kv.Reader, principal path.Path, add func(project path.
 
 // selfGrantedThrough returns the project above p that the caller leads for the longest time, if the
 // caller is the principal who gets access to p. Otherwise it returns "".
-func selfGrantedThrough(tx *command.Tx, principal, p path.Path) (through path.Path) {
+func selfGrantedThrough(tx *command.Tx, principal, p path.Path) path.Path {
 	if tx.Format < ownEndFormat || principal != tx.Caller.Principal || tx.Caller.Operator {
 		return ""
 	}
-	var latest int64
-	for above := range p.Parent().Ancestors() {
-		if !tree.IsProject(above) || !hasRole(tx, principal, role(above, manager)) {
-			continue
-		}
-		if end := membershipOf(tx, principal, above).end; through == "" || outlasts(end, latest) {
-			through, latest = above, end
-		}
-	}
-	return through
+	return longestLedAbove(tx, principal, p)
 }
 
 // moveDependentEnds passes a changed end on to the memberships that the member granted through this one.
@@ -113,7 +104,11 @@ func handOver(tx *command.Tx, p path.Path) path.Path {
 			continue
 		}
 		of, _ := projects.Get(tx, p)
-		if tx.Step(func() error { return of.appoint(tx, string(next)) }) == nil {
+		err := tx.Step(func() error {
+			_, err := of.appoint(tx, string(next))
+			return err
+		})
+		if err == nil {
 			projects.Put(tx.Tx, of)
 			return next
 		}

@@ -13,11 +13,14 @@ import (
 
 // Audit lines are hashed: change their words only with a new format.
 
-// Hooks let the audit log show the lines of a request only to those who may see it.
-var Hooks = command.Hooks{SeesRequest: func(v *command.Reading, id string) bool {
+// Hooks let the audit log show the lines of a request only to those who may see it, and revoke
+// the requests of former members.
+var Hooks = command.Hooks{SeesRequest: seesRequest, EndMembership: onEndMembership}
+
+func seesRequest(v *command.Reading, id string) bool {
 	r, err := find(v, id)
 	return err == nil && newReader(v).sees(&r)
-}}
+}
 
 // audit records that the caller made, denied or withdrew the request.
 func (r *request) audit(tx *command.Tx, verb string) {

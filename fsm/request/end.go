@@ -46,6 +46,9 @@ func (r *request) checkOpen(tx *command.Tx) error {
 	case open:
 		return nil
 	case revoked:
+		if r.answer == answerMembership {
+			return fault.Conflict.New("request %s is revoked: %s", r.id(), r.answer)
+		}
 		return fault.Conflict.New("request %s is revoked: its asker, or someone who vouched for the asker, was revoked or removed", r.id())
 	default:
 		return fault.Conflict.New("request %s is %s", r.id(), stateNames[s])

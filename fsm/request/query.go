@@ -31,15 +31,16 @@ type reader struct {
 	*command.Reading
 	told *acl.Names
 	tx   *command.Tx
+	led  []path.Path
 }
 
 func newReader(v *command.Reading) *reader {
-	return &reader{v, acl.NamesFor(v, &v.Caller, v.Time), v.Trial(system.CurrentFormat(v))}
+	return &reader{v, acl.NamesFor(v, &v.Caller, v.Time), v.Trial(system.CurrentFormat(v)), ledProjects(v)}
 }
 
 // sees reports whether the reader may read the request.
 func (v *reader) sees(r *request) bool {
-	return acl.IsAuditor(v.Reading) || v.takesPart(r) || r.state != open && v.oversees(r)
+	return acl.IsAuditor(v.Reading) || v.takesPart(r) || v.leads(r) || r.state != open && v.oversees(r)
 }
 
 // takesPart reports whether the reader asked for the request, decided it, or could decide it.
@@ -169,7 +170,15 @@ func list(v *command.Reading, req *pb.RequestsRequest) (*pb.RequestsResponse, er
 	}
 	most, _ := command.Lines(req.Limit)
 	reader, res := newReader(v), &pb.RequestsResponse{}
-	all, listed := openOnes.Scan(v, 0, last, false), func(r *request) bool { return r.current(reader.tx) == open && reader.takesPart(r) }
+	all := openOnes.Scan(v, 0, last, false)
+	readOnly := false // of the request that was listed last
+	listed := func(r *request) bool {
+		if r.current(reader.tx) != open {
+			return false
+		}
+		readOnly = !reader.takesPart(r)
+		return !readOnly || reader.leads(r)
+	}
 	if req.Mine {
 		all, listed = reader.ownRequests(last), func(r *request) bool { return r.isOwn(reader.tx) }
 	}
@@ -188,6 +197,7 @@ func list(v *command.Reading, req *pb.RequestsRequest) (*pb.RequestsResponse, er
 		last = number(r.number)
 		if (about == "" || reader.isAbout(&r, about)) && listed(&r) {
 			described := reader.describe(&r)
+			described.ReadOnly = readOnly
 			res.Requests, size = append(res.Requests, described), size+proto.Size(described)
 		}
 		tried++

@@ -1,0 +1,129 @@
+package project
+
+import (
+	"slices"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+)
+
+// dependentsFormat is the first format in which subprojects, jobs and requests end with a membership.
+const dependentsFormat = 6
+
+// endingMembership reads a membership for endDependents. It costs no work, because earlier formats did not read it.
+func endingMembership(r kv.Reader, principal, p path.Path) (m membership) {
+	kv.MeterOf(r).Uncounted(func() { m = membershipOf(r, principal, p) })
+	return m
+}
+
+// endDependents ends what depended on a membership, once the member has lost its roles or the manager's
+// role. Every way to lose them leads here. It returns nil if there is nothing to report.
+func (m membership) endDependents(tx *command.Tx) *pb.MembershipEffects {
+	if tx.Format < dependentsFormat {
+		return nil
+	}
+	principal := m.member.Current(tx)
+	effects := &pb.MembershipEffects{}
+	m.endSelfGranted(tx, effects)
+	for _, p := range ProjectsOf(tx, principal) {
+		if p == m.project || !p.Under(m.project) {
+			continue
+		}
+		if outlasts(membershipOf(tx, principal, p).end, tx.Time) {
+			effects.KeptSubprojects = append(effects.KeptSubprojects, string(p))
+		} else {
+			effects.LeftSubprojects = append(effects.LeftSubprojects, string(p))
+		}
+	}
+	slices.Sort(effects.KeptSubprojects)
+
+	lost := func(p path.Path) bool {
+		isAffected := p == m.project || p.Under(m.project) && !isMember(tx, principal, p)
+		return isAffected && longestLedAbove(tx, principal, p) == ""
+	}
+	for i := range tx.Hooks {
+		if end := tx.Hooks[i].EndMembership; end != nil {
+			end(tx, principal, lost, effects)
+		}
+	}
+	if principal != tx.Caller.Principal { // members know where they were
+		hideSubprojects(tx, effects)
+	}
+	listed := len(effects.LeftSubprojects) + len(effects.KeptSubprojects) + len(effects.RevokedRequests)
+	if listed == 0 && effects.CancelledJobs == 0 && !effects.MoreJobs {
+		return nil
+	}
+	return effects
+}
+
+// endSelfGranted ends the memberships in subprojects that the member granted through this one.
+func (m membership) endSelfGranted(tx *command.Tx, effects *pb.MembershipEffects) {
+	// The cluster hands subprojects over, so that the caller's own end date and memberships play no part.
+	defer func(caller command.Caller) { tx.Caller = caller }(tx.Caller)
+	tx.Caller = command.Caller{Principal: command.System}
+
+	principal := m.member.Current(tx)
+	ended := map[path.Path]membership{m.project: m}
+	// A project comes before its subprojects, so one pass reaches every level.
+	for _, listed := range membershipsOf(tx, m.member.Born) {
+		above, hasEnded := ended[listed.through]
+		if !hasEnded {
+			continue
+		}
+		below := membershipOf(tx, principal, listed.project)
+		if led := longestLedAbove(tx, principal, below.project); led != "" {
+			below.moveUnder(tx, above, membershipOf(tx, principal, led))
+			continue
+		}
+		if tx.StepDone() { // Expire ends the rest, and commands wait for it
+			below.end = tx.Time
+			below.store(tx)
+			continue
+		}
+		if isManager(tx, principal, below.project) && handOver(tx, below.project) != "" {
+			effects.HandedOver = append(effects.HandedOver, string(below.project))
+		}
+		of, _ := projects.Get(tx, below.project)
+		acl.TakeRoles(tx, of.dismiss(tx, principal)...)
+		ended[below.project] = below
+		effects.LeftSubprojects = append(effects.LeftSubprojects, string(below.project))
+	}
+}
+
+// moveUnder makes a self-granted membership depend on another one, through which the member could grant it again.
+func (m membership) moveUnder(tx *command.Tx, from, to membership) {
+	previous := m.end
+	if m.end == from.end || outlasts(m.end, to.end) {
+		m.end = to.end
+	}
+	m.through = to.project
+	m.store(tx)
+	m.moveDependentEnds(tx, previous)
+}
+
+// longestLedAbove returns the project above p that a principal leads for the longest time, or "".
+func longestLedAbove(r kv.Reader, principal, p path.Path) (led path.Path) {
+	var latest int64
+	for above := range p.Parent().Ancestors() {
+		if !tree.IsProject(above) || !hasRole(r, principal, role(above, manager)) {
+			continue
+		}
+		if end := membershipOf(r, principal, above).end; led == "" || outlasts(end, latest) {
+			led, latest = above, end
+		}
+	}
+	return led
+}
+
+// hideSubprojects leaves out those that the caller may not View.
+func hideSubprojects(tx *command.Tx, effects *pb.MembershipEffects) {
+	names := acl.NamesFor(tx, &tx.Caller, tx.Time)
+	isHidden := func(p string) bool { return !names.Known(path.Path(p)) }
+	effects.LeftSubprojects = slices.DeleteFunc(effects.LeftSubprojects, isHidden)
+	effects.HandedOver = slices.DeleteFunc(effects.HandedOver, isHidden)
+	effects.KeptSubprojects = slices.DeleteFunc(effects.KeptSubprojects, isHidden)
+}
