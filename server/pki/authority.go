@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -204,7 +205,13 @@ func (a *Authority) IssuePrincipal(path string, now time.Time) (Pair, error) {
 // IssuedAt gives the earliest time at which the certificate of a caller may have
 // been made. One that IssueOperator or IssuePrincipal made is up to a minute
 // younger.
-func IssuedAt(certificate *x509.Certificate) time.Time { return certificate.NotBefore }
+func IssuedAt(certificate *x509.Certificate) time.Time {
+	nanos, err := strconv.ParseUint(certificate.Subject.SerialNumber, 10, 30)
+	if err != nil { // earlier releases recorded whole seconds
+		return certificate.NotBefore
+	}
+	return certificate.NotBefore.Add(time.Duration(nanos))
+}
 
 // issue completes the template, which says what differs between roles.
 func (a *Authority) issue(identity Identity, template *x509.Certificate, now time.Time) (Pair, error) {
@@ -224,6 +231,10 @@ func (a *Authority) issue(identity Identity, template *x509.Certificate, now tim
 	template.NotBefore = now.Add(-callerBackdating)
 	if identity.Role == RoleNode {
 		template.NotBefore = now.Add(-backdating)
+	} else {
+		// NotBefore has whole seconds. The fraction tells a certificate that was issued just before its
+		// user was removed from one that was issued just afterwards, for a namesake.
+		template.Subject.SerialNumber = strconv.Itoa(now.Nanosecond())
 	}
 	if template.NotAfter.After(a.certificate.NotAfter) {
 		template.NotAfter = a.certificate.NotAfter

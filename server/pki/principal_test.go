@@ -78,7 +78,7 @@ func TestPrincipalIsNoOperator(t *testing.T) {
 func TestIssuedAt(t *testing.T) {
 	t.Parallel()
 	authority := newAuthority(t, "demo", founding)
-	for _, at := range []time.Time{founding, founding.Add(time.Hour), founding.AddDate(2, 0, 0)} {
+	for _, at := range []time.Time{founding, founding.Add(time.Hour), founding.Add(time.Second - 1), founding.AddDate(2, 0, 0)} {
 		pair, err := authority.IssuePrincipal("/user/alice", at)
 		if err != nil {
 			t.Fatal(err)
