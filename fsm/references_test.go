@@ -147,6 +147,7 @@ func runSite(t fsmtest.T, seed uint64) *site {
 		s.grant, s.setPayer, s.submitJob, s.submitJob, s.cancelJobs, s.makeRequest, s.issueCertificate, s.placeClaim, s.releaseClaims,
 		s.setQuota, s.reportUsage, s.reportUsage, s.stopUsage, s.leaveAuditLine, s.changeGuardedNodeAlone,
 	}
+	s.removeLastOperator()
 	s.removeProjectWithDrive()
 	s.placeAndRemoveDataset()
 	s.placeAndRemoveDataset()
@@ -546,5 +547,14 @@ func (s *site) changeGuardedNodeAlone() {
 	}
 	if _, err := fsmtest.Do(s.as(user), acl.Change, &pb.ChangeRequest{Changes: []*pb.Change{c}}); s.done(err, "%s: %v", user.path, c) {
 		s.violated("%s changed %s alone", user.path, p)
+	}
+}
+
+// removeLastOperator has the only operator try to remove her own user.
+func (s *site) removeLastOperator() {
+	const p = "/user/operator"
+	s.Leaf(p)
+	if s.change(&pb.Change{Change: &pb.Change_Remove{Remove: &pb.RemoveNode{Path: p}}}) {
+		s.violated("the last operator was removed")
 	}
 }

@@ -74,7 +74,9 @@ type subject struct {
 	principal path.Path
 	// operator may do everything with what exists.
 	operator bool
-	// querying is set for the caller of a query, who may be an auditor.
+	// disabled may do nothing. It is never set for a caller, whom identity.Standing has admitted.
+	disabled bool
+	// querying is set in a query, where the subject may be an auditor.
 	querying bool
 	// second is who asked for what the principal approves.
 	second path.Path
@@ -130,7 +132,9 @@ func named(v *command.Reading, name string) (subject, error) {
 	if n == nil {
 		return subject{}, command.NotFound(p)
 	}
-	return subject{r: v, now: v.Time, principal: p, closure: identity.Held(v, n, v.Time)}, nil
+	who := subject{r: v, now: v.Time, principal: p, querying: true}
+	who.closure, who.disabled = identity.HeldAndDisabled(v, n)
+	return who, nil
 }
 
 // parseSubject reads the path of somebody who can hold roles: a principal or a

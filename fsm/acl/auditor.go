@@ -21,7 +21,7 @@ func (s *subject) isAuditor() bool {
 	if !s.querying || s.operator {
 		return s.operator
 	}
-	rights := rightsOf(s.r, tree.Find(s.r, path.Root), s.now)
+	rights := rightsOf(s.r, tree.RootNode(), s.now)
 	return s.closure.May(command.Audit, rights) && s.closure.May(command.View, rights)
 }
 

@@ -31,7 +31,8 @@ func May(v *command.Reading, principal path.Path, o command.Operation, p path.Pa
 	if holder == nil {
 		return false, false
 	}
-	who := subject{r: v, now: v.Time, principal: principal, closure: identity.Held(v, holder, v.Time)}
+	who := subject{r: v, now: v.Time, principal: principal, querying: true}
+	who.closure, who.disabled = identity.HeldAndDisabled(v, holder)
 	return who.checkNode(o, at)
 }
 

@@ -21,7 +21,7 @@ func (s *subject) check(o command.Operation, p path.Path) (allowed, visible bool
 // checkNode is check for a path whose node was looked up; nil is none.
 func (s *subject) checkNode(o command.Operation, n *tree.Node) (allowed, visible bool) {
 	switch {
-	case n == nil:
+	case n == nil, s.disabled:
 		return false, false
 	case s.operator:
 		return true, true

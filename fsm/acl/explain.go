@@ -25,6 +25,7 @@ const (
 	reasonNoClause = "no-clause"
 	reasonClause   = "clause"
 	reasonOperator = "operator"
+	reasonDisabled = "disabled"
 )
 
 // mayExplain: who may ask about the principal, and may View the path.
@@ -65,10 +66,12 @@ func (s *subject) explanation(asker *subject, o command.Operation, p path.Path) 
 	governed := s.explain(asker, o, p)
 	res := &pb.ExplainResponse{Clauses: governed}
 	res.Allowed, res.Visible = s.check(o, p)
-	if !res.Visible && o != command.View {
+	if !res.Visible && !s.disabled && o != command.View {
 		res.Clauses = append(s.explain(asker, command.View, p), governed...)
 	}
 	switch {
+	case s.disabled:
+		res.Reason, res.Operation = reasonDisabled, o.String()
 	case s.operator:
 		res.Reason = reasonOperator
 	case res.Allowed:

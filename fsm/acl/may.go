@@ -5,19 +5,30 @@ import (
 	"acquired/fsm/identity"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/system"
 	"acquired/fsm/tree"
 )
 
 // Permits says whether a principal may do an operation at a path by the roles that
 // it holds itself, whoever is the caller: what a token gives for the time of a call
 // does not count. It is for what a principal promised once and is asked to keep
-// later. Who is no principal, or not any more, may do nothing.
+// later. A removed or disabled principal may do nothing.
 func Permits(r kv.Reader, now int64, principal path.Path, o command.Operation, p path.Path) bool {
 	n := tree.Find(r, principal)
-	if !identity.IsPrincipal(n) {
+	if !identity.IsPrincipal(n) || Barred(r, tree.Ref{Path: principal, Born: n.Born}, 0) {
 		return false
 	}
 	who := subject{r: r, now: now, principal: principal, closure: identity.Held(r, n, now)}
 	allowed, _ := who.check(o, p)
 	return allowed
+}
+
+// Barred reports whether nothing may be done in a person's name, on the strength of what she did at the log
+// time since. It is the opposite of identity.Backs, for commands that did not ask that below
+// identity.StandingFormat. There it is false, and it is never charged work.
+func Barred(r kv.Reader, who tree.Ref, since int64) (isBarred bool) {
+	kv.MeterOf(r).Uncounted(func() {
+		isBarred = !identity.Backs(r, who, since) && system.CurrentFormat(r) >= identity.StandingFormat
+	})
+	return isBarred
 }

@@ -16,15 +16,17 @@ import (
 // ParseHolder parses the path of a principal, or of a directory of principals.
 func ParseHolder(name string) (path.Path, error) { return parseSubject(name) }
 
-// CheckAt is what Check answers about a principal or a directory of principals.
+// CheckAt is what Check answers about a principal or a directory of principals, unless it is disabled:
+// reviews show what a disabled principal was granted.
 func CheckAt(r kv.Reader, now int64, holder *tree.Node, o command.Operation, p path.Path) (allowed, visible bool) {
-	who := subject{r: r, now: now, principal: holder.Path, closure: identity.Held(r, holder, now)}
+	who := subject{r: r, now: now, principal: holder.Path, querying: true, closure: identity.Held(r, holder, now)}
 	return who.check(o, p)
 }
 
 // ExplainAt is what Explain answers an operator. There must be a node at the path.
 func ExplainAt(r kv.Reader, now int64, holder *tree.Node, o command.Operation, p path.Path) *pb.ExplainResponse {
-	who := subject{r: r, now: now, principal: holder.Path, closure: identity.Held(r, holder, now)}
+	who := subject{r: r, now: now, principal: holder.Path, querying: true, closure: identity.Held(r, holder, now)}
+	who.disabled = identity.Disabled(r, holder.Path)
 	return who.explanation(&subject{r: r, now: now, operator: true}, o, p)
 }
 

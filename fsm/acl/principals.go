@@ -87,6 +87,7 @@ func describePrincipal(v *command.Reading, p path.Path, isAdmin bool) *pb.Princi
 	}
 	if isAdmin || p == v.Caller.Principal {
 		shown.Credentials = credentialsOf(v, p)
+		shown.EndUnixNanos = identity.EndOf(v, p)
 	}
 	return shown
 }

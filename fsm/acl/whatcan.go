@@ -40,7 +40,7 @@ func answerWhatCan(v *command.Reading, req *pb.WhatCanRequest) (*pb.WhatCanRespo
 
 // barren says that check allows the operation nowhere below the path.
 func (q *question) barren(o command.Operation, p path.Path) bool {
-	return q.about.barren(p, command.View, o) || q.asker != nil && q.asker.barren(p, command.View)
+	return q.about.disabled || q.about.barren(p, command.View, o) || q.asker != nil && q.asker.barren(p, command.View)
 }
 
 // barren says that the subject may not do one of the operations anywhere below the

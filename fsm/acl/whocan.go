@@ -2,6 +2,7 @@ package acl
 
 import (
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -9,7 +10,8 @@ import (
 )
 
 // WhoCan gives the principals that may do an operation on a path, in order: those
-// for which Check says so to the caller. Who may View the path may ask; of
+// for which Check says so to the caller because of a clause, and separately those for
+// which it would if they were enabled. Who may View the path may ask; of
 // principals that it could not ask Check about, it learns nothing.
 var WhoCan = command.DefineQuery(&Commands, "acl.who_can", mayAskWhoCan, answerWhoCan)
 
@@ -40,7 +42,15 @@ func answerWhoCan(v *command.Reading, req *pb.WhoCanRequest) (*pb.WhoCanResponse
 			break
 		}
 	}
-	return &pb.WhoCanResponse{Principals: page.lines, Cursor: page.cursor}, nil
+	res := &pb.WhoCanResponse{Cursor: page.cursor}
+	for _, principal := range page.lines {
+		if identity.Disabled(v, path.Path(principal)) {
+			res.Disabled = append(res.Disabled, principal)
+		} else {
+			res.Principals = append(res.Principals, principal)
+		}
+	}
+	return res, nil
 }
 
 // mayAsk says whether the subject may ask about a principal that exists, as

@@ -128,10 +128,13 @@ func Authorize(v *command.Reading, dataset string, operations []command.Operatio
 }
 
 // allowedUntil returns the first time after now at which the caller loses one of the operations, or limit.
-// That can only happen when its login expires, or a role or a clause starts or ends.
+// That can only happen when its login or account expires, or a role or a clause starts or ends.
 func allowedUntil(r kv.Reader, caller *command.Caller, p path.Path, operations []command.Operation, now, limit int64) int64 {
 	if caller.Expires != 0 {
 		limit = min(limit, caller.Expires)
+	}
+	if end := identity.EndOf(r, caller.Principal); end != 0 {
+		limit = min(limit, end)
 	}
 	var changes []int64
 	for above := range caller.Principal.Ancestors() {

@@ -260,15 +260,21 @@ func (c *comparison) compareAccess(current *drive) audience {
 		candidates = c.changed
 	}
 	for _, p := range candidates {
-		if !acl.Permits(c.Backup, now, p.saved, command.Read, saved.path) || acl.Permits(c.Cluster, now, p.current, command.Read, current.path) {
+		if !isGranted(c.Backup, now, p.saved, command.Read, saved.path) || isGranted(c.Cluster, now, p.current, command.Read, current.path) {
 			continue
 		}
-		if acl.Permits(c.Backup, now, p.saved, command.Admin, saved.path) && !acl.Permits(c.Cluster, now, p.current, command.Admin, current.path) {
+		if isGranted(c.Backup, now, p.saved, command.Admin, saved.path) && !isGranted(c.Cluster, now, p.current, command.Admin, current.path) {
 			return forNobody
 		}
 		result = forAdmins
 	}
 	return result
+}
+
+// isGranted ignores whether the principal is disabled, because a restore does not change that.
+func isGranted(r kv.Reader, now int64, principal path.Path, o command.Operation, p path.Path) bool {
+	allowed, _ := acl.CheckAt(r, now, tree.Find(r, principal), o, p)
+	return allowed
 }
 
 // loadPrincipals leaves out removed principals, which come back disabled.

@@ -66,10 +66,11 @@ func (b *backer) fields(f kv.Fields) kv.Fields {
 }
 
 func (b *backer) may(r kv.Reader, now int64, at path.Path, operations ...command.Operation) bool {
-	p := b.who.Current(r)
-	if b.who.Born != 0 && b.who.Find(r) == nil || identity.RevokedAt(r, p) >= b.since || identity.Disabled(r, p) {
+	if !identity.Backs(r, b.who, b.since) {
 		return false
 	}
+	var p path.Path
+	kv.MeterOf(r).Uncounted(func() { p = b.who.Current(r) }) // Backs has paid for it
 	return b.operator || !slices.ContainsFunc(operations, func(o command.Operation) bool { return !acl.Permits(r, now, p, o, at) })
 }
 

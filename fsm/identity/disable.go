@@ -9,7 +9,7 @@ import (
 	"acquired/proto/fault"
 )
 
-// Disable refuses every credential of a principal until it is enabled again.
+// Disable refuses every credential of a principal until it is enabled again, or sets a date for that.
 var Disable = command.Since(3, command.Audited(command.Essential(command.Define(&Commands, "identity.disable", mayDisable, disable)), noteDisable))
 
 // Enable undoes Disable, and lifts a lockout.
@@ -18,16 +18,22 @@ var Enable = command.Since(3, command.Audited(command.Essential(command.Define(&
 // maxReason is in bytes.
 const maxReason = 256
 
-// disabledPrincipal is a principal that is, or once was, disabled.
+// disabledPrincipal is a principal that is, once was, or will be disabled.
 type disabledPrincipal struct {
 	path path.Path
 	// at is the log time at which it was last disabled.
 	at      int64
 	enabled bool
+	// end is the log time at which it will be disabled, or 0.
+	end int64
 }
 
 func (d *disabledPrincipal) fields(f kv.Fields) kv.Fields {
-	return f.Path(&d.path).Int(&d.at).Bool(&d.enabled)
+	f = f.Path(&d.path).Int(&d.at).Bool(&d.enabled)
+	if f.End(d.end == 0) {
+		return f
+	}
+	return f.Int(&d.end)
 }
 
 var disabled = kv.NewHashed(&Schema, "identity/disabled", (*disabledPrincipal).fields,
@@ -81,17 +87,30 @@ func disable(tx *command.Tx, req *pb.DisableRequest) (*pb.DisableResponse, error
 	if err != nil {
 		return nil, err
 	}
+	if req.EndUnixNanos != nil {
+		if err := setEnd(tx, p, *req.EndUnixNanos); err != nil {
+			return nil, err
+		}
+		return &pb.DisableResponse{Index: tx.Index}, nil
+	}
 	// This leaves at least one admin who can undo it.
 	if isCaller(&tx.Caller, p) {
 		return nil, fault.Conflict.New("you cannot disable yourself: ask another admin").With("path", string(p))
 	}
-	// Disabling again sets a new time, from which a directory sync sees that it must not enable.
-	at := tx.Time
-	if old, ok := disabled.Get(tx, p); ok {
-		at = max(at, old.at+1) // log time can stand still
-	}
-	disabled.Put(tx.Tx, disabledPrincipal{path: p, at: at})
+	disableNow(tx, p)
 	return &pb.DisableResponse{Index: tx.Index}, nil
+}
+
+func disableNow(tx *command.Tx, p path.Path) {
+	// Disabling again sets a new time, from which a directory sync sees that it must not enable.
+	next := disabledPrincipal{path: p, at: tx.Time}
+	if old, ok := disabled.Get(tx, p); ok {
+		next.at = max(next.at, old.at+1) // log time can stand still
+		if old.end > tx.Time {
+			next.end = old.end
+		}
+	}
+	disabled.Put(tx.Tx, next)
 }
 
 func enable(tx *command.Tx, req *pb.EnableRequest) (*pb.EnableResponse, error) {
@@ -109,6 +128,9 @@ func enable(tx *command.Tx, req *pb.EnableRequest) (*pb.EnableResponse, error) {
 
 func noteDisable(req *pb.DisableRequest) *command.Note {
 	note := command.NoteOn("disable", req.Principal)
+	if req.EndUnixNanos != nil {
+		note = noteEnd(req.Principal, *req.EndUnixNanos)
+	}
 	note.Details = req.Reason
 	return note
 }

@@ -12,11 +12,18 @@ import (
 // erasedPath is the revocation of a path that may no longer be stored. Certificates name a path, and an
 // operator's works without a node, so forgetting the path would make them valid again.
 type erasedPath struct {
-	digest    string
-	revokedAt int64
+	digest string
+	// These are as in principal.
+	revokedAt, vacatedAt int64
 }
 
-func (e *erasedPath) fields(f kv.Fields) kv.Fields { return f.Text(&e.digest).Int(&e.revokedAt) }
+func (e *erasedPath) fields(f kv.Fields) kv.Fields {
+	f = f.Text(&e.digest).Int(&e.revokedAt)
+	if f.End(e.vacatedAt == 0) {
+		return f
+	}
+	return f.Int(&e.vacatedAt)
+}
 
 var erasedPaths = kv.NewTable(&Schema, "identity/erased_path", (*erasedPath).fields,
 	func(e erasedPath) kv.StringKey { return kv.StringKey(e.digest) }, kv.Resident)
@@ -25,8 +32,8 @@ var _ = facts.Ignore(facts.InLine, erasedPaths)
 
 // raise stores the revocation, unless there is a later one.
 func (e erasedPath) raise(tx *command.Tx) {
-	if stored, _ := erasedPaths.Get(tx, kv.StringKey(e.digest)); e.revokedAt > stored.revokedAt {
-		erasedPaths.Put(tx.Tx, e)
+	if stored, _ := erasedPaths.Get(tx, kv.StringKey(e.digest)); e.revokedAt > stored.revokedAt || e.vacatedAt > stored.vacatedAt {
+		erasedPaths.Put(tx.Tx, erasedPath{e.digest, max(e.revokedAt, stored.revokedAt), max(e.vacatedAt, stored.vacatedAt)})
 	}
 }
 
@@ -42,16 +49,19 @@ func revokeErasedPaths(tx *command.Tx, p *personal.Person) {
 // revokePathUntil revokes the certificates and external tokens of whoever had a path until a time.
 func revokePathUntil(tx *command.Tx, p path.Path, until int64) {
 	// The certificate of a successor must work at once, although it is backdated to a whole second.
-	erasedPath{personal.Digest(string(p)), until - certificateBackdating - second}.raise(tx)
+	erasedPath{digest: personal.Digest(string(p)), revokedAt: until - certificateBackdating - second}.raise(tx)
 }
 
-// erasedAt returns the time of revokePathUntil, or 0. It costs nothing until a path is erased or reused.
-func erasedAt(r kv.Reader, p path.Path) (at int64) {
+// revocationsOf is recordOf with the times that were erased. It costs no more until a path is erased or reused.
+func revocationsOf(r kv.Reader, p path.Path) principal {
+	record := recordOf(r, p)
 	if erasedPaths.Untyped().IsEmpty(r) {
-		return 0
+		return record
 	}
 	e, _ := erasedPaths.Get(r, kv.StringKey(personal.Digest(string(p))))
-	return e.revokedAt
+	record.revokedAt = max(record.revokedAt, e.revokedAt)
+	record.vacatedAt = max(record.vacatedAt, e.vacatedAt)
+	return record
 }
 
 func restoreErasedPaths(tx *command.Tx, cluster kv.Reader) {

@@ -23,8 +23,8 @@ var _ = facts.Watch(disabled, func(_ kv.Reader, d *disabledPrincipal, s *facts.S
 	if d.enabled {
 		status = "enabled"
 	}
-	o := s.Add(facts.At(d.path), "principal", "").Text("status", status)
-	if !d.enabled {
+	o := s.Add(facts.At(d.path), "principal", "").Text("status", status).Time("until", d.end)
+	if !d.enabled || d.end != 0 {
 		o.Replaces().Text("status", "enabled")
 	}
 }).Omit(facts.InLine, "at")
@@ -79,5 +79,5 @@ var (
 	_ = facts.Ignore(facts.Secret, rootKeys, signingKeys, idTokenKeys, seeds, formerSeeds)
 	_ = facts.Ignore("credentials: the summary of a line says what was set or revoked", passwords, principals, sessions, renewals, consents)
 	_ = facts.Ignore(facts.Traffic, askedLogins, grants, lastLogins, loginFailures, spentAssertions, plainNames)
-	_ = facts.Ignore(facts.Derived, grantExpiries, renames, vacatedPaths)
+	_ = facts.Ignore(facts.Derived, grantExpiries, renames, vacatedPaths, operators)
 )

@@ -14,6 +14,23 @@ import (
 // Held gives the closure of the roles that the node at the path holds at the log
 // time: those in force on it and on its ancestors, the root excepted.
 func Held(r kv.Reader, n *tree.Node, now int64) *policy.Closure {
+	return cachedHeld(r, n, now).Closure
+}
+
+// HeldAndDisabled returns Held and Disabled of a node, both cached. It is for queries: the work that it is
+// charged depends on the cache.
+func HeldAndDisabled(v *command.Reading, n *tree.Node) (roles *policy.Closure, isDisabled bool) {
+	held, stamp := cachedHeld(v, n, v.Time), disabled.Stamp(v)
+	if held.EnabledStamp.Load() != stamp {
+		if Disabled(v, n.Path) {
+			return held.Closure, true
+		}
+		held.EnabledStamp.Store(stamp)
+	}
+	return held.Closure, false
+}
+
+func cachedHeld(r kv.Reader, n *tree.Node, now int64) *policy.Held {
 	stamp, meter := roles.Stamp(r), kv.MeterOf(r)
 	held := n.Memo.Held.Load()
 	if !held.Valid(stamp, now) {
@@ -21,7 +38,7 @@ func Held(r kv.Reader, n *tree.Node, now int64) *policy.Closure {
 		n.Memo.Held.Store(held)
 	}
 	meter.ChargeOnce(budget.Key{Stamp: stamp, ID: n.Born}, held.Cost)
-	return held.Closure
+	return held
 }
 
 // What it costs to work out a closure, in the units of package budget.

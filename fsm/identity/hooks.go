@@ -6,9 +6,12 @@ import (
 )
 
 // Hooks delete the roles and credentials of a removed node, and move those of a renamed one.
-var Hooks = command.Hooks{Create: takeNames, Remove: DropAll, Rename: onRename}
+var Hooks = command.Hooks{Create: takeNames, CheckRemove: checkVacate, Remove: DropAll, Rename: onRename}
 
 func onRename(tx *command.Tx, from, to path.Path) error {
+	if err := checkRename(tx, from, to); err != nil {
+		return err
+	}
 	Rename(tx, from, to)
 	moveNames(tx, from, to)
 	if tx.Format >= 3 && IsPrincipalPath(from) {
@@ -27,5 +30,6 @@ func moveRevocation(tx *command.Tx, from, to path.Path) {
 		return
 	}
 	old.path, old.revokedAt = to, max(old.revokedAt, there.revokedAt)
+	old.vacatedAt = there.vacatedAt
 	principals.Put(tx.Tx, old)
 }

@@ -29,6 +29,10 @@ var Personal = &personal.Hook{Begin: revokeErasedPaths, Rules: []personal.TableR
 			return n.born != p.ID && !p.HeldAlone(n.path)
 		},
 	}),
+	personal.For(operators, personal.Rule[knownOperator]{
+		Kind:  credentialsKind,
+		Erase: func(_ *command.Tx, p *personal.Person, o *knownOperator) bool { return !p.HeldAlone(o.path) },
+	}),
 	personal.For(principals, personal.Rule[principal]{Kind: revocationsKind, Erase: eraseRevocation, Merge: mergeRevocations}),
 	personal.For(sessions, personal.Rule[session]{
 		Kind:  revocationsKind,
@@ -81,7 +85,7 @@ func exportPassword(_ kv.Reader, _ *personal.Person, password *Password, out *pe
 
 func eraseRevocation(tx *command.Tx, p *personal.Person, record *principal) (keep bool) {
 	if p.HeldAlone(record.path) {
-		erasedPath{personal.Digest(string(record.path)), record.revokedAt}.raise(tx)
+		erasedPath{personal.Digest(string(record.path)), record.revokedAt, record.vacatedAt}.raise(tx)
 	}
 	return true
 }
@@ -89,6 +93,7 @@ func eraseRevocation(tx *command.Tx, p *personal.Person, record *principal) (kee
 func mergeRevocations(into, from *principal) {
 	into.epoch = max(into.epoch, from.epoch)
 	into.revokedAt = max(into.revokedAt, from.revokedAt)
+	into.vacatedAt = max(into.vacatedAt, from.vacatedAt)
 }
 
 func ownsFailures(_ kv.Reader, p *personal.Person, c *failures) bool {

@@ -66,6 +66,7 @@ var vacatedPaths = kv.NewTable(&Schema, "identity/vacated", (*vacatedPath).field
 func noteVacated(tx *command.Tx, p path.Path) {
 	if tx.Format >= 4 && IsPrincipal(tree.Find(tx, p)) {
 		vacatedPaths.Put(tx.Tx, vacatedPath{p, tx.Time})
+		endCredentialsOfPath(tx, p, tx.Time)
 	}
 }
 

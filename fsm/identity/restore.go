@@ -30,6 +30,7 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 	root := inheritKeys(tx, r.Cluster, r.SameName)
 	inheritRevocations(tx, r.Cluster)
 	restoreRenewals(tx, r.Cluster)
+	restoreOperators(tx, r.Cluster)
 	restoreErasedPaths(tx, r.Cluster)
 	restoreSeed(tx, r, root)
 	restoreSigningKeys(tx, r)

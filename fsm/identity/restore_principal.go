@@ -38,6 +38,7 @@ func restorePrincipal(tx *command.Tx, r *command.Restore, n *tree.Node) {
 		p.current = there.Path
 	}
 	p.restoreEpoch()
+	p.revokeNamesake()
 	p.restoreDisabled()
 	p.restorePassword()
 	p.restoreAccessKeys()
@@ -51,11 +52,19 @@ func (p *restoredPrincipal) restoreEpoch() {
 	}
 	saved, current := recordOf(p.tx, p.path), recordOf(p.Cluster, p.current)
 	if current.epoch > saved.epoch || current.revokedAt > saved.revokedAt {
-		principals.Put(p.tx.Tx, principal{p.path, max(saved.epoch, current.epoch), max(saved.revokedAt, current.revokedAt)})
+		principals.Put(p.tx.Tx, principal{p.path, max(saved.epoch, current.epoch), max(saved.revokedAt, current.revokedAt), saved.vacatedAt})
 	}
 	savedCount, _ := renames.Get(p.tx, kv.Uint64Key(p.born))
 	if count, _ := renames.Get(p.Cluster, kv.Uint64Key(p.born)); count.count > savedCount.count {
 		renames.Put(p.tx.Tx, count)
+	}
+}
+
+// revokeNamesake keeps the certificates of somebody who got the path after the backup from passing to the
+// restored principal.
+func (p *restoredPrincipal) revokeNamesake() {
+	if p.known && p.current != p.path && p.path != p.tx.Caller.Principal && IsPrincipal(tree.Find(p.Cluster, p.path)) {
+		endCredentialsOfPath(p.tx, p.path, p.tx.Time)
 	}
 }
 
@@ -67,10 +76,13 @@ func (p *restoredPrincipal) restoreDisabled() {
 		current, ok := disabled.Get(p.Cluster, p.current)
 		if ok && current.at >= saved.at {
 			current.path = p.path
+			if current.end == 0 && !p.KnewAll() { // the backup may know of a newer end date
+				current.end = saved.end
+			}
 			disabled.Put(p.tx.Tx, current)
 		}
 	case p.known && p.path != p.tx.Caller.Principal: // the caller must be able to enable the others
-		disabled.Put(p.tx.Tx, disabledPrincipal{path: p.path, at: max(p.tx.Time, saved.at+1)})
+		disabled.Put(p.tx.Tx, disabledPrincipal{path: p.path, at: max(p.tx.Time, saved.at+1), end: saved.end})
 		p.Report.StillRevoked.Add(removedKind)
 		return
 	}
@@ -83,11 +95,14 @@ func (p *restoredPrincipal) restoreDisabled() {
 // removes such a principal, but an operator's certificate works without one.
 func revokeDisabledNewcomers(tx *command.Tx, r *command.Restore) {
 	for d := range disabled.All(r.Cluster) {
+		if d.end != 0 && d.path != tx.Caller.Principal && !IsPrincipal(tree.Find(tx, d.path)) {
+			endCredentialsOfPath(tx, d.path, tx.Time) // or they would outlast the end date
+		}
 		if d.enabled || IsPrincipal(tree.Find(tx, d.path)) {
 			continue
 		}
 		if record := recordOf(tx, d.path); record.revokedAt < d.at {
-			principals.Put(tx.Tx, principal{d.path, record.epoch, d.at})
+			principals.Put(tx.Tx, principal{d.path, record.epoch, d.at, record.vacatedAt})
 		}
 	}
 }

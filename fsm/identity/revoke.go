@@ -20,10 +20,17 @@ type principal struct {
 	// revokedAt is the log time of the newest revocation of everything;
 	// certificates and tokens of outside issuers made until then are refused.
 	revokedAt int64
+	// vacatedAt is the log time at which a principal last gave up the path. Unlike the fields above, it does
+	// not follow a rename.
+	vacatedAt int64
 }
 
 func (p *principal) fields(f kv.Fields) kv.Fields {
-	return f.Path(&p.path).Uint(&p.epoch).Int(&p.revokedAt)
+	f = f.Path(&p.path).Uint(&p.epoch).Int(&p.revokedAt)
+	if f.End(p.vacatedAt == 0) {
+		return f
+	}
+	return f.Int(&p.vacatedAt)
 }
 
 var principals = kv.NewHashed(&Schema, "identity/principal", (*principal).fields,
@@ -91,6 +98,12 @@ func revoke(tx *command.Tx, req *pb.RevokeRequest) (*pb.RevokeResponse, error) {
 	}
 	res := &pb.RevokeResponse{Index: tx.Index}
 	if req.Session == "" {
+		// Somebody who logs out everywhere does not expect to lose an operator's certificate.
+		if p == tx.Caller.Principal && !tx.Caller.Operator {
+			if err := keepOperator(tx, p); err != nil {
+				return nil, err
+			}
+		}
 		record := recordOf(tx, p)
 		record.path, record.epoch, record.revokedAt = p, record.epoch+1, tx.Time
 		principals.Put(tx.Tx, record)

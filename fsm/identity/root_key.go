@@ -127,9 +127,10 @@ func inheritRevocations(tx *command.Tx, cluster kv.Reader) {
 	for p := range principals.All(cluster) {
 		there := recordOf(tx, p.path)
 		if p.epoch > there.epoch || p.revokedAt > there.revokedAt {
-			principals.Put(tx.Tx, principal{p.path, max(p.epoch, there.epoch), max(p.revokedAt, there.revokedAt)})
+			principals.Put(tx.Tx, principal{p.path, max(p.epoch, there.epoch), max(p.revokedAt, there.revokedAt), there.vacatedAt})
 			dropAccessKeys(tx, p.path, p.revokedAt)
 		}
+		endCredentialsOfPath(tx, p.path, p.vacatedAt)
 	}
 	for s := range sessions.All(cluster) {
 		if there, _ := sessions.Get(tx, s.sessionKey); s.until > there.until {

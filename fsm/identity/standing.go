@@ -8,6 +8,10 @@ import (
 	"acquired/proto/fault"
 )
 
+// StandingFormat is the first format in which certificates end with a rename or removal, and nothing is
+// done in the name of a disabled person.
+const StandingFormat = 6
+
 // Standing returns nil when what the caller proved still counts in this state, at
 // the log time. Otherwise it is a fault.Unauthenticated that does not say whether
 // the principal exists.
@@ -41,6 +45,9 @@ func StandingFor(r kv.Reader, caller *command.Caller, resource *tree.Node, now i
 		}
 		if Disabled(r, caller.Actors[i].Principal) {
 			return ended("a principal that vouched for the credential is disabled")
+		}
+		if a := &caller.Actors[i]; isFormerOperator(r, tree.Ref{Path: a.Principal, Born: a.Born}, caller.Issued) {
+			return ended("an operator that vouched for the credential was renamed or removed")
 		}
 	}
 	return originStands(r, caller, now)
@@ -100,10 +107,14 @@ func proofStands(r kv.Reader, caller *command.Caller, resource *tree.Node, now i
 }
 
 // issuedSince refuses what names a principal and no epoch of it, and was made
-// before everything of the principal was revoked.
+// before everything of the principal was revoked, or for an earlier holder of its path.
 func issuedSince(r kv.Reader, caller *command.Caller) error {
-	if at := max(recordOf(r, caller.Principal).revokedAt, erasedAt(r, caller.Principal)); at != 0 && caller.Issued <= at {
+	record := revocationsOf(r, caller.Principal)
+	if record.revokedAt != 0 && caller.Issued <= record.revokedAt {
 		return ended("everything that was issued to the principal until then was revoked")
+	}
+	if record.wasVacatedSince(issuedAt(caller)) {
+		return ended("the principal of the credential is gone: it was renamed or removed after the credential was issued")
 	}
 	return nil
 }

@@ -108,11 +108,11 @@ func TestCertificatesNameAPrincipalThatIsThere(t *testing.T) {
 		operator := with(certificate(m, p), func(c *command.Caller) { c.Operator = true })
 		wantStanding(t, m, "an operator's certificate of "+string(p), operator, true)
 	}
-	alice := certificate(m, "/user/team/alice")
+	alice := backdated(m, "/user/team/alice", false)
 	m.Remove("/user/team/alice")
 	wantStanding(t, m, "of a principal that was removed", alice, false)
 	m.Leaf("/user/team/alice")
-	wantStanding(t, m, "of one that was made again: it names a path", alice, true)
+	wantStanding(t, m, "of one that was made again", alice, false)
 }
 
 func TestARevocationEndsWhatWasIssuedBefore(t *testing.T) {

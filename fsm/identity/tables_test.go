@@ -34,7 +34,7 @@ func TestRecordsComeBackFromTheEngine(t *testing.T) {
 	signing := SigningKey{
 		ID: "key", Public: []byte{1}, Sealed: []byte{2}, RootKey: "root", Created: 3, Active: 4, Expires: 5, Revoked: true,
 	}
-	record := principal{path: "/user/x", epoch: 6, revokedAt: 7}
+	record := principal{path: "/user/x", epoch: 6, revokedAt: 7, vacatedAt: 9}
 	ended := session{sessionKey{"/user/x", "0a"}, 8}
 	for _, r := range []any{root, signing, record, ended} {
 		wantFilled(t, reflect.ValueOf(r))

@@ -49,20 +49,18 @@ func moveNames(tx *command.Tx, from, to path.Path) {
 	}
 }
 
-// revokePredecessor keeps the certificates of a renamed user from logging in as the next holder of her path.
-// A user who was removed and is created again may be the same person, and keeps them.
+// revokePredecessor keeps the certificates of a path's earlier holders from logging in as the next one.
+// It matters only for a path that was vacated below StandingFormat.
 func revokePredecessor(tx *command.Tx, p path.Path, successor uint64) {
-	var last tenure.Period
-	var wasRenamed bool
-	kv.MeterOf(tx).Uncounted(func() { // a large change of the tree must fit the budget as it did in format 4
-		if tree.Users.Covers(p) && tenure.IsVacant(tx, string(p)) {
-			last = tenure.At(tx, string(p), tenure.Present(tx, string(p)).Since-1)
-			wasRenamed = last.Holder.Born != 0 && last.Holder.Find(tx) != nil
+	if tx.Format < StandingFormat {
+		revokePredecessorFormat5(tx, p, successor)
+		return
+	}
+	kv.MeterOf(tx).Uncounted(func() {
+		if v, ok := vacatedPaths.Get(tx, p); ok && keepOperator(tx, p) == nil {
+			endCredentialsOfPath(tx, p, v.at)
 		}
 	})
-	if wasRenamed && last.Holder.Born != successor {
-		revokePathUntil(tx, p, last.Until)
-	}
 }
 
 // releaseImpliedLogin is for a user without a Unix name, whose jobs run under the last part of her path.

@@ -31,7 +31,7 @@ func TestCertificateDoesNotPassToANewcomer(t *testing.T) {
 	m.Wait(calendar.Day)
 	rename("/user/js", "left")
 	rename("/user/left", "js")
-	wantValid("hers, after a rename was undone", hers, true)
+	wantValid("hers, after a rename was undone", hers, false)
 	rename("/user/js", "left")
 	m.Principal("/user/js")
 	wantValid("hers, after the path was reused", hers, false)

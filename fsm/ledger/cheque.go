@@ -23,7 +23,7 @@ type cheque struct {
 	name    string
 	account command.ID
 	asset   string
-	// writer has born 0 if it is an operator, who may always spend.
+	// writer has born 0 if it is an operator, who needs no Spend.
 	writer, recipient party
 	resource          string
 	ceiling           money.Amount
@@ -36,12 +36,18 @@ type cheque struct {
 	cancelled bool
 	// version counts the steps that changed it, the one that made it included.
 	version uint64
+	// written is the log time at which it was written, or 0 below identity.StandingFormat.
+	written int64
 }
 
 func (c *cheque) fields(f kv.Fields) kv.Fields {
 	f = f.Text(&c.name).With(c.account.Fields).Text(&c.asset).With(c.writer.fields, c.recipient.fields)
 	f = f.Text(&c.resource).Amount(&c.ceiling).Uint32(&c.uses).Int(&c.expires).Uint32(&c.used).Amount(&c.cashed)
-	return f.Bool(&c.cancelled).Uint(&c.version)
+	f = f.Bool(&c.cancelled).Uint(&c.version)
+	if f.End(c.written == 0) {
+		return f
+	}
+	return f.Int(&c.written)
 }
 
 var cheques = kv.NewTable(&Schema, "ledger/cheque", (*cheque).fields,
@@ -138,6 +144,9 @@ func (o *operation) writeCheque(s *pb.WriteCheque) (result, error) {
 	c := cheque{
 		name: s.Id, account: p.id, asset: p.asset, writer: writer, recipient: recipient, resource: s.Resource,
 		ceiling: ceiling, uses: max(s.Uses, 1), expires: expires, version: 1,
+	}
+	if o.tx.Format >= identity.StandingFormat {
+		c.written = o.tx.Time
 	}
 	cheques.Insert(o.tx.Tx, c)
 	at, ok := c.deadline()

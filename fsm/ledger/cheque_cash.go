@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
+	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -176,10 +177,12 @@ func (o *operation) keepCheque(c *cheque) {
 // it does.
 func (c *cheque) noGood(r kv.Reader, now int64) string {
 	switch {
+	case c.writer.born != 0 && c.writer != partyOf(r, c.writer.path):
+		return "has gone or has another name"
+	case acl.Barred(r, tree.Ref{Path: c.writer.path, Born: c.writer.born}, c.written):
+		return "is disabled, or has lost the credentials that wrote it"
 	case c.writer.born == 0:
 		return ""
-	case c.writer != partyOf(r, c.writer.path):
-		return "has gone or has another name"
 	case !acl.Permits(r, now, c.writer.path, command.Spend, accountOf(r, c.account).path):
 		return "may not Spend from the account any more"
 	}

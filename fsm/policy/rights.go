@@ -1,6 +1,10 @@
 package policy
 
-import "acquired/fsm/command"
+import (
+	"sync/atomic"
+
+	"acquired/fsm/command"
+)
 
 // Rights are the policies of a node, by operation; nil is no clause at all. They
 // hold while the clauses of the tree are those of Stamp, and for log times from
@@ -64,6 +68,8 @@ type Held struct {
 	Closure     *Closure
 	// Cost is the work that it took to find the closure.
 	Cost int
+	// EnabledStamp is a stamp of the table of disabled principals at which this one was enabled, or 0.
+	EnabledStamp atomic.Uint64
 }
 
 // Valid says whether the closure is that of now.

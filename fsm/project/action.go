@@ -215,12 +215,13 @@ func may(v *command.Reading, req *pb.MayRequest) (*pb.MayResponse, error) {
 			return nil, err
 		}
 	}
-	res := &pb.MayResponse{Enters: one.Enters(), Archived: IsArchived(v, p)}
+	isEnabled := !identity.Disabled(v, one.principal)
+	res := &pb.MayResponse{Enters: isEnabled && one.Enters(), Archived: IsArchived(v, p)}
 	for _, name := range req.Actions {
 		if err := parseAction(name); err != nil {
 			return nil, err
 		}
-		res.Actions = append(res.Actions, &pb.ActionAnswer{Action: name, Allowed: one.May(v, name, owner)})
+		res.Actions = append(res.Actions, &pb.ActionAnswer{Action: name, Allowed: isEnabled && one.May(v, name, owner)})
 	}
 	return res, nil
 }

@@ -90,7 +90,7 @@ var _ = facts.Watch(memberships, func(_ kv.Reader, m *membership, s *facts.Set) 
 var _ = facts.Watch(invitations, func(_ kv.Reader, i *invitation, s *facts.Set) {
 	o := s.Add(facts.At(i.project), "invitation", i.id.String()).SeenBy(facts.Admins)
 	o.Text("address", i.address).Time("expires", i.expires).Time("member_until", i.end)
-}).Omit(facts.InLine, "byOperator", "inviter", "createdAccount")
+}).Omit(facts.InLine, "byOperator", "inviter", "createdAccount", "created")
 
 var _ = facts.Watch(fieldSets, func(_ kv.Reader, set *fieldSet, s *facts.Set) {
 	for _, d := range set.all {

@@ -52,14 +52,20 @@ type invitation struct {
 	expires, end int64
 	// createdAccount is set by AdmitGuest.
 	createdAccount bool
+	// created is a log time, or 0 below identity.StandingFormat.
+	created int64
 }
 
 func (i *invitation) fields(f kv.Fields) kv.Fields {
 	f = f.With(i.id.Fields).Path(&i.project).Text(&i.address).With(i.inviter.Fields).Bool(&i.byOperator).Int(&i.expires, &i.end)
-	if f.End(!i.createdAccount) {
+	if f.End(!i.createdAccount && i.created == 0) {
 		return f
 	}
-	return f.Bool(&i.createdAccount)
+	f = f.Bool(&i.createdAccount)
+	if f.End(i.created == 0) {
+		return f
+	}
+	return f.Int(&i.created)
 }
 
 // addressKey ignores the letter case of the address, as mail systems do.
@@ -91,6 +97,9 @@ func (i invitation) forget(tx *command.Tx) {
 
 // suspended reports whether the inviter could no longer add a member.
 func (i invitation) suspended(r kv.Reader, now int64) bool {
+	if acl.Barred(r, i.inviter, i.created) {
+		return true
+	}
 	if i.byOperator {
 		return false
 	}
@@ -108,9 +117,12 @@ func (p *project) invite(tx *command.Tx, address string, end int64) invitation {
 	if end != 0 {
 		next.expires = min(next.expires, end)
 	}
+	if tx.Format >= identity.StandingFormat {
+		next.created = tx.Time
+	}
 	if earlier, ok := invitationTo(tx, p.path, address); ok {
 		earlier.forget(tx)
-		if earlier.inviter == next.inviter {
+		if earlier.inviter == next.inviter && !acl.Barred(tx, earlier.inviter, earlier.created) {
 			next.id = earlier.id
 		}
 	}

@@ -147,9 +147,10 @@ func rolesOf(v *command.Reading, req *pb.RolesOfRequest) (*pb.RolesOfResponse, e
 		}
 		one = PersonIn(v, principal, p, v.Time)
 	}
+	isEnabled := !identity.Disabled(v, one.principal)
 	res := &pb.RolesOfResponse{}
 	for _, name := range slices.Concat([]string{nameOf(manager), nameOf(member)}, localRoles, globalRoles) {
-		is := &pb.RoleInProject{Role: name, Local: one.holds(role(p, "+"+name)), Counts: one.counts(name)}
+		is := &pb.RoleInProject{Role: name, Local: one.holds(role(p, "+"+name)), Counts: isEnabled && one.counts(name)}
 		is.Global = (slices.Contains(localRoles, name) || slices.Contains(globalRoles, name)) && one.holds(global(name))
 		if is.Local || is.Global {
 			res.Roles = append(res.Roles, is)

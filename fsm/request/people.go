@@ -65,7 +65,7 @@ func (r *request) current(tx *command.Tx) state {
 }
 
 func (r *request) lostAsker(reader kv.Reader, who tree.Ref) bool {
-	return who.Born != 0 && who.Find(reader) == nil || identity.RevokedAt(reader, who.Current(reader)) >= r.asked
+	return identity.Withdrawn(reader, who, r.asked)
 }
 
 // isSuspended reports whether anyone who took part in asking is disabled.

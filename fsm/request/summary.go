@@ -211,6 +211,13 @@ func phraseFor(m proto.Message) string {
 		if m.Recursive {
 			return "remove {path} and everything below it"
 		}
+	case *pb.DisableRequest:
+		if m.GetEndUnixNanos() != 0 {
+			return "disable {principal} at {end_unix_nanos}"
+		}
+		if m.EndUnixNanos != nil {
+			return "remove the end date of {principal}"
+		}
 	case *pb.Transfer:
 		if len(m.Shares) > 0 && m.Credit == "" {
 			return "transfer {amount} from {debit} to {shares}"

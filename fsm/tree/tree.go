@@ -176,6 +176,9 @@ var counts = kv.NewTable(&Schema, "tree/count", (*count).fields, func(count) kv.
 // root stands for the root until something hangs on it.
 var root = &Node{Path: path.Root, Memo: new(Memo)}
 
+// RootNode returns a node that stands for the root in any state, without a lookup.
+func RootNode() *Node { return root }
+
 // Find gives the node at the path, or nil. Nobody may change it.
 func Find(r kv.Reader, p path.Path) *Node { return orRoot(nodes.Ref(r, p), p) }
 

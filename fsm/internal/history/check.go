@@ -93,9 +93,11 @@ func answerCheck(v *command.Reading, req *pb.PastCheckRequest) (*pb.PastCheckRes
 	}
 	res := &pb.PastCheckResponse{Period: c.describe(), OtherPaths: c.otherPaths(c.path), PrincipalsNow: c.formerHolders(c.verdicts)}
 	for _, s := range c.verdicts {
-		res.Visible = res.Visible || s.value.visible
+		if !s.value.disabled {
+			res.Visible = res.Visible || s.value.visible
+			res.Allowed = res.Allowed || s.value.allowed
+		}
 		if s.value.allowed {
-			res.Allowed = true
 			res.Spans = append(res.Spans, s.span(s.value.disabled))
 		}
 	}
@@ -107,7 +109,10 @@ func answerExplain(v *command.Reading, req *pb.PastCheckRequest) (*pb.PastExplai
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(c.verdicts, func(s segment[verdict]) bool { return s.value.allowed })
+	i := slices.IndexFunc(c.verdicts, func(s segment[verdict]) bool { return s.value.allowed && !s.value.disabled })
+	if i < 0 {
+		i = slices.IndexFunc(c.verdicts, func(s segment[verdict]) bool { return s.value.allowed })
+	}
 	if i < 0 {
 		i = slices.IndexFunc(c.verdicts, func(s segment[verdict]) bool { return s.value.pathExists })
 	}

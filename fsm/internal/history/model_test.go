@@ -153,11 +153,9 @@ func (m *model) observe() {
 			continue
 		}
 		o.readers[p] = []string{}
-		m.View(func(v *command.Reading) {
-			for _, principal := range res.Principals {
-				o.readers[p] = append(o.readers[p], readerName(principal, identity.Disabled(v, path.Path(principal))))
-			}
-		})
+		for _, principal := range slices.Sorted(slices.Values(slices.Concat(res.Principals, res.Disabled))) {
+			o.readers[p] = append(o.readers[p], readerName(principal, slices.Contains(res.Disabled, principal)))
+		}
 	}
 	m.seen = append(m.seen, o)
 }

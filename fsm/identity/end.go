@@ -1,0 +1,103 @@
+package identity
+
+import (
+	"fmt"
+
+	"acquired/fsm/audit"
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/proto/fault"
+)
+
+// An account with an end date is disabled when that time comes, so no other code has to look at the date.
+
+// byEnd orders the accounts that have an end date.
+var byEnd = kv.NewIndex(&Schema, disabled, "identity/disabled_by_end", func(d disabledPrincipal, add func(kv.StringKey)) {
+	if d.end != 0 {
+		add(kv.StringKey(fmt.Sprintf("%016x", d.end)))
+	}
+})
+
+// anyEnd is the empty prefix of the terms of byEnd.
+type anyEnd struct{}
+
+// AppendKey implements kv.Key.
+func (anyEnd) AppendKey(b []byte) []byte { return b }
+
+// EndOf returns the log time at which a principal will be disabled, or 0 for never. It is charged no work.
+func EndOf(r kv.Reader, p path.Path) int64 {
+	var d disabledPrincipal
+	kv.MeterOf(r).Uncounted(func() { d, _ = disabled.Get(r, p) })
+	return d.end
+}
+
+func setEnd(tx *command.Tx, p path.Path, end int64) error {
+	if isCaller(&tx.Caller, p) {
+		return fault.Conflict.New("you cannot change your own last day: ask another admin").With("path", string(p))
+	}
+	if end != 0 {
+		if end <= tx.Time {
+			return fault.Invalid.New("the last day of an account must not have passed: disable it instead").With("field", "end")
+		}
+		if err := keepOperator(tx, p); err != nil {
+			return err
+		}
+	}
+	d, ok := disabled.Get(tx, p)
+	if d.end == end {
+		return nil
+	}
+	if !ok {
+		d = disabledPrincipal{path: p, enabled: true}
+	}
+	d.end = end
+	disabled.Put(tx.Tx, d)
+	return nil
+}
+
+func noteEnd(principal string, end int64) *command.Note {
+	if end == 0 {
+		return command.NoteOn("remove the end date of", principal)
+	}
+	note := command.NoteOn("set the end date of", principal)
+	note.What += " to " + calendar.Format(end)
+	return note
+}
+
+func nextEnd(r kv.Reader) (d disabledPrincipal, ok bool) {
+	if byEnd.Empty(r) { // unlike a scan, this is charged no work
+		return d, false
+	}
+	for first := range byEnd.WithTextPrefix(r, anyEnd{}) {
+		return first, true
+	}
+	return d, false
+}
+
+// Due returns the log time at which the next account ends.
+func Due(r kv.Reader, _ int64) (nanos int64, ok bool) {
+	d, ok := nextEnd(r)
+	return d.end, ok
+}
+
+// Expire disables the accounts whose end date has come. It reports whether none is left.
+func Expire(tx *command.Tx) (all bool) {
+	for {
+		d, ok := nextEnd(tx)
+		if !ok || d.end > tx.Time {
+			return true
+		}
+		if tx.StepDone() || !tx.Expire() {
+			return false
+		}
+		tx.Caller, tx.Command, tx.RequestID = command.Caller{Principal: command.System}, "identity.expire", ""
+		tx.RecordChanges()
+		disableNow(tx, d.path)
+		note := command.NoteOn("disable", string(d.path))
+		note.Details = "its last day has passed"
+		tx.Note(note)
+		audit.EndExpiry(tx)
+	}
+}

@@ -1,0 +1,100 @@
+package identity
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/proto/fault"
+)
+
+// Operators' certificates are issued offline, so the cluster learns of an operator only from her commands.
+// It uses that for one purpose: to refuse changes that would lock out the last one.
+
+// knownOperator is the newest certificate with which an operator has made a change.
+type knownOperator struct {
+	path   path.Path
+	issued int64
+}
+
+func (o *knownOperator) fields(f kv.Fields) kv.Fields { return f.Path(&o.path).Int(&o.issued) }
+
+var operators = kv.NewHashed(&Schema, "identity/operator", (*knownOperator).fields,
+	func(o knownOperator) path.Path { return o.path }, 0)
+
+// firstOperator is the one that "cluster init" creates.
+const firstOperator = tree.Users + "/operator"
+
+// NoteOperator remembers the caller of a successful command, if it is an operator.
+func NoteOperator(tx *command.Tx) {
+	if tx.Format >= StandingFormat && showsOperatorCertificate(&tx.Caller) {
+		knownOperator{tx.Caller.Principal, tx.Caller.Issued}.remember(tx)
+	}
+}
+
+// showsOperatorCertificate is false for an identity source, which only acts like an operator.
+func showsOperatorCertificate(caller *command.Caller) bool {
+	return caller.Operator && caller.Method == command.ByCertificate
+}
+
+func (o knownOperator) remember(tx *command.Tx) {
+	if known := operators.Ref(tx, o.path); known == nil || known.issued < o.issued {
+		operators.Put(tx.Tx, o)
+	}
+}
+
+func (o knownOperator) isRevoked(r kv.Reader) bool {
+	return issuedSince(r, &command.Caller{Principal: o.path, Method: command.ByCertificate, Issued: o.issued}) != nil
+}
+
+// remains reports whether the operator can act, and has no end date. A certificate that is older than a
+// year may have expired, unless it makes this call.
+func (o knownOperator) remains(tx *command.Tx) bool {
+	isCalling := showsOperatorCertificate(&tx.Caller) && tx.Caller.Principal == o.path
+	if !isCalling && (o.issued+RenewalNanos <= tx.Time || o.isRevoked(tx)) {
+		return false
+	}
+	return !Disabled(tx, o.path) && EndOf(tx, o.path) == 0
+}
+
+func isLastOperator(tx *command.Tx, p path.Path) bool {
+	known, ok := operators.Get(tx, p)
+	isAssumed := p == firstOperator && operators.Untyped().IsEmpty(tx) // just after an upgrade
+	if !isAssumed && (!ok || known.isRevoked(tx)) {
+		return false
+	}
+	caller := knownOperator{tx.Caller.Principal, tx.Caller.Issued}
+	if showsOperatorCertificate(&tx.Caller) && caller.path != p && caller.remains(tx) {
+		return false
+	}
+	for other := range operators.All(tx) {
+		if other.path != p && other.remains(tx) {
+			return false
+		}
+	}
+	return true
+}
+
+// keepOperator refuses a change that ends the certificates of p as a side effect, if p is the calling
+// operator or the last one.
+func keepOperator(tx *command.Tx, p path.Path) (err error) {
+	if tx.Format < StandingFormat || p.Parent() != tree.Users {
+		return nil
+	}
+	const remedy = "do it as another operator, whom identity certificate --operator creates"
+	kv.MeterOf(tx).Uncounted(func() { // a large change of the tree must fit the budget as it did in format 5
+		switch {
+		case showsOperatorCertificate(&tx.Caller) && tx.Caller.Principal == p:
+			err = fault.Conflict.New("this would end your own access as the operator %s: %s", p, remedy).With("path", string(p))
+		case isLastOperator(tx, p):
+			err = fault.Conflict.New("this would lock out %s, the last operator: %s", p, remedy).With("path", string(p))
+		}
+	})
+	return err
+}
+
+func restoreOperators(tx *command.Tx, cluster kv.Reader) {
+	for o := range operators.All(cluster) {
+		o.remember(tx)
+	}
+}

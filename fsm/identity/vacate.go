@@ -1,0 +1,63 @@
+package identity
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+// Certificates and external tokens name a path, but belong to the person who had it when they were issued.
+// They end for good when she gives up the path, by a rename or a removal.
+
+// endCredentialsOfPath refuses from now on what was issued for a path until a time.
+func endCredentialsOfPath(tx *command.Tx, p path.Path, until int64) {
+	if tx.Format < StandingFormat {
+		return
+	}
+	kv.MeterOf(tx).Uncounted(func() { // a large change of the tree must fit the budget as it did in format 5
+		if record := recordOf(tx, p); record.vacatedAt < until {
+			record.path, record.vacatedAt = p, until
+			principals.Put(tx.Tx, record)
+		}
+	})
+}
+
+// wasVacatedSince reports whether somebody gave up the path at or after a time.
+func (p *principal) wasVacatedSince(at int64) bool { return p.vacatedAt != 0 && at <= p.vacatedAt }
+
+// isFormerOperator reports whether an operator, who is known only by her path, has given it up since a time.
+func isFormerOperator(r kv.Reader, who tree.Ref, since int64) bool {
+	if who.Born != 0 {
+		return false
+	}
+	var record principal
+	kv.MeterOf(r).Uncounted(func() { record = revocationsOf(r, who.Path) }) // format 5 did not ask
+	return record.wasVacatedSince(since)
+}
+
+// issuedAt returns when the caller's credential was really made.
+func issuedAt(caller *command.Caller) int64 {
+	if caller.Method == command.ByCertificate {
+		return caller.Issued + certificateBackdating
+	}
+	return caller.Issued
+}
+
+// checkVacate refuses to remove or rename the user of the last operator.
+func checkVacate(tx *command.Tx, p path.Path) error {
+	if err := keepOperator(tx, p); err != nil && IsPrincipal(tree.Find(tx, p)) {
+		return err
+	}
+	return nil
+}
+
+// checkRename also protects an operator without a user, who would inherit the revocation or the end
+// date of a user who is renamed to her name.
+func checkRename(tx *command.Tx, from, to path.Path) error {
+	err := keepOperator(tx, to)
+	if err != nil && (Disabled(tx, from) || EndOf(tx, from) != 0 || RevokedAt(tx, from) != 0) {
+		return err
+	}
+	return checkVacate(tx, from)
+}
