@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"acquired/client"
 	"acquired/cmd/acquired/internal/accountmap"
@@ -42,9 +43,10 @@ func callMarked(mark *bool, call func() error) error {
 	return call()
 }
 
+// needsUpgrade reports whether a field was refused by a cluster of an older format, or by a node of an older release.
 func needsUpgrade(err error) bool {
 	f, ok := errors.AsType[*fault.Fault](err)
-	return ok && f.Details["needs_format"] != ""
+	return ok && (f.Details["needs_format"] != "" || strings.Contains(f.Message, "fields that this release does not know"))
 }
 
 // Leavers lists, for each principal, the projects that it lost by leaving a directory's group. Other
