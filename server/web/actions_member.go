@@ -43,13 +43,15 @@ var memberActions = map[string]action{
 	"remove-deputy": {
 		title: "Remove a deputy", call: pb.Project_ChangeMember_FullMethodName, allowed: requires("Admin", "project"), prepare: setDeputy(false),
 		inputs: []input{inProject, ofPrincipal}, button: "Remove deputy",
-		warning: "{principal} stays a member of {project}, but can no longer manage it. Their open invitations stop working.",
-		done:    "{principal} is no longer a deputy.", next: toProject,
+		warning: "{principal} stays a member of {project}, but can no longer manage it. Their open invitations stop working. " +
+			"Their open requests about it end, and so do the memberships that they gave themselves in subprojects.",
+		done: "{principal} is no longer a deputy.", next: toProject, answer: warnOfEffects,
 	},
 	"remove-member": {
 		title: "Remove a member", call: pb.Project_RemoveMember_FullMethodName, button: "Remove member",
-		inputs: []input{inProject, ofPrincipal}, facts: sourceFacts, answer: warnOfSource,
-		warning: "{principal} will lose all roles in {project}, and with them access to its files and funds. Their project certificates are revoked.",
+		inputs: []input{inProject, ofPrincipal}, facts: sourceFacts, answer: warnOfRemoval,
+		warning: "{principal} will lose all roles in {project}, and with them access to its files and funds. Their project certificates are revoked. " +
+			"Their waiting jobs and open requests for it end, and so do the memberships that they gave themselves in subprojects.",
 		allowed: func(v *visit, vs values) (bool, error) {
 			if vs["principal"] == v.Me.Principal {
 				return true, nil
@@ -60,9 +62,10 @@ var memberActions = map[string]action{
 	},
 	"leave-project": {
 		title: "Leave {project}", call: pb.Project_RemoveMember_FullMethodName, button: "Leave project",
-		inputs: []input{inProject, ofPrincipal}, facts: sourceFacts, answer: warnOfSource,
-		warning: "You will lose access to the project's files and funds, and can no longer submit jobs for it. Only its manager can add you again.",
-		done:    "You have left {project}.", next: to("/"),
+		inputs: []input{inProject, ofPrincipal}, facts: sourceFacts, answer: warnOfRemoval,
+		warning: "You will lose access to the project's files and funds, and can no longer submit jobs for it. Only its manager can add you again. " +
+			"Your waiting jobs and open requests for it end, and so do the memberships that you gave yourself in subprojects.",
+		done: "You have left {project}.", next: to("/"),
 	},
 	"revoke-invitation": {
 		title: "Revoke an invitation", call: pb.Project_RevokeInvitation_FullMethodName, allowed: requires("Admin", "project"), button: "Revoke invitation",
@@ -161,10 +164,14 @@ func sourceFacts(v *visit, vs values) ([]field, error) {
 	return nil, err
 }
 
-func warnOfSource(_ *visit, _ values, m proto.Message) (done string, warnings []string) {
+// warnOfEffects says what ended with a membership, or with the lead of a project.
+func warnOfEffects(_ *visit, _ values, m proto.Message) (done string, warnings []string) {
+	effects := m.(interface{ GetEffects() *pb.MembershipEffects }).GetEffects()
+	return "", unlessEmpty(person.DescribeEffects(effects))
+}
+
+func warnOfRemoval(_ *visit, _ values, m proto.Message) (done string, warnings []string) {
 	res := m.(*pb.RemoveMemberResponse)
-	if warning := sourceWarning(res.GrantedBy, res.MappedBy); warning != "" {
-		warnings = append(warnings, warning)
-	}
-	return "", warnings
+	warnings = unlessEmpty(sourceWarning(res.GrantedBy, res.MappedBy))
+	return "", append(warnings, unlessEmpty(person.DescribeEffects(res.Effects))...)
 }

@@ -38,14 +38,14 @@ var projectActions = map[string]action{
 			{field: "path", as: "project", fixed: true, kind: projectKind},
 			{field: "title", label: "Title"},
 			{field: "description", label: "Description", optional: true, multiline: true},
-			{field: "manager", label: "New manager", help: "The current manager stays a member.", kind: personKind, optional: true},
+			{field: "manager", label: "New manager", help: "The current manager stays a member, but loses their open requests and self-granted subprojects.", kind: personKind, optional: true},
 		},
 		moreInputs: fieldInputs,
 		complete: func(v *visit, vs values, req proto.Message) error {
 			req.(*pb.ChangeProjectRequest).Fields = typedFields(v, vs)
 			return nil
 		},
-		done: "Saved {project}.", next: toProject,
+		done: "Saved {project}.", next: toProject, answer: warnOfEffects,
 	},
 	"set-quota": {
 		title: "Set a quota for {project}", call: pb.Claim_SetLimit_FullMethodName, allowed: requiresOnParent("Admin", "project", "/project"),

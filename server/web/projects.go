@@ -14,6 +14,8 @@ type projectPage struct {
 	Subprojects list[*pb.ProjectDescription]
 	// Requests are the user's open and denied requests about the project.
 	Requests []*pb.AskedCommand
+	// RequestsOfOthers are open, and shown to those who manage the project.
+	RequestsOfOthers []*pb.AskedCommand
 	// The charges and quotas are empty if the user may not Read them.
 	Charts               []columnChart
 	ByPerson, ByResource []breakdown
@@ -132,6 +134,11 @@ func (p *projectPage) addActions(v *visit) error {
 		return err
 	}
 	p.Requests = slices.DeleteFunc(p.Requests, func(r *pb.AskedCommand) bool { return r.Project != p.Path })
+	if p.Manages {
+		if p.RequestsOfOthers, err = v.requestsOfOthers(p.Path); err != nil {
+			return err
+		}
+	}
 	if len(p.Current) > 0 {
 		p.Source = p.Current[len(p.Current)-1].Source
 	} else if len(p.Past) > 0 {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // requestsPage lists the requests that the user can approve, and all of the user's own.
@@ -54,14 +55,14 @@ func decisions(v *visit) (err error) {
 	return v.show("decisions", "Past decisions", verb, page)
 }
 
-// takesPartIn reports whether an open request is in the user's list. An auditor can also read the others.
+// takesPartIn reports whether an open request is the user's to answer. Auditors and a project's leaders can read others.
 func (v *visit) takesPartIn(id string) (bool, error) {
 	number, err := strconv.ParseUint(id, 10, 64)
 	if err != nil {
 		return false, err
 	}
 	res, err := v.request.Requests(v.Context(), &pb.RequestsRequest{Cursor: strconv.FormatUint(number-1, 10), Limit: 1})
-	return len(res.GetRequests()) == 1 && res.Requests[0].Id == id, err
+	return len(res.GetRequests()) == 1 && res.Requests[0].Id == id && !res.Requests[0].ReadOnly, err
 }
 
 // openRequests fetches the user's own open requests, or those of others.
@@ -70,9 +71,21 @@ func (v *visit) openRequests(own bool) fetchFunc[*pb.AskedCommand] {
 		// Always a full page: most of it may be filtered out here.
 		res, err := v.request.Requests(v.Context(), &pb.RequestsRequest{Mine: own, Cursor: cursor, Limit: rows})
 		return slices.DeleteFunc(res.GetRequests(), func(r *pb.AskedCommand) bool {
-			return r.State != "open" || !own && r.Asker == v.Me.Principal
+			return r.State != "open" || r.ReadOnly || !own && r.Asker == v.Me.Principal
 		}), res.GetCursor(), err
 	}
+}
+
+// requestsOfOthers returns the open requests that other people have made about a project.
+func (v *visit) requestsOfOthers(project string) ([]*pb.AskedCommand, error) {
+	all, err := fetchAll("requests", func(cursor string, limit uint32) ([]*pb.AskedCommand, string, error) {
+		res, err := v.request.Requests(v.Context(), &pb.RequestsRequest{Project: project, Cursor: cursor, Limit: limit})
+		return res.GetRequests(), res.GetCursor(), err
+	})
+	if fault.KindOf(err) == fault.Exhausted { // a flood of requests must not take the project's page down
+		return nil, nil
+	}
+	return slices.DeleteFunc(all, func(r *pb.AskedCommand) bool { return r.Asker == v.Me.Principal }), err
 }
 
 func (v *visit) requestPolicy() (*pb.RequestPolicy, error) {

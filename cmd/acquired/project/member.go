@@ -33,15 +33,22 @@ const ownEndNote = "[. The access that you granted ends with your own, at {limit
 const sourceWarning = "[. Source {granted_by} will add the member again: remove them from the mapped group too]" +
 	"[. Source {mapped_by} will add the member again if they are in a group that it maps to the project]"
 
+// warnOfEffects says what ended with a membership, or with the lead of a project.
+func warnOfEffects(_ context.Context, _ *client.Client, _, answer proto.Message) string {
+	return person.DescribeEffects(answer.(interface{ GetEffects() *pb.MembershipEffects }).GetEffects())
+}
+
 var memberVerbs = []cli.Verb{{
 	Method:   pb.Project_RemoveMember_FullMethodName,
 	Use:      "rm PROJECT PRINCIPAL",
 	Short:    "Remove a member from a project, or leave it",
 	Everyday: true,
 	Says:     "Removed {principal} from {project}" + sourceWarning,
-	Long:     "rm removes a member and all their roles in the project. Any member except the manager may leave.",
-	Example:  "  acquired project member rm /project/physics /user/bo",
-	Hint:     cli.HintVisible,
+	Long: `rm removes a member and all their roles in the project. Their waiting jobs, their open requests and the
+memberships that they gave themselves in subprojects end too. Any member except the manager may leave.`,
+	Warning: warnOfEffects,
+	Example: "  acquired project member rm /project/physics /user/bo",
+	Hint:    cli.HintVisible,
 }, {
 	Method:       pb.Project_Members_FullMethodName,
 	Use:          "list PROJECT",
@@ -136,7 +143,11 @@ func leaveCommand(g *cli.Globals) *cobra.Command {
 				if err != nil {
 					return nil, request.Explain(cli.HintVisible(err))
 				}
-				return cli.Say(cli.Answer{Message: res.ProtoReflect()}, "You have left %s%s", args[0], cli.Expand(sourceWarning, res.ProtoReflect())), nil
+				left := args[0]
+				if effects := person.DescribeEffects(res.Effects); effects != "" {
+					left += ": " + effects
+				}
+				return cli.Say(cli.Answer{Message: res.ProtoReflect()}, "You have left %s%s", left, cli.Expand(sourceWarning, res.ProtoReflect())), nil
 			})
 		},
 	}
@@ -163,6 +174,8 @@ var deputyVerbs = []cli.Verb{{
 	Use:     "rm PROJECT PERSON",
 	Args:    "project principal",
 	Short:   "Make a deputy an ordinary member",
+	Long:    "rm also ends the deputy's open requests about the project, and the memberships that they gave\nthemselves in subprojects.",
+	Warning: warnOfEffects,
 	Says:    "{principal} is an ordinary member of {project}",
 	Example: "  acquired project deputy rm /project/physics bo",
 	Hint:    cli.HintVisible,

@@ -78,7 +78,7 @@ var change = cli.Verb{
 	Short:    "Change the manager, title, description, department or other fields of a project",
 	Everyday: true,
 	Says:     "Updated project {path}",
-	Long:     "change updates only the settings that you give. A new manager becomes a member, and the old one stays one.\nAn empty value clears a field: --department '', or --field NAME=.",
+	Long:     "change updates only the settings that you give. A new manager becomes a member, and the old one stays one,\nbut loses their open requests about the project and the subprojects that they gave themselves.\nAn empty value clears a field: --department '', or --field NAME=.",
 	Example: `  acquired project change /project/physics --manager /user/bo
   acquired project change /project/physics --title 'Physics of the sun'
   acquired project change /project/physics --department Physics --award 'DFG 4711'`,
@@ -88,7 +88,20 @@ var change = cli.Verb{
 		"description": "a description, at most 4096 bytes",
 	},
 	Hint:    cli.HintVisible,
-	Warning: warnOfDisabled,
+	Warning: warnOfManagers,
+}
+
+// warnOfManagers says whether the new manager is disabled, and what ended for the former one.
+func warnOfManagers(ctx context.Context, c *client.Client, request, answer proto.Message) string {
+	disabled := warnOfDisabled(ctx, c, request, answer)
+	effects := warnOfEffects(ctx, c, request, answer)
+	if effects == "" {
+		return disabled
+	}
+	if disabled != "" {
+		disabled += "; "
+	}
+	return disabled + "for the former manager, " + effects
 }
 
 func warnOfDisabled(ctx context.Context, c *client.Client, request, _ proto.Message) string {

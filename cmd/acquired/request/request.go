@@ -134,7 +134,7 @@ var policyVerbs = []cli.Verb{{
 var verbs = []cli.Verb{{
 	Method:   pb.Request_Requests_FullMethodName,
 	Use:      "list",
-	Short:    "List your open requests and those that you could approve",
+	Short:    "List the open requests that are yours, your projects', or for you to approve",
 	Everyday: true,
 	Example:  "  acquired request list --mine\n  acquired request list --closed --project /project/physics",
 	Flags: map[string]string{
