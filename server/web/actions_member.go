@@ -7,6 +7,7 @@ import (
 
 	"acquired/client/person"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/membership"
 )
 
 var (
@@ -167,11 +168,11 @@ func sourceFacts(v *visit, vs values) ([]field, error) {
 // warnOfEffects says what ended with a membership, or with the lead of a project.
 func warnOfEffects(_ *visit, _ values, m proto.Message) (done string, warnings []string) {
 	effects := m.(interface{ GetEffects() *pb.MembershipEffects }).GetEffects()
-	return "", unlessEmpty(person.DescribeEffects(effects))
+	return "", unlessEmpty(membership.DescribeEffects(effects))
 }
 
 func warnOfRemoval(_ *visit, _ values, m proto.Message) (done string, warnings []string) {
 	res := m.(*pb.RemoveMemberResponse)
 	warnings = unlessEmpty(sourceWarning(res.GrantedBy, res.MappedBy))
-	return "", append(warnings, unlessEmpty(person.DescribeEffects(res.Effects))...)
+	return "", append(warnings, unlessEmpty(membership.DescribeEffects(res.Effects))...)
 }

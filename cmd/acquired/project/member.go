@@ -16,6 +16,7 @@ import (
 	"acquired/cmd/acquired/internal/endflag"
 	"acquired/cmd/acquired/internal/past"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/membership"
 )
 
 // peopleCommands are the verbs about members, deputies and invitations.
@@ -35,7 +36,7 @@ const sourceWarning = "[. Source {granted_by} will add the member again: remove 
 
 // warnOfEffects says what ended with a membership, or with the lead of a project.
 func warnOfEffects(_ context.Context, _ *client.Client, _, answer proto.Message) string {
-	return person.DescribeEffects(answer.(interface{ GetEffects() *pb.MembershipEffects }).GetEffects())
+	return membership.DescribeEffects(answer.(interface{ GetEffects() *pb.MembershipEffects }).GetEffects())
 }
 
 var memberVerbs = []cli.Verb{{
@@ -144,7 +145,7 @@ func leaveCommand(g *cli.Globals) *cobra.Command {
 					return nil, request.Explain(cli.HintVisible(err))
 				}
 				left := args[0]
-				if effects := person.DescribeEffects(res.Effects); effects != "" {
+				if effects := membership.DescribeEffects(res.Effects); effects != "" {
 					left += ": " + effects
 				}
 				return cli.Say(cli.Answer{Message: res.ProtoReflect()}, "You have left %s%s", left, cli.Expand(sourceWarning, res.ProtoReflect())), nil

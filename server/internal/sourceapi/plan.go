@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	clientperson "acquired/client/person"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/path"
 	"acquired/fsm/source"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/membership"
 	"acquired/server/internal/idp"
 )
 
@@ -209,7 +209,7 @@ func (p *syncPlan) add(label string, want *statev1.SourceUser) {
 func describeOutcome(o source.Outcome) string {
 	parts := slices.Clone(o.Actions)
 	for _, effects := range o.Effects {
-		if text := clientperson.DescribeEffects(effects); text != "" {
+		if text := membership.DescribeEffects(effects); text != "" {
 			parts = append(parts, text)
 		}
 	}

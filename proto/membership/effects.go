@@ -1,4 +1,5 @@
-package person
+// Package membership words what ended with a project membership, for the command line, the console and syncs.
+package membership
 
 import (
 	"fmt"
