@@ -55,7 +55,8 @@ func revokePathUntil(tx *command.Tx, p path.Path, until int64) {
 // revocationsOf is recordOf with the times that were erased. It costs no more until a path is erased or reused.
 func revocationsOf(r kv.Reader, p path.Path) principal {
 	record := recordOf(r, p)
-	if erasedPaths.Untyped().IsEmpty(r) {
+	_, isPast := r.(*kv.PastView) // erasedPaths keeps no history
+	if isPast || erasedPaths.Untyped().IsEmpty(r) {
 		return record
 	}
 	e, _ := erasedPaths.Get(r, kv.StringKey(personal.Digest(string(p))))
