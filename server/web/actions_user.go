@@ -66,6 +66,15 @@ var userActions = map[string]action{
 		warning: "All logins, keys and certificates of {principal} stop working at once. The user keeps their roles, projects and history, and can be enabled again.",
 		done:    "Disabled {principal}.", next: toUser, answer: warnOfManagedProjects,
 	},
+	"set-last-day": {
+		title: "Last day of {principal}", call: pb.Identity_Disable_FullMethodName, allowed: requires("Admin", "principal"),
+		inputs: []input{ofPrincipal, {
+			field: "end_unix_nanos", label: "Last day", help: "The user is disabled after this day (UTC). Without one, the account does not end.",
+			inclusive: true, optional: true,
+		}},
+		current: currentLastDay, prepare: alwaysSendEnd,
+		done: "Saved the last day of {principal}.", next: toUser,
+	},
 	"enable-user": {
 		title: "Enable {principal}", call: pb.Identity_Enable_FullMethodName, allowed: requires("Admin", "principal"), button: "Enable user",
 		inputs: []input{ofPrincipal},
@@ -184,4 +193,19 @@ func tagged(tag string) func(*visit, proto.Message) error {
 		m.(*pb.ChangeRequest).Changes[0].GetAnnotate().Annotation.Tag = tag
 		return nil
 	}
+}
+
+func currentLastDay(v *visit, vs values) (values, error) {
+	p, err := v.identity.ShowPrincipal(v.Context(), &pb.ShowPrincipalRequest{Principal: vs["principal"]})
+	if p.GetEndUnixNanos() == 0 {
+		return values{"end": ""}, err
+	}
+	return values{"end": at(p.EndUnixNanos-1, time.DateOnly)}, nil
+}
+
+// alwaysSendEnd keeps an empty date from disabling the user at once.
+func alwaysSendEnd(_ *visit, m proto.Message) error {
+	req := m.(*pb.DisableRequest)
+	req.EndUnixNanos = new(req.GetEndUnixNanos())
+	return nil
 }

@@ -107,8 +107,15 @@ func TestWarningsAboutPeople(t *testing.T) {
 		admin.submit(admin.get(contact), "display_name", "Anna Meier", "email", "anna@example.org").says(t, "Saved", "!also belongs")
 		admin.submit(admin.get(contact), "display_name", "Anna Meier", "email", "Hiro@example.org").says(t, "also belongs to Hiro <i>Kato")
 
+		const lastDay = "/do/set-last-day?principal=/user/manager"
+		admin.submit(admin.get(lastDay), "end", "2099-09-30").says(t, "30 Sep 2099")
+		admin.submit(admin.get(lastDay), "end", "").says(t, "Saved", "!30 Sep 2099")
+
 		admin.get("/projects/p").says(t, "!is disabled")
 		admin.submit(admin.get("/do/disable-user?principal=/user/member")).says(t, "Disabled", "!still manages")
+		cluster.Clause("/user", "Read", "/role/admin")
+		admin.get("/tree/project/p?operation=View").says(t, "disabled")
+		admin.get("/tree/project/p?operation=View&principal=/user/member").says(t, "may not View", "The account is disabled")
 		admin.submit(admin.get("/do/disable-user?principal=/user/manager")).says(t, "still manages /project/p: name another manager")
 		admin.get("/projects/p").says(t, "The user manager is disabled")
 		admin.submit(admin.get("/do/create-project"), "project", "q", "manager", "member").says(t, "member is disabled")

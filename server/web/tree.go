@@ -39,6 +39,8 @@ type question struct {
 	Operation, Principal string
 	Who                  list[string]
 	Why                  *pb.ExplainResponse
+	// Disabled marks those of Who that are disabled.
+	Disabled map[string]bool
 }
 
 func tree(v *visit) error {
@@ -91,9 +93,13 @@ func (p *treePage) add(at string, a *pb.Annotation) {
 // ask fills in the answer, and returns the equivalent command line.
 func (q *question) ask(v *visit, path string) (shown string, err error) {
 	if q.Principal == "" {
+		q.Disabled = make(map[string]bool)
 		q.Who, err = fetchList(v, "principals_cursor", 2*rows, func(cursor string, limit uint32) ([]string, string, error) {
 			res, err := v.acl.WhoCan(v.Context(), &pb.WhoCanRequest{Operation: q.Operation, Path: path, Cursor: cursor, Limit: limit})
-			return res.GetPrincipals(), res.GetCursor(), err
+			for _, p := range res.GetDisabled() {
+				q.Disabled[p] = true
+			}
+			return append(res.GetPrincipals(), res.GetDisabled()...), res.GetCursor(), err
 		})
 		return "acquired acl who-can " + q.Operation + " " + path, err
 	}

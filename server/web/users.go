@@ -48,6 +48,8 @@ type userPage struct {
 	*pb.Person
 	// Administers reports that the visitor has Admin on the user.
 	Administers bool
+	// End is when the user will be disabled, or 0.
+	End         int64
 	Credentials []string
 	Roles       []heldRole
 	Projects    list[*pb.ProjectDescription]
@@ -84,6 +86,7 @@ func user(v *visit, node *pb.DescribeResponse) error {
 	}
 	for _, p := range res.Principals {
 		page.Credentials = p.Credentials
+		page.End = p.EndUnixNanos
 	}
 	if page.Projects, err = fetchList(v, "cursor", rows, v.projectsIn(&pb.ProjectsRequest{Member: page.Path})); err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -22,7 +23,7 @@ type explanation struct {
 	Path      string `json:"path"`
 	Allowed   bool   `json:"allowed"`
 	Visible   bool   `json:"visible"`
-	// Reason is "allowed", "not-found", "no-clause", "clause" or "operator".
+	// Reason is "allowed", "not-found", "no-clause", "clause", "operator" or "disabled".
 	Reason string `json:"reason"`
 	// Refused is the operation that is refused: View, when the path is not
 	// visible. Empty when nothing is.
@@ -53,9 +54,14 @@ func (e explanation) Table(w io.Writer) {
 func (e explanation) because() string {
 	switch e.Reason {
 	case "allowed":
+		if slices.ContainsFunc(e.Clauses, isUnmet) || len(e.Clauses) == 0 {
+			return "auditors need no clause for this"
+		}
 		return "every clause is met"
 	case "operator":
 		return "operators may do everything"
+	case "disabled":
+		return "the account is disabled, whatever the clauses say"
 	case "not-found":
 		return "there is nothing that may be seen there"
 	case "no-clause":
@@ -65,6 +71,8 @@ func (e explanation) because() string {
 	}
 	return e.Reason
 }
+
+func isUnmet(clause cli.Answer) bool { return !clause.Interface().(*pb.ExplainedClause).Met }
 
 func printExplained(w io.Writer, c *pb.ExplainedClause) {
 	where := fmt.Sprintf("%s#%s", c.At, annotationName(clauseTag, c.Unique))

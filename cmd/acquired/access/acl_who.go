@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"acquired/client"
-	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/past"
 	"acquired/fsm/path"
@@ -19,11 +19,19 @@ import (
 // principalList is who may do something.
 type principalList struct {
 	Principals []string `json:"principals"`
+	// Disabled would be allowed if they were enabled.
+	Disabled []string `json:"disabled,omitempty"`
 	// More is set when --limit cut it.
 	More bool `json:"more"`
 }
 
-func (l principalList) Table(w io.Writer) { listTable(w, l.Principals, l.More) }
+func (l principalList) Table(w io.Writer) {
+	lines := slices.Clone(l.Principals)
+	for _, p := range l.Disabled {
+		lines = append(lines, p+" (disabled)")
+	}
+	listTable(w, lines, l.More)
+}
 
 // pathList is where something may be done.
 type pathList struct {
@@ -62,15 +70,14 @@ func aclWhoCanCommand(g *cli.Globals) *cobra.Command {
 				return when.WhoCan(g, &pb.PastWhoCanRequest{Operation: operation, Path: args[1], Under: under}, limit.most)
 			}
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				principals, more, err := whoCan(ctx, c, &limit, &pb.WhoCanRequest{Operation: operation, Path: args[1], Under: under})
+				list, err := whoCan(ctx, c, &limit, &pb.WhoCanRequest{Operation: operation, Path: args[1], Under: under})
 				if err != nil {
 					return nil, cli.HintRead(cli.HintVisible(err))
 				}
-				cli.Warn(cmd, person.DisabledAmong(ctx, c.People, principals...))
 				if p, err := path.Parse(args[1]); err == nil && p.Under(tree.Drives) {
 					fmt.Fprintln(cmd.ErrOrStderr(), "note: shares and public links are not listed: add --at now, which requires Audit")
 				}
-				return principalList{principals, more}, nil
+				return list, nil
 			})
 		},
 	}
@@ -80,12 +87,19 @@ func aclWhoCanCommand(g *cli.Globals) *cobra.Command {
 	return cmd
 }
 
-func whoCan(ctx context.Context, c *client.Client, limit *limitFlag, request *pb.WhoCanRequest) (principals []string, more bool, err error) {
-	return pages(limit, func(cursor string, most uint32) ([]string, string, error) {
+func whoCan(ctx context.Context, c *client.Client, limit *limitFlag, request *pb.WhoCanRequest) (list principalList, err error) {
+	isDisabled := make(map[string]bool)
+	list.Principals, list.More, err = pages(limit, func(cursor string, most uint32) ([]string, string, error) {
 		request.Cursor, request.Limit = cursor, most
 		answer, err := c.Acl.WhoCan(ctx, request)
-		return answer.GetPrincipals(), answer.GetCursor(), err
+		for _, p := range answer.GetDisabled() {
+			isDisabled[p] = true
+			list.Disabled = append(list.Disabled, p)
+		}
+		return slices.Concat(answer.GetPrincipals(), answer.GetDisabled()), answer.GetCursor(), err // both count towards the limit
 	})
+	list.Principals = slices.DeleteFunc(list.Principals, func(p string) bool { return isDisabled[p] })
+	return list, err
 }
 
 func aclWhatCanCommand(g *cli.Globals) *cobra.Command {

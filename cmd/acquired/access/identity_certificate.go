@@ -38,7 +38,8 @@ func identityCertificateCommand(g *cli.Globals) *cobra.Command {
 file. It works offline, and requires the directory from cluster init, including ca.key.
 
 The certificate has the permissions of its principal. To revoke it, run identity revoke. Wait a
-minute after that before you create a new one, because certificates are backdated by a minute.`,
+minute after that before you create a new one, because certificates are backdated by a minute.
+Renaming or removing the principal also ends the certificate.`,
 		Example: "  acquired identity certificate /workload/scheduler --files DIR --context-file scheduler.context",
 		Args:    cli.Arguments(1, 1, "PRINCIPAL"),
 		RunE: func(cmd *cobra.Command, args []string) error {

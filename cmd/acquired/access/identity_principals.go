@@ -32,6 +32,8 @@ func printPrincipals(w io.Writer, answer proto.Message) {
 		status := "enabled"
 		if p.Disabled {
 			status = "disabled"
+		} else if p.EndUnixNanos != 0 {
+			status += " until " + cli.FormatNanos(p.EndUnixNanos)
 		}
 		cli.Row(w, p.Path, status, cli.OrDash(strings.Join(p.Credentials, ",")))
 	}

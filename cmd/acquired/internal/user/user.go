@@ -3,6 +3,7 @@ package user
 
 import (
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -16,18 +17,21 @@ import (
 	"acquired/cmd/acquired/internal/help"
 	"acquired/fsm/notify"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // Command has the verbs of users.
 func Command(g *cli.Globals) *cobra.Command {
+	verbs := []*cobra.Command{listVerb.Command(g), withEnd(g, changeVerb.Command(g))}
+	verbs = append(verbs, cli.Commands(g, accountVerbs)...)
 	noun := cli.Noun("user", "Find, add, disable and erase users, and set the terms of use",
-		append(cli.Commands(g, verbs), showCommand(g), addCommand(g), exportCommand(g), eraseCommand(g), termsCommand(g))...)
+		append(verbs, showCommand(g), addCommand(g), exportCommand(g), eraseCommand(g), termsCommand(g))...)
 	noun.Long = `Wherever a command takes a person, you can give a login, an e-mail address, a full name or a path.
 Passwords, keys and workloads are under "acquired identity".`
 	return noun
 }
 
-var verbs = []cli.Verb{{
+var listVerb = cli.Verb{
 	Method:   pb.People_Search_FullMethodName,
 	Use:      "list [TEXT]",
 	Short:    "List users, or search them by name, login or e-mail address",
@@ -37,22 +41,27 @@ var verbs = []cli.Verb{{
 	Flags:    map[string]string{"disabled": "list only disabled users", "in=under": "only users in this directory, such as /user/uni"},
 	Shows:    "user=path name=display_name email disabled",
 	Hint:     cli.HintVisible,
-}, {
+}
+
+var changeVerb = cli.Verb{
 	Method:   pb.Notify_SetContact_FullMethodName,
 	Use:      "change PERSON",
 	Args:     "principal",
-	Short:    "Change a user's full name or e-mail address",
+	Short:    "Change a user's full name, e-mail address or last day",
 	Everyday: true,
-	Long:     "change requires Admin on the user. You can change your own name without it.",
-	Example:  `  acquired user change ada --name "Ada King" --email ada.king@example.org`,
-	Flags:    map[string]string{"name=display_name": "the full name", "email": "where the user's mail is sent"},
-	Says:     "Updated {principal}",
+	Long:     "change requires Admin on the user. You can change your own name without it.\nAfter the last day, the user is disabled.",
+	Example: `  acquired user change ada --name "Ada King" --email ada.king@example.org
+  acquired user change ada --end 2027-09-30`,
+	Flags: map[string]string{"name=display_name": "the full name", "email": "where the user's mail is sent"},
+	Says:  "Updated {principal}",
 	Warning: func(ctx context.Context, c *client.Client, request, _ proto.Message) string {
 		contact := request.(*pb.SetContactRequest)
 		return person.AddressWarning(ctx, c.People, contact.Principal, contact.GetEmail())
 	},
 	Hint: cli.HintVisible,
-}, {
+}
+
+var accountVerbs = []cli.Verb{{
 	Method:   pb.Identity_Disable_FullMethodName,
 	Use:      "disable PERSON",
 	Args:     "principal",
@@ -113,11 +122,20 @@ func show(ctx context.Context, c *client.Client, name string) (cli.Shape, error)
 	if err != nil {
 		return nil, err
 	}
+	accounts, err := c.Identity.Principals(ctx, &pb.PrincipalsRequest{Under: p.Path})
+	if err != nil && !errors.Is(err, fault.NotFound) { // you can find people whom you may not View
+		return nil, err
+	}
 	printUser := func(w io.Writer, _ proto.Message) {
 		cli.Row(w, "user", p.Path)
 		cli.Row(w, "name", cli.OrDash(p.DisplayName))
 		cli.Row(w, "email", cli.OrDash(p.Email))
 		cli.Row(w, "disabled", cli.YesNo(p.Disabled))
+		for _, account := range accounts.GetPrincipals() {
+			if account.EndUnixNanos != 0 {
+				cli.Row(w, "ends", cli.FormatNanos(account.EndUnixNanos))
+			}
+		}
 		for _, project := range projects.Projects {
 			cli.Row(w, roleIn(project, p.Path)+" of", project.Path)
 		}

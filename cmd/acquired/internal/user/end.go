@@ -1,0 +1,55 @@
+package user
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"acquired/client"
+	"acquired/client/person"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/endflag"
+	pb "acquired/proto/acquired/v1"
+)
+
+// withEnd adds the account's last day to "user change". That is another call than the contact details, and
+// a command makes one write, so the two cannot be combined.
+func withEnd(g *cli.Globals, cmd *cobra.Command) *cobra.Command {
+	var end int64
+	endflag.Add(cmd, &end)
+	never := cmd.Flags().Bool("no-end", false, "the account has no last day")
+	changeContact := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		flags := cmd.Flags()
+		switch {
+		case !flags.Changed("end") && !*never:
+			return changeContact(cmd, args)
+		case *never == (end != 0):
+			return cli.Usage("give either a date with --end, or --no-end")
+		case flags.Changed("name") || flags.Changed("email"):
+			return cli.Usage("change the last day and the contact details in separate commands")
+		}
+		return setEnd(g, cmd, args[0], end)
+	}
+	return cmd
+}
+
+func setEnd(g *cli.Globals, cmd *cobra.Command, name string, end int64) error {
+	request := cli.RequestFlag{ID: cmd.Flag("request-id").Value.String()}
+	return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+		p, err := cli.FindPerson(ctx, c, name)
+		if err != nil {
+			return nil, err
+		}
+		res, err := c.Identity.Disable(client.WithRequestID(ctx, request.Resolve()), &pb.DisableRequest{Principal: p, EndUnixNanos: &end})
+		if err != nil {
+			return nil, request.Explain(cli.HintVisible(err))
+		}
+		cli.Warn(cmd, person.DisabledWarning(ctx, c.People, p))
+		written := cli.Written{Index: res.Index}
+		if end == 0 {
+			return cli.Say(written, "%s has no last day", p), nil
+		}
+		return cli.Say(written, "%s will be disabled at %s", p, cli.FormatNanos(end)), nil
+	})
+}
