@@ -62,7 +62,7 @@ func testReads(t *testing.T, old terminal, release string) {
 		reads = append(reads, readSession(t, filepath.Join(release, connectedFile))...)
 	}
 	for _, e := range reads {
-		if !strings.HasPrefix(e.command, "acquired ") || failed.MatchString(e.answer) {
+		if !strings.HasPrefix(e.command, "acquired ") || failed.MatchString(e.expected()) {
 			continue
 		}
 		if got := old.run(t, e.command); failed.MatchString(got) {

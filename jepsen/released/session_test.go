@@ -156,6 +156,14 @@ func (x terminal) playREST(t *testing.T, release string) {
 var leftWithoutAllowance = strings.NewReplacer(
 	`"reserved": "21.75"`, `"reserved": "3.75"`, `"left": "1076.45"`, `"left": "1094.45"`, `"left": "1086.45"`, `"left": "1104.45"`)
 
+// expected returns the recorded answer, unless the release wrongly allowed a disabled user.
+func (e exchange) expected() string {
+	if e.command != "acquired acl check View / --principal /user/left -o json" {
+		return e.answer
+	}
+	return strings.ReplaceAll(e.answer, "true", "false") + "status 1\n" + `{"error":{"kind":"denied"}}` + "\n"
+}
+
 // play runs the commands of a session, which must answer as they did. The
 // answers of another cluster have other times, indices and hashes.
 func (x terminal) play(t *testing.T, path string, sameCluster bool) {
@@ -169,6 +177,7 @@ func (x terminal) play(t *testing.T, path string, sameCluster bool) {
 			}
 		}
 		got := x.run(t, e.command)
+		e.answer = e.expected()
 		// Released versions wrongly exited with 0 when records were not counted.
 		if strings.HasPrefix(e.command, "acquired usage submit") && strings.Contains(e.answer, `"state": "failed"`) && !strings.Contains(e.answer, "status 1\n") {
 			got, _, _ = strings.Cut(got, "status 1\n")
