@@ -416,7 +416,7 @@ var conflictResults = []reached{
 	byOpAs("conflict", "the resource does not match the cheque", func(e *estate) (*fsmtest.Client, []*pb.Step) {
 		return e.bob, []*pb.Step{e.write().cash(func(s *pb.CashCheque) { s.Resource = "job 2" })}
 	}),
-	byOpAs("conflict", "a cheque bounces: its writer lost Spend, or was removed or renamed", func(e *estate) (*fsmtest.Client, []*pb.Step) {
+	byOpAs("conflict", "a cheque bounces: its writer lost Spend, is disabled, or was revoked, removed or renamed", func(e *estate) (*fsmtest.Client, []*pb.Step) {
 		c := e.write()
 		e.Remove("/user/alice")
 		return e.bob, []*pb.Step{c.cash()}

@@ -44,7 +44,7 @@ func TestRecordsComeBack(t *testing.T) {
 	}, (*document).fields)
 	comesBack(t, cheque{
 		name: "c", account: id(1), asset: "USD", writer: party{"/user/a", 3}, recipient: party{"/user/b", 37}, resource: "r", ceiling: amount(5), uses: 7,
-		expires: -9, used: 11, cashed: amount(13), cancelled: true, version: 15,
+		expires: -9, used: 11, cashed: amount(13), cancelled: true, version: 15, written: 99,
 	}, (*cheque).fields)
 	comesBack(t, invoice{
 		name: "i", receivable: id(1), revenue: id(3), asset: "USD", total: amount(5), paid: amount(7), credited: amount(9), refunded: amount(15), due: -11, void: true, version: 13,
