@@ -32,7 +32,9 @@ func DescribeEffects(effects *pb.MembershipEffects) string {
 	add(effects.GetRevokedRequests(), "request %s is revoked", "requests %s are revoked")
 	add(effects.GetLeftSubprojects(), "the self-granted membership of %s has ended", "the self-granted memberships of %s have ended")
 	add(effects.GetHandedOver(), "the manager above takes over %s", "the managers above take over %s")
-	add(effects.GetKeptSubprojects(), "the membership of %s stays", "the memberships of %s stay")
+	add(effects.GetKeptSubprojects(),
+		"the membership of %s stays, with any role as manager or deputy: check its members",
+		"the memberships of %s stay, with any role as manager or deputy: check their members")
 	return strings.Join(parts, "; ")
 }
 

@@ -114,7 +114,11 @@ func aclMoveCommand(g *cli.Globals) *cobra.Command {
 				return cli.Usage("NAME %q is a path: mv only renames a node within its directory", args[1])
 			}
 			move := &pb.Change{Change: &pb.Change_Move{Move: &pb.MoveNode{Path: args[0], Name: args[1]}}}
-			return changeTree(g, cmd, &request, changesOf(move), saying("Renamed %s to %s", args[0], args[1]))
+			err := changeTree(g, cmd, &request, changesOf(move), saying("Renamed %s to %s", args[0], args[1]))
+			if err == nil && (strings.HasPrefix(args[0], "/user/") || strings.HasPrefix(args[0], "/workload/")) {
+				cli.Warn(cmd, "certificates and login sessions issued under the name "+args[0]+" no longer work: issue new ones, or log in again")
+			}
+			return err
 		},
 	}
 	request.Register(cmd.Flags())

@@ -59,7 +59,7 @@ It requires Admin on the principal. You cannot disable yourself.`,
 	Example: `  acquired identity disable /user/alice --reason "left the institute"`,
 	Flags:   map[string]string{"reason": "reason to record in the audit log"},
 	Says:    "Disabled {principal}",
-	Hint:    cli.HintVisible,
+	Hint:    cli.HintRevoke,
 }
 
 var enablePrincipal = cli.Verb{

@@ -131,12 +131,20 @@ func HintOf(err error) string {
 		return "check that a majority of the voters is running: acquired cluster status; see docs/runbooks/lost-quorum.md"
 	case errors.Is(err, fault.Unavailable):
 		return "is an agent running? acquired cluster status"
+	case isDisabled(err):
+		return "ask an administrator to enable the account"
 	case errors.Is(err, fault.Unauthenticated):
 		return "to log in: acquired login"
 	case errors.Is(err, fault.Internal):
 		return "see the node's log for details"
 	}
 	return ""
+}
+
+// isDisabled reports whether a credential was refused because an account is disabled. Only the message says so.
+func isDisabled(err error) bool {
+	f, ok := errors.AsType[*fault.Fault](err)
+	return ok && f.Kind == fault.Unauthenticated && strings.HasSuffix(f.Message, " is disabled")
 }
 
 // isSuperseded reports whether nothing was done because the node has an older generation.

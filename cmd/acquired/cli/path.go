@@ -26,3 +26,13 @@ func HintVisible(err error) error {
 	}
 	return WithHint(err, "it does not exist, or you may not View it; acquired identity whoami")
 }
+
+// HintRevoke is HintVisible for disabling a principal, who may be an operator without a user.
+func HintRevoke(err error) error {
+	f, ok := errors.AsType[*fault.Fault](err)
+	if !ok || f.Kind != fault.NotFound || f.Details["path"] == "" {
+		return err
+	}
+	return WithHint(err, "it does not exist, or you may not View it. An operator's certificate works without a user; "+
+		"another operator can revoke it: acquired identity revoke %s", f.Details["path"])
+}

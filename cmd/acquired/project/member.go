@@ -108,15 +108,18 @@ func lastDayOf(end int64) string {
 
 func changeMemberCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.ChangeMemberRequest{EndUnixNanos: new(int64(0))}
+	var request cli.RequestFlag
 	cmd := cli.Verb{
-		Method:  pb.Project_ChangeMember_FullMethodName,
 		Use:     "change PROJECT PERSON",
 		Args:    "project principal",
 		Short:   "Set or remove the end date of a membership",
-		Says:    "Changed the membership of {principal} in {project}",
 		Example: "  acquired project member change /project/course bo --end 2027-09-30\n  acquired project member change /project/course bo --no-end",
-		Hint:    cli.HintVisible,
-	}.With(g, req)
+	}.Fill(req.ProtoReflect(), func(cmd *cobra.Command) error {
+		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+			return changeEnd(ctx, c, &request, req)
+		})
+	})
+	request.Register(cmd.Flags())
 	never := cmd.Flags().Bool("no-end", false, "the membership does not end")
 	cli.Check(cmd, func(cmd *cobra.Command, _ []string) error {
 		if *never == cmd.Flags().Changed("end") {
@@ -125,6 +128,21 @@ func changeMemberCommand(g *cli.Globals) *cobra.Command {
 		return nil
 	})
 	return endflag.Add(cmd, req.EndUnixNanos)
+}
+
+func changeEnd(ctx context.Context, c *client.Client, request *cli.RequestFlag, req *pb.ChangeMemberRequest) (_ cli.Shape, err error) {
+	if req.Principal, err = cli.FindPerson(ctx, c, req.Principal); err != nil {
+		return nil, err
+	}
+	res, err := c.Project.ChangeMember(client.WithRequestID(ctx, request.Resolve()), req)
+	if err != nil {
+		return nil, request.Explain(cli.HintVisible(err))
+	}
+	term := "has no end date"
+	if end := req.GetEndUnixNanos(); end != 0 {
+		term = "lasts until " + lastDayOf(end)
+	}
+	return cli.Say(cli.Answer{Message: res.ProtoReflect()}, "Changed the membership of %s in %s: it %s", req.Principal, req.Project, term), nil
 }
 
 func leaveCommand(g *cli.Globals) *cobra.Command {

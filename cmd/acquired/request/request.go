@@ -23,8 +23,12 @@ import (
 
 // Command is "request".
 func Command(g *cli.Globals) *cobra.Command {
+	commands := append(cli.Commands(g, verbs), approveCommand(g))
+	for _, cmd := range commands {
+		explainReadOnly(g, cmd)
+	}
 	return cli.Noun("request", "Request approval for a command, and approve or deny requests",
-		append(cli.Commands(g, verbs), makeCommand(g), approveCommand(g),
+		append(commands, makeCommand(g),
 			cli.Noun("policy", "Show or set the site's rules for requests", cli.Commands(g, policyVerbs)...))...)
 }
 
@@ -42,30 +46,19 @@ func approveCommand(g *cli.Globals) *cobra.Command {
 				return err
 			}
 		}
-		warnings, err := warningsOf(cmd.Context(), g, args[0])
+		r, err := findReadable(cmd.Context(), g, args[0]) // it has warnings only while it is open
 		if err != nil {
 			return err
 		}
 		if err := run(cmd, args); err != nil {
 			return err
 		}
-		for _, warning := range warnings {
+		for _, warning := range r.GetWarnings() {
 			cli.Warn(cmd, warning)
 		}
 		return nil
 	}
 	return cmd
-}
-
-// warningsOf returns the warnings of a request, which it has only while it is open.
-func warningsOf(ctx context.Context, g *cli.Globals, id string) ([]string, error) {
-	c, err := g.Connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
-	r, _ := c.Request.Describe(ctx, &pb.DescribeRequestRequest{Id: id}) // the approval reports what is wrong
-	return r.GetWarnings(), nil
 }
 
 // readAmount turns an amount such as "6,000 SU" or "25 TiB" into a number in the request's asset or unit.
@@ -135,6 +128,7 @@ var verbs = []cli.Verb{{
 	Method:   pb.Request_Requests_FullMethodName,
 	Use:      "list",
 	Short:    "List the open requests that are yours, your projects', or for you to approve",
+	Long:     "list marks a request as read-only if you see it as a manager or deputy, but may not decide it.",
 	Everyday: true,
 	Example:  "  acquired request list --mine\n  acquired request list --closed --project /project/physics",
 	Flags: map[string]string{
@@ -197,7 +191,11 @@ func printRequests(w io.Writer, answer proto.Message) {
 	}
 	cli.Row(w, header...)
 	for _, r := range list.Requests {
-		cells := []string{r.Id, r.State, r.Asker, cli.Printable(headline(r)), cli.OrDash(cli.Printable(r.Reason)), cli.OrDash(cli.FormatNanos(r.UntilUnixNanos))}
+		state := r.State
+		if r.ReadOnly {
+			state += ",read-only"
+		}
+		cells := []string{r.Id, state, r.Asker, cli.Printable(headline(r)), cli.OrDash(cli.Printable(r.Reason)), cli.OrDash(cli.FormatNanos(r.UntilUnixNanos))}
 		if withDecisions {
 			cells = append(cells, cli.OrDash(cli.FormatNanos(r.ClosedUnixNanos)), cli.OrDash(cli.Printable(r.DeciderName)))
 		}

@@ -265,10 +265,19 @@ func (r *review) addPlace(at place, after path.Path) {
 			if row != nil && role != "" {
 				row.Role, row.Grant = r.nameOf(role), r.grantOf(p, role, s.from)
 				row.SinceUnixNanos = r.heldSince(tree.Ref{Path: p, Born: s.value.born}, row.Grant, s.from)
+				r.limitToAccount(row.Grant, p, s.from)
 			}
 			return row
 		})
 		after = p
+	}
+}
+
+// limitToAccount makes a grant expire no later than the principal's account, as that stood at a moment.
+func (r *review) limitToAccount(grant *pb.RoleGrant, principal path.Path, at kv.Moment) {
+	end := identity.EndOf(r.past.At(at), principal)
+	if end != 0 && (grant.EndUnixNanos == 0 || end < grant.EndUnixNanos) {
+		grant.EndUnixNanos = end
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/client"
-	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/endflag"
 	pb "acquired/proto/acquired/v1"
@@ -45,10 +44,17 @@ func setEnd(g *cli.Globals, cmd *cobra.Command, name string, end int64) error {
 		if err != nil {
 			return nil, request.Explain(cli.HintVisible(err))
 		}
-		cli.Warn(cmd, person.DisabledWarning(ctx, c.People, p))
 		written := cli.Written{Index: res.Index}
-		if end == 0 {
+		matches, err := cli.FindPeople(ctx, c, []string{p})
+		disabled := err == nil && matches[0].Person.GetDisabled()
+		if disabled {
+			cli.Warn(cmd, "the user stays disabled until you run: acquired user enable "+p)
+		}
+		switch {
+		case end == 0:
 			return cli.Say(written, "%s has no last day", p), nil
+		case disabled:
+			return cli.Say(written, "The account of %s now ends at %s", p, cli.FormatNanos(end)), nil
 		}
 		return cli.Say(written, "%s will be disabled at %s", p, cli.FormatNanos(end)), nil
 	})

@@ -79,7 +79,8 @@ func (o *eraseOptions) run(cmd *cobra.Command, c *client.Client, name string) (c
 		return nil, fmt.Errorf("the erasure continues, and acquired user erasures shows its progress: %w", err)
 	}
 	if done.Remaining > 0 {
-		cli.Warn(cmd, "one of the names remains in "+cli.Count(done.Remaining, "record"))
+		cli.Warn(cmd, "one of the names remains in "+cli.Count(done.Remaining, "record")+
+			". In other people's texts, a word that equals the login is kept on purpose, because it may mean something else")
 	}
 	return cli.Say(cli.Answer{Message: done.ProtoReflect()}, "Erased the user, who is now %s", done.Alias), nil
 }

@@ -74,7 +74,7 @@ var accountVerbs = []cli.Verb{{
 	Warning: func(ctx context.Context, c *client.Client, request, _ proto.Message) string {
 		return person.ManagerWarning(ctx, c.Project, request.(*pb.DisableRequest).Principal)
 	},
-	Hint: cli.HintVisible,
+	Hint: cli.HintRevoke,
 }, {
 	Method:   pb.Identity_Enable_FullMethodName,
 	Use:      "enable PERSON",
