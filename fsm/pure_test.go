@@ -178,7 +178,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/system", base, domainRule},
 	{"fsm/policy", "fsm/command", "it is the algebra of access; names and tables are in fsm/tree"},
 	{"fsm/tree", base + "fsm/policy", "it holds names; what they mean is said above it"},
-	{"fsm/identity", base + "fsm/audit fsm/policy fsm/tree", domainRule},
+	{"fsm/identity", base + "fsm/audit fsm/system fsm/policy fsm/tree", domainRule},
 	{"fsm/acl", base + "fsm/system fsm/policy fsm/tree fsm/identity", domainRule},
 	{"fsm/audit", base + "fsm/internal/salt fsm/system fsm/tree", "it is told what to write by the machine"},
 	{"fsm/notify", base + "fsm/tree fsm/identity fsm/acl", "other domains emit events, and it knows none of them"},

@@ -44,7 +44,8 @@ func demandOf(r kv.Reader, now int64, p path.Path, below bool, operations ...com
 	return d
 }
 
-// metBy says whether the node is a principal that meets the demand.
+// metBy says whether the node is a principal that meets the demand. A disabled one counts, because
+// it can be enabled: demands serve lists and the guard against lockouts, and authorize nothing.
 func (d *demand) metBy(n *tree.Node) bool {
 	if !identity.IsPrincipal(n) {
 		return false

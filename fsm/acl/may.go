@@ -15,7 +15,7 @@ import (
 // later. A removed or disabled principal may do nothing.
 func Permits(r kv.Reader, now int64, principal path.Path, o command.Operation, p path.Path) bool {
 	n := tree.Find(r, principal)
-	if !identity.IsPrincipal(n) || Barred(r, tree.Ref{Path: principal, Born: n.Born}, 0) {
+	if !identity.IsPrincipal(n) || Barred(r, tree.Ref{Path: principal, Born: n.Born}, identity.Present) {
 		return false
 	}
 	who := subject{r: r, now: now, principal: principal, closure: identity.Held(r, n, now)}

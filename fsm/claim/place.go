@@ -215,7 +215,7 @@ func (c *claim) setPrincipal(tx *command.Tx, p path.Path, action string) error {
 	}
 	who := project.PersonIn(tx, p, c.project, tx.Time)
 	switch {
-	case acl.Barred(tx, tree.Ref{Path: p, Born: n.Born}, 0):
+	case acl.Barred(tx, tree.Ref{Path: p, Born: n.Born}, identity.Present):
 		refusal := fault.Denied.New("%s is disabled", p).With("path", string(p))
 		return admission.Membership.Refuse(tx, c.project, refusal)
 	case !who.Enters():

@@ -44,7 +44,7 @@ type Hooks struct {
 	MembershipEnds func(r kv.Reader, principal path.Path, add func(project path.Path, end int64))
 	// EndMembership is called from format 6, after a principal has left a project or stopped leading it. It ends the
 	// principal's pending work, and adds that to effects. lost reports whether a project or subproject is affected.
-	EndMembership func(tx *Tx, principal path.Path, lost func(project path.Path) bool, effects *pb.MembershipEffects)
+	EndMembership func(tx *Tx, principal, project path.Path, lost func(project path.Path) bool, effects *pb.MembershipEffects)
 	// ProjectOfAllocation returns the project of the allocation with an id, or zero values. One domain has it.
 	ProjectOfAllocation func(r kv.Reader, id string) (project path.Path, born uint64)
 	// LoginPolicy returns what identity sources require of a principal. One domain has it.
@@ -59,6 +59,8 @@ type Hooks struct {
 	// KeepFormat3 stores the settings with which existing records behave as before, where format 4 has
 	// other defaults. It is called when a cluster goes from format 3 straight to format 5 or later.
 	KeepFormat3 func(tx *Tx)
+	// Upgraded is called from format 6, after a principal has upgraded the cluster from an older format.
+	Upgraded func(tx *Tx, from uint32, by path.Path)
 	// PayClaim is called when a ledger step has paid or refunded a claim.
 	PayClaim func(tx *Tx, p ClaimPayment)
 	// HasChargesDue reports whether the domain's expiry may still have to charge for the time up to a

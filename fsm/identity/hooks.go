@@ -6,7 +6,7 @@ import (
 )
 
 // Hooks delete the roles and credentials of a removed node, and move those of a renamed one.
-var Hooks = command.Hooks{Create: takeNames, CheckRemove: checkVacate, Remove: DropAll, Rename: onRename}
+var Hooks = command.Hooks{Create: takeNames, CheckRemove: checkVacate, Remove: DropAll, Rename: onRename, Upgraded: onUpgraded}
 
 func onRename(tx *command.Tx, from, to path.Path) error {
 	if err := checkRename(tx, from, to); err != nil {

@@ -110,3 +110,21 @@ func TestRemovalBeforeTheUpgradePassesNoCertificateOn(t *testing.T) {
 	m.Leaf("/user/team/alice")
 	wantStanding(t, m, "her certificate", alice, false)
 }
+
+func TestARestoreEndsTheCertificatesOfPathsThatItDrops(t *testing.T) {
+	t.Parallel()
+	m := newPrincipals(t)
+	backup := m.Save()
+	m.Leaf("/user/js")
+	wantOutcome(t, "rename", tryRename(m.Operator, "/user/team/alice", "eve"), nil)
+	dropped := []command.Caller{backdated(m, "/user/js", false), backdated(m, "/user/team/eve", false)}
+	operator := backdated(m, "/user/operator", true)
+	m.Leaf("/user/operator")
+	m.Restore(backup)
+	wantStanding(t, m, "the operator", operator, true)
+	for _, old := range dropped {
+		m.Leaf(old.Principal)
+		wantStanding(t, m, "the earlier holder", old, false)
+		wantStanding(t, m, "the namesake", backdated(m, old.Principal, false), true)
+	}
+}

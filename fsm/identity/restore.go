@@ -44,6 +44,8 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 		}
 	}
 	revokeDisabledNewcomers(tx, r)
+	vacateDroppedPaths(tx, r)
+	restoreUpgrade(tx, r)
 	restoreClients(tx, r)
 	restorePlainNames(tx, r)
 	tenure.Restore(tx, r, holderOf)

@@ -91,13 +91,25 @@ func (p *restoredPrincipal) restoreDisabled() {
 	}
 }
 
+// vacateDroppedPaths ends the credentials of the principals that the restore removes or renames.
+func vacateDroppedPaths(tx *command.Tx, r *command.Restore) {
+	if tx.Format < StandingFormat {
+		return
+	}
+	for _, top := range []path.Path{tree.Users, tree.Workloads} {
+		for n := range tree.Subtree(r.Cluster, top, "") {
+			isDropped := IsPrincipal(n) && !IsPrincipal(tree.Find(tx, n.Path))
+			if isDropped && n.Path != tx.Caller.Principal && keepOperator(tx, n.Path) == nil {
+				endCredentialsOfPath(tx, n.Path, tx.Time)
+			}
+		}
+	}
+}
+
 // revokeDisabledNewcomers revokes the certificates of disabled principals that the backup lacks. The restore
 // removes such a principal, but an operator's certificate works without one.
 func revokeDisabledNewcomers(tx *command.Tx, r *command.Restore) {
 	for d := range disabled.All(r.Cluster) {
-		if d.end != 0 && d.path != tx.Caller.Principal && !IsPrincipal(tree.Find(tx, d.path)) {
-			endCredentialsOfPath(tx, d.path, tx.Time) // or they would outlast the end date
-		}
 		if d.enabled || IsPrincipal(tree.Find(tx, d.path)) {
 			continue
 		}

@@ -50,7 +50,7 @@ func moveNames(tx *command.Tx, from, to path.Path) {
 }
 
 // revokePredecessor keeps the certificates of a path's earlier holders from logging in as the next one.
-// It matters only for a path that was vacated below StandingFormat.
+// It matters only for a path that was vacated below StandingFormat, and that the upgrade spared.
 func revokePredecessor(tx *command.Tx, p path.Path, successor uint64) {
 	if tx.Format < StandingFormat {
 		revokePredecessorFormat5(tx, p, successor)

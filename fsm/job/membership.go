@@ -1,6 +1,8 @@
 package job
 
 import (
+	"slices"
+
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/internal/budget"
@@ -22,6 +24,8 @@ const (
 	reasonMembership = "membership"
 	// maxCountingWork limits how many jobs a command counts for its response.
 	maxCountingWork = budget.Command / 8
+	// maxSweptProjects is how many projects a sweep tells apart.
+	maxSweptProjects = 1024
 )
 
 // sweep is a search of one submitter's jobs, newest first, for those that ended with a membership.
@@ -31,10 +35,30 @@ type sweep struct {
 	due       int64
 	// last is the last job that was examined, or zero.
 	last command.ID
+	// projects has the Born of each project that the submitter has left or stopped leading.
+	projects []uint64
 }
 
 func (s *sweep) fields(f kv.Fields) kv.Fields {
-	return f.With(s.id.Fields).Uint(&s.submitter).Int(&s.due).With(s.last.Fields)
+	f = f.With(s.id.Fields).Uint(&s.submitter).Int(&s.due).With(s.last.Fields)
+	return kv.List(f, &s.projects, maxSweptProjects, func(born *uint64, f kv.Fields) kv.Fields { return f.Uint(born) })
+}
+
+// include adds a project and its subprojects to the sweep.
+func (s *sweep) include(r kv.Reader, p path.Path) {
+	if len(s.projects) == maxSweptProjects {
+		s.projects, p = nil, tree.Projects
+	}
+	s.projects = append(slices.Clip(s.projects), tree.RefTo(r, p).Born)
+}
+
+func (s *sweep) includes(r kv.Reader, p path.Path) bool {
+	for above := range p.Ancestors() {
+		if slices.Contains(s.projects, tree.RefTo(r, above).Born) {
+			return true
+		}
+	}
+	return false
 }
 
 var (
@@ -77,13 +101,15 @@ func (j *record) isWaiting(r kv.Reader) bool {
 }
 
 // endsWithMembership reports whether a job waits although its submitter has lost its project or its account.
-func (o *order) endsWithMembership(tx *command.Tx) bool {
+func (o *order) endsWithMembership(tx *command.Tx, s *sweep) bool {
 	j := jobs.Ref(tx, o.id)
 	switch {
 	case !j.isWaiting(tx):
 		return false
 	case o.who.hasLeft(tx, tx.Time, o.project):
 		return true
+	case o.project != "" && !s.includes(tx, o.project):
+		return false
 	case o.payer == "" || j.price.isFree():
 		return false
 	}
@@ -92,26 +118,27 @@ func (o *order) endsWithMembership(tx *command.Tx) bool {
 }
 
 // onEndMembership counts the jobs that are to be cancelled, and starts or restarts the submitter's sweep.
-func onEndMembership(tx *command.Tx, principal path.Path, _ func(path.Path) bool, effects *pb.MembershipEffects) {
+func onEndMembership(tx *command.Tx, principal, of path.Path, _ func(path.Path) bool, effects *pb.MembershipEffects) {
 	submitter := tree.RefTo(tx, principal).Born
+	s, isRunning := sweepsBySubmitter.Find(tx, number(submitter))
+	s.include(tx, of)
 	meter := kv.MeterOf(tx)
 	limit := meter.Used() + maxCountingWork
 	for o := range ordersByPerson.Scan(tx, number(submitter), nil, true) {
-		// An expiry has no response, and commands wait for it.
-		if tx.Caller.Principal == command.System || meter.Used() >= limit {
+		// An expiry has no response, and commands wait for it. A sync ends many memberships in one command.
+		if tx.Caller.Principal == command.System || meter.Used() >= limit || tx.StepDone() {
 			effects.MoreJobs = true
 			break
 		}
-		if o.endsWithMembership(tx) {
+		if o.endsWithMembership(tx, &s) {
 			effects.CancelledJobs++
 		}
 	}
 	if effects.CancelledJobs == 0 && !effects.MoreJobs {
 		return
 	}
-	s, ok := sweepsBySubmitter.Find(tx, number(submitter))
-	if !ok {
-		s = sweep{id: tx.NewID(), submitter: submitter}
+	if !isRunning {
+		s.id, s.submitter = tx.NewID(), submitter
 	}
 	s.last = command.ID{}
 	s.schedule(tx)
@@ -133,7 +160,7 @@ func (s *sweep) step(tx *command.Tx) {
 			return
 		}
 		s.last = o.id
-		if o.endsWithMembership(tx) {
+		if o.endsWithMembership(tx, s) {
 			j, _ := jobs.Get(tx, o.id)
 			q := mustQueue(tx, j.queue)
 			j.end(tx, &q, cancelled, reasonMembership)

@@ -35,7 +35,9 @@ type departure struct {
 	people        map[string]*fsmtest.Client
 	sourceVersion uint64
 	// selfGranted has the projects in which the leaver has given herself her present role.
-	selfGranted    map[string]bool
+	selfGranted map[string]bool
+	// wasMember has those in which somebody else had made her a member before.
+	wasMember      map[string]bool
 	jobs, requests []pendingWork
 }
 
@@ -70,7 +72,7 @@ var waysToEnd = map[string]func(*departure) *pb.MembershipEffects{
 }
 
 func newDeparture(t *testing.T, throughDirectory bool) *departure {
-	d := &departure{centre: newCentre(t), selfGranted: make(map[string]bool)}
+	d := &departure{centre: newCentre(t), selfGranted: make(map[string]bool), wasMember: make(map[string]bool)}
 	d.Clause("/", command.View)
 	d.Clause("/user", command.Write, "/role/cloudadmin")
 	d.Clause("/user", command.Admin, "/role/cloudadmin")
@@ -121,6 +123,7 @@ func (d *departure) grantAtRandom(random *rand.Rand) {
 		_, _ = fsmtest.Do(by, project.Create, &pb.CreateProjectRequest{Path: p, Manager: whom})
 	}
 	if d.state()[p+" "+leaver] != before {
+		d.wasMember[p] = before != "" && !d.selfGranted[p]
 		d.selfGranted[p] = by == d.people[leaver]
 	}
 }
@@ -188,8 +191,12 @@ func (d *departure) predict(staysMember bool) (map[string]string, *pb.Membership
 		parent := string(path.Path(p).Parent())
 		leadsAbove := state[parent+" "+leaver] == "leader"
 		if d.selfGranted[p] && !leadsAbove {
-			delete(state, p+" "+leaver)
-			effects.LeftSubprojects = append(effects.LeftSubprojects, p)
+			if d.wasMember[p] {
+				state[p+" "+leaver] = "member"
+			} else {
+				delete(state, p+" "+leaver)
+				effects.LeftSubprojects = append(effects.LeftSubprojects, p)
+			}
 			if state[p] == leaver {
 				state[p], state[p+" "+state[parent]] = state[parent], "leader"
 				effects.HandedOver = append(effects.HandedOver, p)

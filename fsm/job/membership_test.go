@@ -157,3 +157,38 @@ func TestADeputySeesTheOpenRequestsOfHerProject(t *testing.T) {
 	_, err := fsmtest.Ask(deputy, request.Describe, &pb.DescribeRequestRequest{Id: id})
 	expectRefusal(t, err, fault.NotFound, "no request")
 }
+
+func TestAMemberWhoPromotedHerselfLosesOnlyTheLead(t *testing.T) {
+	t.Parallel()
+	const sub = institute + "/a"
+	for way, end := range waysToEnd {
+		for _, asManager := range []bool{false, true} {
+			d := newDeparture(t, way == "directory")
+			fsmtest.Must(d.Operator, project.Create, &pb.CreateProjectRequest{Path: sub, Manager: director, Members: []string{leaver}})
+			fsmtest.Must(d.people[leaver], project.ChangeMember, &pb.ChangeMemberRequest{Project: sub, Principal: leaver, Deputy: new(true)})
+			if asManager {
+				fsmtest.Must(d.people[leaver], project.Change, &pb.ChangeProjectRequest{Path: sub, Manager: leaver})
+			}
+			end(d)
+			d.tick(2 * second)
+			if got := d.state(); got[sub+" "+leaver] != "member" || got[sub] != director {
+				t.Errorf("%s, as manager %t: got %v, want her an ordinary member of %s", way, asManager, got, sub)
+			}
+		}
+	}
+}
+
+func TestRemovalLeavesTheJobsOfAnUnrelatedProject(t *testing.T) {
+	t.Parallel()
+	d := newDeparture(t, false)
+	d.Principal(leaver, "/role/physics")
+	unrelated := spec(short)
+	unrelated.Project = institute + "2"
+	fsmtest.Must(d.Operator, project.Create, &pb.CreateProjectRequest{Path: unrelated.Project, Manager: leaver})
+	kept, lost := d.submit(d.people[leaver], unrelated), d.submit(d.people[leaver], instituteJob(short, ""))
+	d.Clause(physics, command.Spend, "/role/nobody")
+	d.remove(d.people[director])
+	d.tick(second)
+	d.expect(kept, "ready")
+	d.expect(lost, "ended cancelled membership")
+}

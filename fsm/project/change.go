@@ -114,7 +114,8 @@ func (p *project) appoint(tx *command.Tx, name string) (replaced path.Path, err 
 	p.notifyReplaced(tx, before, next)
 	m.forget(tx) // a manager is no deputy, and has no end date
 	if tx.Format >= ownEndFormat {
-		appointed := membership{project: p.path, member: m.member, inviter: m.inviter, imported: m.imported, through: selfGrantedThrough(tx, next, p.path)}
+		m.rememberGiven(tx)
+		appointed := membership{project: p.path, member: m.member, inviter: m.inviter, imported: m.imported, given: m.given, through: selfGrantedThrough(tx, next, p.path)}
 		appointed.store(tx)
 		appointed.moveDependentEnds(tx, m.end)
 	}

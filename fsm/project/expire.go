@@ -82,6 +82,11 @@ func (l lapse) end(tx *command.Tx) {
 			return
 		}
 	}
+	if m.returnToGiven(tx) {
+		tx.Note(note("make "+string(principal)+" an ordinary member of "+string(l.project)+" again", string(l.project), string(principal)))
+		m.endDependents(tx)
+		return
+	}
 	of, _ := projects.Get(tx, l.project)
 	// An end date holds even if it leaves something that only an operator can administer.
 	acl.TakeRoles(tx, of.dismiss(tx, principal)...)

@@ -85,7 +85,7 @@ var _ = facts.Watch(memberships, func(_ kv.Reader, m *membership, s *facts.Set) 
 	if m.end != 0 || m.deputy {
 		s.AddFor(facts.At(m.project), "membership", facts.Node(m.member)).Time("until", m.end).Flag("deputy", m.deputy)
 	}
-}).Omit(facts.InLine, "inviter", "through", "imported")
+}).Omit(facts.InLine, "inviter", "through", "imported", "given")
 
 var _ = facts.Watch(invitations, func(_ kv.Reader, i *invitation, s *facts.Set) {
 	o := s.Add(facts.At(i.project), "invitation", i.id.String()).SeenBy(facts.Admins)

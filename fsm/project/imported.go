@@ -19,3 +19,9 @@ func markImported(tx *command.Tx, p path.Path, members []path.Path) {
 func IsImportedMember(r kv.Reader, principal, p path.Path) bool {
 	return membershipOf(r, principal, p).imported
 }
+
+// IsTemporaryMember reports whether a principal is an ordinary member with an end date.
+func IsTemporaryMember(tx *command.Tx, principal, p path.Path) bool {
+	m := membershipOf(tx, principal, p)
+	return m.end != 0 && !m.leads(tx)
+}

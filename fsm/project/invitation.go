@@ -265,6 +265,7 @@ func (i invitation) grant(tx *command.Tx, principal path.Path) error {
 		end = limit // it was set after the invitation
 	}
 	m := membershipOf(tx, principal, i.project)
+	m.rememberGiven(tx)
 	switch {
 	case !isMember(tx, principal, i.project):
 		of, _ := projects.Get(tx, i.project)

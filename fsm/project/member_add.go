@@ -147,6 +147,7 @@ func extend(tx *command.Tx, principal, p path.Path, end int64) bool {
 	if m.end == 0 || end <= m.end || m.leads(tx) {
 		return false
 	}
+	m.rememberGiven(tx)
 	m.end, m.through = end, selfGrantedThrough(tx, principal, p)
 	m.store(tx)
 	return true

@@ -61,14 +61,17 @@ func changeMember(tx *command.Tx, req *pb.ChangeMemberRequest) (*pb.ChangeMember
 		of.welcome(tx, []path.Path{principal}, end)
 	}
 	m := membershipOf(tx, principal, p)
+	m.rememberGiven(tx)
 	before := m
 	if req.EndUnixNanos != nil {
 		if end := *req.EndUnixNanos; m.bindsCallerFormat4(tx) && (end == 0 || end > m.end) {
 			return nil, fault.Conflict.New("a deputy cannot extend their own membership: ask the manager").With("field", "end")
 		}
 		m.end = *req.EndUnixNanos
-		hasImportedEnd := m.imported && before.end != 0 // a newer export can move it
-		if source := tx.GrantedBy(principal, p); source != "" && m.end != 0 && !hasImportedEnd {
+		if m.given.exists && principal != tx.Caller.Principal && outlasts(m.given.end, m.end) {
+			m.given.end = m.end
+		}
+		if source := tx.GrantedBy(principal, p); source != "" && m.end != 0 {
 			return nil, fault.Conflict.New("%s is a member through a group of the identity source %s, which would undo an end date: remove them from the group instead",
 				principal, source).With("field", "end")
 		}

@@ -33,7 +33,7 @@ func (m membership) endDependents(tx *command.Tx) *pb.MembershipEffects {
 		if p == m.project || !p.Under(m.project) {
 			continue
 		}
-		if outlasts(membershipOf(tx, principal, p).end, tx.Time) {
+		if below := membershipOf(tx, principal, p); outlasts(below.end, tx.Time) || below.given.isValid(tx.Time) {
 			effects.KeptSubprojects = append(effects.KeptSubprojects, string(p))
 		} else {
 			effects.LeftSubprojects = append(effects.LeftSubprojects, string(p))
@@ -47,7 +47,7 @@ func (m membership) endDependents(tx *command.Tx) *pb.MembershipEffects {
 	}
 	for i := range tx.Hooks {
 		if end := tx.Hooks[i].EndMembership; end != nil {
-			end(tx, principal, lost, effects)
+			end(tx, principal, m.project, lost, effects)
 		}
 	}
 	if principal != tx.Caller.Principal { // members know where they were
@@ -87,9 +87,12 @@ func (m membership) endSelfGranted(tx *command.Tx, effects *pb.MembershipEffects
 		if isManager(tx, principal, below.project) && handOver(tx, below.project) != "" {
 			effects.HandedOver = append(effects.HandedOver, string(below.project))
 		}
+		ended[below.project] = below
+		if below.returnToGiven(tx) {
+			continue
+		}
 		of, _ := projects.Get(tx, below.project)
 		acl.TakeRoles(tx, of.dismiss(tx, principal)...)
-		ended[below.project] = below
 		effects.LeftSubprojects = append(effects.LeftSubprojects, string(below.project))
 	}
 }

@@ -29,6 +29,8 @@ type membership struct {
 	through path.Path
 	// imported is set if the membership was copied from another system.
 	imported bool
+	// given is stored only with through.
+	given givenMembership
 }
 
 func (m *membership) fields(f kv.Fields) kv.Fields {
@@ -37,10 +39,14 @@ func (m *membership) fields(f kv.Fields) kv.Fields {
 		return f
 	}
 	f = f.With(m.inviter.Fields).Path(&m.through)
-	if f.End(!m.imported) {
+	if f.End(!m.imported && !m.given.exists) {
 		return f
 	}
-	return f.Bool(&m.imported)
+	f = f.Bool(&m.imported)
+	if f.End(!m.given.exists) {
+		return f
+	}
+	return f.Bool(&m.given.exists).Int(&m.given.end)
 }
 
 func (m *membership) hasOrigin() bool { return m.inviter.Path != "" || m.through != "" || m.imported }
@@ -75,6 +81,9 @@ func membershipOf(r kv.Reader, principal, p path.Path) membership {
 func (m membership) store(tx *command.Tx) {
 	if old, ok := memberships.Get(tx, m.key()); ok {
 		old.forget(tx)
+	}
+	if m.through == "" {
+		m.given = givenMembership{}
 	}
 	if m.end != 0 || m.deputy || m.hasOrigin() {
 		memberships.Put(tx.Tx, m)

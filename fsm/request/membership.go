@@ -14,7 +14,7 @@ import (
 const answerMembership = "its asker has left the project, or no longer leads it"
 
 // onEndMembership revokes the open requests of a principal that are about a project that it has lost.
-func onEndMembership(tx *command.Tx, principal path.Path, lost func(path.Path) bool, effects *pb.MembershipEffects) {
+func onEndMembership(tx *command.Tx, principal, _ path.Path, lost func(path.Path) bool, effects *pb.MembershipEffects) {
 	asker := tree.RefTo(tx, principal)
 	var ending []request
 	for _, p := range asker.Paths(tx) {

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
 )
 
 // A source adopts a grant by listing it in its link, as if it had given it.
@@ -21,7 +22,15 @@ func (r *reconciler) adoptImported(target path.Path) bool {
 	if r.tx.Format < adoptFormat || !project.IsImportedMember(r.tx, r.Principal, target) {
 		return false
 	}
-	return r.did("adopt "+string(target)+" (imported)", r.checkMayRevoke(target))
+	if !r.did("adopt "+string(target)+" (imported)", r.checkMayRevoke(target)) {
+		return false
+	}
+	// An end date would cancel the member's jobs, only for the next sync to add the member again.
+	if project.IsTemporaryMember(r.tx, r.Principal, target) {
+		req := &pb.ChangeMemberRequest{Project: string(target), Principal: string(r.Principal), EndUnixNanos: new(int64(0))}
+		r.did("remove the last day in "+string(target), perform(r.tx, project.ChangeMember, req))
+	}
+	return true
 }
 
 // adoptHandedOver adopts the grants that an administrator hands to the directory.

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/kv"
@@ -18,6 +19,8 @@ const (
 	// From separateGuestsFormat on, guests have their own directory, and an existing provider starts to
 	// admit them only when it is told to.
 	separateGuestsFormat = 6
+	// tagGuestsOf marks a directory as meant for the guests of the source that it names.
+	tagGuestsOf = "guests-of"
 )
 
 // guestPolicy says whether invitations create accounts at a provider. It is stored.
@@ -112,10 +115,24 @@ func (m *matcher) ensureGuestDirectory() error {
 			return fault.Denied.New("%s is for guests, but holds the users of another source: ask %s", directory, m.contact("an admin to rename it"))
 		}
 	}
-	if tree.Find(m.tx, directory) != nil {
-		return nil
+	if tree.Find(m.tx, directory) == nil {
+		return m.createGuestDirectory(string(directory))
 	}
-	return change(m.tx, &pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: string(directory), Directory: true}}})
+	// Guests would inherit the roles and shares of a directory that was made for other people.
+	for _, text := range tree.Texts(m.tx, directory) {
+		if text.Tag == tagGuestsOf && text.Text == m.source.Name {
+			return nil
+		}
+	}
+	return fault.Denied.New("%s exists, but was not created for this provider's guests: ask %s", directory, m.contact("an admin to rename it"))
+}
+
+func (m *matcher) createGuestDirectory(directory string) error {
+	mark := &pb.Annotation{Tag: tagGuestsOf, Content: &pb.Annotation_Text{Text: m.source.Name}}
+	return perform(m.tx, acl.Change, &pb.ChangeRequest{Changes: []*pb.Change{
+		{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: directory, Directory: true}}},
+		{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: directory, Annotation: mark}}},
+	}})
 }
 
 // findUnlinkedGuest returns the guest whom an admin has opened to the next account of this name, or nil.
@@ -133,7 +150,7 @@ func (m *matcher) findUnlinkedGuest() *tree.Node {
 	return nil
 }
 
-// retireGuest frees the identifiers of a guest who now has an entry in the directory. The guest's principal
+// retireGuest frees the identifiers and the Unix name of a guest who now has an entry in the directory. The guest's principal
 // is disabled, because its keys would outlast that entry.
 func (m *matcher) retireGuest(l link, p path.Path) error {
 	if !identity.Disabled(m.tx, p) {
@@ -141,6 +158,9 @@ func (m *matcher) retireGuest(l link, p path.Path) error {
 		if err := perform(m.tx, identity.Disable, &pb.DisableRequest{Principal: string(p)}); err != nil {
 			return err
 		}
+	}
+	if err := identity.SetUnixName(m.tx, p, "", identity.UnixNameByAdministrator); err != nil {
+		return err
 	}
 	old := l.linkKey
 	l.setIdentifiers(nil)

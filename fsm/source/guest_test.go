@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
@@ -72,6 +73,7 @@ func TestGuestIsKeptApart(t *testing.T) {
 		s.wantInvited("1", "gina", guestGina)
 		s.wantInvited("1", "renamed", guestGina)
 		s.wantInvited("2", "Gina", "")
+		s.wantInvited("9", "hal", "/user/sso-guests/hal")
 		s.View(func(v *command.Reading) {
 			if roles, texts := identity.Applied(v, guestGina), tree.Texts(v, guestGina); len(roles) != 0 || len(texts) != 1 {
 				t.Errorf("workload %q: got %v and %v, want only an address", workload, roles, texts)
@@ -97,11 +99,30 @@ func TestGuestJoinsTheDirectory(t *testing.T) {
 	directory.Link = "employeeNumber"
 	s.put(directory)
 	s.wantInvited("17", "gina", guestGina)
-	if err := s.update(&statev1.SourceUser{Id: "entry", Name: "gina", LinkValues: []string{"17"}}); err != nil {
+	fsmtest.Must(s.Operator, acl.SetUnixName, &pb.SetUnixNameRequest{Principal: string(guestGina), Name: "gina"})
+	entry := &statev1.SourceUser{Id: "entry", Name: "gina", UnixName: "gina", LinkValues: []string{"17"}}
+	if err := s.update(entry); err != nil {
 		t.Fatal(err)
 	}
 	s.wantInvited("17", "gina", "/user/uni/gina")
 	s.wantGuestDisabled()
+	if err := s.update(entry); err != nil {
+		t.Fatal(err)
+	}
+	s.View(func(v *command.Reading) {
+		if got := identity.ByUnixName(v, "gina"); got != "/user/uni/gina" {
+			t.Errorf("the Unix name belongs to %q, want the directory's user", got)
+		}
+	})
+}
+
+func TestGuestsEnterAHandMadeDirectoryOnlyIfItIsMarked(t *testing.T) {
+	s := newSite(t)
+	s.put(guestProvider())
+	s.Directory(guestGina.Parent())
+	s.wantInvited("1", "gina", "")
+	s.Annotate(guestGina.Parent(), &pb.Annotation{Tag: "guests-of", Content: &pb.Annotation_Text{Text: "sso"}})
+	s.wantInvited("1", "gina", guestGina)
 }
 
 func TestRepeatedPutNeverStartsToAdmitGuests(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
@@ -248,4 +249,24 @@ func TestRemovingAMappedGrantNamesItsSource(t *testing.T) {
 	s.want(mapped, inPhysics, "/role/staff")
 	fsmtest.Must(s.Operator, source.Remove, &pb.RemoveSourceRequest{Name: "uni"})
 	remove("")
+}
+
+func TestAdoptedImportHasNoEndDate(t *testing.T) {
+	s := newSite(t)
+	s.put(ldap())
+	s.want(&statev1.SourceUser{})
+	end := s.Position().Time + calendar.Day
+	fsmtest.Must(s.Operator, project.AddMember, &pb.AddMemberRequest{Project: "/project/physics", Principal: string(rosa), Imported: true, EndUnixNanos: end})
+	s.want(&statev1.SourceUser{Grants: []string{"/project/physics"}}, inPhysics)
+	_, err := fsmtest.Do(s.Operator, project.ChangeMember, &pb.ChangeMemberRequest{Project: "/project/physics", Principal: string(rosa), EndUnixNanos: &end})
+	if !errors.Is(err, fault.Conflict) {
+		t.Errorf("a new end date: got %v, want a conflict", err)
+	}
+	s.Wait(2 * calendar.Day)
+	s.Apply()
+	s.View(func(v *command.Reading) {
+		if len(project.ProjectsOf(v, rosa)) == 0 {
+			t.Error("the membership has ended, although she is in the group")
+		}
+	})
 }

@@ -14,9 +14,18 @@ import (
 var RecordUpgrade = command.Since(4, command.Audited(
 	command.Essential(command.Define(&Commands, "system.record_upgrade", command.Internal, recordUpgrade)), noteUpgrade))
 
-func recordUpgrade(_ *command.Tx, req *statev1.RecordUpgradeRequest) (*statev1.RecordUpgradeResponse, error) {
-	if _, err := path.Parse(req.Principal); err != nil {
+// upgradedHookFormat is the first format in which RecordUpgrade calls Hooks.Upgraded.
+const upgradedHookFormat = 6
+
+func recordUpgrade(tx *command.Tx, req *statev1.RecordUpgradeRequest) (*statev1.RecordUpgradeResponse, error) {
+	by, err := path.Parse(req.Principal)
+	if err != nil {
 		return nil, fault.In("principal", err)
+	}
+	for i := range tx.Hooks {
+		if upgraded := tx.Hooks[i].Upgraded; upgraded != nil && tx.Format >= upgradedHookFormat {
+			upgraded(tx, req.OldFormat, by)
+		}
 	}
 	return &statev1.RecordUpgradeResponse{}, nil
 }

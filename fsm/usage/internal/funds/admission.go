@@ -3,6 +3,7 @@ package funds
 import (
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
 	"acquired/fsm/internal/admission"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
@@ -28,7 +29,7 @@ func (a *Admission) CheckAccess(tx *command.Tx) error {
 	if a.Project.Born == 0 || !a.admitsPerson(tx) {
 		return admission.Membership.Refuse(tx, of, fault.Denied.New("%s is not a member of %s", a.Person.Path, of))
 	}
-	if a.Person.Born != 0 && acl.Barred(tx, a.Person, 0) {
+	if a.Person.Born != 0 && acl.Barred(tx, a.Person, identity.Present) {
 		return admission.Membership.Refuse(tx, of, fault.Denied.New("%s is disabled", a.Person.Path))
 	}
 	if err := project.CheckNotArchived(tx, of); err != nil {
