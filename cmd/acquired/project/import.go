@@ -88,7 +88,11 @@ func runImport(cmd *cobra.Command, g *cli.Globals, config portal.Config, dryRun 
 		Changes: plan.Count("change"), Unchanged: plan.Count("unchanged"), Skipped: plan.Count("skipped"), Errors: plan.Count("error"),
 	}
 	if report.Errors == 0 && !dryRun {
-		if err := plan.Apply(cmd.Context()); err != nil {
+		err := plan.Apply(cmd.Context())
+		for _, effect := range plan.Effects {
+			cli.Warn(cmd, effect)
+		}
+		if err != nil {
 			return err
 		}
 		report.Applied = true

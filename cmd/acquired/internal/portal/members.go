@@ -91,8 +91,7 @@ func (p *planner) planMember(ctx context.Context, r row) (Outcome, error) {
 	if r.hasColumn("role") && deputy != isDeputy(existing) {
 		change.Deputy = &deputy
 	}
-	followsGroup := existing.GrantedBy != "" && existing.EndUnixNanos == 0
-	if followsGroup && end != 0 {
+	if existing.GrantedBy != "" && end != 0 && end != existing.EndUnixNanos {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("%s:%d: the end is not imported, because %s is a member through a group of the source %s", r.file, r.Line, user.Login, existing.GrantedBy))
 	} else if r.hasColumn("end") && end != existing.EndUnixNanos {
 		change.EndUnixNanos = &end
@@ -120,7 +119,8 @@ func (p *planner) changeMember(login string, req *pb.ChangeMemberRequest) Outcom
 		return Outcome{Result: unchanged, Detail: login + " is in " + req.Project}
 	}
 	return p.difference("change "+membership(login, req.Project)+": "+strings.Join(differing, ", "), func(ctx context.Context) error {
-		_, err := p.client.Project.ChangeMember(ctx, req)
+		res, err := p.client.Project.ChangeMember(ctx, req)
+		p.addEffects(membership(login, req.Project), res.GetEffects())
 		return err
 	})
 }
@@ -137,7 +137,8 @@ func (p *planner) planRemovals(projects []*project) {
 			}
 			detail := fmt.Sprintf("remove %s from %s: no active row lists this member", path.Base(principal), of.path)
 			p.addUnlisted(p.Members, p.difference(detail, func(ctx context.Context) error {
-				_, err := p.client.Project.RemoveMember(ctx, &pb.RemoveMemberRequest{Project: of.path, Principal: principal})
+				res, err := p.client.Project.RemoveMember(ctx, &pb.RemoveMemberRequest{Project: of.path, Principal: principal})
+				p.addEffects(membership(path.Base(principal), of.path), res.GetEffects())
 				return err
 			}))
 		}

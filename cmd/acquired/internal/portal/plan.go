@@ -20,6 +20,7 @@ import (
 	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	wording "acquired/proto/membership"
 )
 
 // PlaceholderManager manages the projects that "slurm import" creates for accounts without a coordinator.
@@ -78,6 +79,8 @@ func (o Outcome) Place() string {
 type Plan struct {
 	Rows     []Outcome
 	Warnings []string
+	// Effects says what ended with the memberships that Apply has changed.
+	Effects []string
 	// unlisted are the unapplied differences that have no row, or whose row is refused because of them.
 	unlisted []Outcome
 }
@@ -111,6 +114,12 @@ func (p *Plan) Apply(ctx context.Context) error {
 		done++
 	}
 	return nil
+}
+
+func (p *Plan) addEffects(subject string, effects *pb.MembershipEffects) {
+	if text := wording.DescribeEffects(effects); text != "" {
+		p.Effects = append(p.Effects, subject+": "+text)
+	}
 }
 
 type planner struct {

@@ -83,7 +83,8 @@ func (p *planner) changeProject(detail string, req *pb.ChangeProjectRequest) Out
 				return err
 			}
 		}
-		_, err := p.client.Project.Change(ctx, req)
+		res, err := p.client.Project.Change(ctx, req)
+		p.addEffects("the former manager of "+req.Path, res.GetEffects())
 		return err
 	})
 }
