@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -91,13 +92,29 @@ func (s *Store) Upgrade(ctx context.Context) error {
 	if old >= system.Format {
 		return nil
 	}
+	line := &statev1.RecordUpgradeRequest{Principal: string(call.Of(ctx).Caller.Principal), OldFormat: old, NewFormat: system.Format}
+	if old >= system.RecordUpgrade.Since {
+		return s.upgradeInOneEntry(line)
+	}
 	if err := s.proposeFormat(system.Format); err != nil {
 		return err
 	}
 	// The upgrade has happened, so a failure here is only logged.
-	line := &statev1.RecordUpgradeRequest{Principal: string(call.Of(ctx).Caller.Principal), OldFormat: old, NewFormat: system.Format}
 	if err := s.ProposeSystem(system.RecordUpgrade.Name, line); err != nil {
 		s.log.LogAttrs(ctx, slog.LevelWarn, "the upgrade has no audit line", slog.String("caller", line.Principal), slog.Any("error", err))
 	}
 	return nil
+}
+
+// upgradeInOneEntry keeps a change of leader from separating the new format from RecordUpgrade, which
+// ends the credentials of removed principals.
+func (s *Store) upgradeInOneEntry(line *statev1.RecordUpgradeRequest) error {
+	results, err := s.Propose(&statev1.Entry{Commands: []*statev1.Command{
+		SystemCommand(system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: line.NewFormat}),
+		SystemCommand(system.RecordUpgrade.Name, line),
+	}})
+	for _, result := range results {
+		err = cmp.Or(err, result.Err)
+	}
+	return err
 }
