@@ -157,9 +157,6 @@ func (s *Store) tryToForm(ctx context.Context) (bootstrap bool, term uint64, err
 		}
 		term = max(term, answer.Term)
 	}
-	if len(s.config.InitialNodes) == 0 || s.config.Standby {
-		return false, 0, errors.New("no node of the cluster answers" + describeSilence(silent))
-	}
 	for _, id := range s.callers.ids() {
 		if address := s.callers.address(id); answers[id].GetAddress() != address {
 			s.awaitsCluster.Store(true)
@@ -167,6 +164,9 @@ func (s *Store) tryToForm(ctx context.Context) (bootstrap bool, term uint64, err
 		}
 	}
 	s.awaitsCluster.Store(false)
+	if len(s.config.InitialNodes) == 0 || s.config.Standby {
+		return false, 0, errors.New("no node of the cluster answers" + describeSilence(silent))
+	}
 	for _, id := range s.config.InitialNodes {
 		answer, ok := answers[id]
 		switch {

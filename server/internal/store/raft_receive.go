@@ -112,7 +112,8 @@ func (r *receiver) correctAppend(request *raft.AppendEntriesRequest) bool {
 		}
 		// No entry may follow a snapshot for minutes, and only applying one would advance the mark.
 		previous := entryID{request.PrevLogEntry, request.PrevLogTerm}
-		if previous == (entryID{snapshot.Index, snapshot.Term}) && previous.index <= leaderCommit {
+		commitsSnapshot := previous == entryID{snapshot.Index, snapshot.Term} && previous.index <= leaderCommit
+		if commitsSnapshot && request.Term <= r.store.term() { // stopIfContradicted relies on that
 			r.store.markCommitted(previous)
 		}
 		skipSnapshotted(request, leaderCommit, snapshot)
