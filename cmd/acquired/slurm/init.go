@@ -2,7 +2,6 @@ package slurm
 
 import (
 	"context"
-	"errors"
 	"io"
 	"path"
 	"strings"
@@ -15,7 +14,6 @@ import (
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/lazyregexp"
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 	"acquired/server/provision"
 )
 
@@ -98,11 +96,4 @@ func (s *setup) create(ctx context.Context, c *client.Client) error {
 		Metrics: provision.SlurmMetrics(&pb.UsagePrice{Asset: s.Asset, Amount: s.Price}, s.CoreWeight),
 	}
 	return resource.Create(ctx, provision.API{ACL: c.Acl, Ledger: c.Ledger, Claim: c.Claim, Usage: c.Usage})
-}
-
-func ignoreExists(err error) error {
-	if errors.Is(err, fault.Exists) {
-		return nil
-	}
-	return err
 }
