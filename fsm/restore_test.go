@@ -46,8 +46,8 @@ func TestRestoresNeedEveryHook(t *testing.T) {
 	mustNotice := func(t *testing.T) {
 		t.Helper()
 		for seed := range uint64(centreSeeds) {
-			if c := runCentre(withoutReplay{t}, seed); c.violation != "" {
-				t.Logf("seed %d: %s", seed, c.violation)
+			if violation := findViolation(t, seed); violation != "" {
+				t.Logf("seed %d: %s", seed, violation)
 				return
 			}
 		}
@@ -75,6 +75,17 @@ func TestRestoresNeedEveryHook(t *testing.T) {
 			})
 		}
 	}
+}
+
+// findViolation returns why TestRestores would fail for the seed, or "". The machine itself may be the
+// first to notice a broken invariant, and then panics.
+func findViolation(t *testing.T, seed uint64) (violation string) {
+	defer func() {
+		if reason := recover(); reason != nil {
+			violation = fmt.Sprint("panic: ", reason)
+		}
+	}()
+	return runCentre(withoutReplay{t}, seed).violation
 }
 
 // A credential is a secret, or anything else that gives access until it is revoked.
