@@ -148,7 +148,7 @@ func (c AgentConfig) run(ctx context.Context, logTo io.Writer, started func(*ser
 	return err
 }
 
-// explainStartError gives the error of a start or check its exit status and hint.
+// explainStartError adds an exit status and a hint to the error of a start or check.
 func (c AgentConfig) explainStartError(action string, err error) error {
 	if errors.Is(err, fault.Invalid) {
 		return &cli.UsageError{Err: err}

@@ -72,7 +72,7 @@ func (f *clusterFolder) agreeOn(list []string) bool {
 
 func sortedSet(ids []string) []string { return slices.Compact(slices.Sorted(slices.Values(ids))) }
 
-// writeInitialNodes gives the list to its nodes, and an empty one to removed nodes, which could
+// writeInitialNodes writes the list for its nodes, and an empty one for removed nodes, which could
 // otherwise form a cluster of their own. The listed nodes also get each other as seeds, so that one at a
 // new address finds the rest. It prepares all files before it writes any.
 func (f *clusterFolder) writeInitialNodes(list, removed []string) (changed []string, err error) {

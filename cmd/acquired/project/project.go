@@ -91,7 +91,7 @@ var change = cli.Verb{
 	Warning: warnOfManagers,
 }
 
-// warnOfManagers says whether the new manager is disabled, and what ended for the former one.
+// warnOfManagers warns if the new manager is disabled, and prints what ended for the former one.
 func warnOfManagers(ctx context.Context, c *client.Client, request, answer proto.Message) string {
 	disabled := warnOfDisabled(ctx, c, request, answer)
 	effects := warnOfEffects(ctx, c, request, answer)
