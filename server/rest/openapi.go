@@ -57,7 +57,7 @@ func (h *Handler) describe() []byte {
 		"components": object{
 			"schemas": d.schemas,
 			"securitySchemes": object{
-				"token":     object{"type": "http", "scheme": "bearer", "description": "A credential of the cluster, or a token of an issuer that it trusts."},
+				"token":     object{"type": "http", "scheme": "bearer", "description": "A credential of the cluster, a token of an issuer that it trusts, or an access key as ID:SECRET."},
 				"accessKey": object{"type": "http", "scheme": "basic", "description": "The id and the secret of an access key."},
 			},
 			"parameters": object{

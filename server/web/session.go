@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/identity"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/internal/authn"
 	"acquired/server/internal/invitation"
 	"acquired/server/internal/sourceapi"
 	"acquired/server/rest"
@@ -44,6 +45,9 @@ func (s *site) as(r *http.Request) *rest.Caller {
 	authorization := ""
 	if token := s.cookie(r, sessionCookie); token != "" {
 		authorization = "Bearer " + token
+	}
+	if authn.AccessKeyID(authorization) != "" { // a key is no login
+		authorization = ""
 	}
 	return s.API.As(r, authorization, s.cookie(r, seenCookie))
 }

@@ -21,7 +21,7 @@ type proof struct {
 func parseAuthorization(header string) (proof, error) {
 	scheme, text, _ := strings.Cut(header, " ")
 	if strings.EqualFold(scheme, "bearer") {
-		return proof{token: text}, nil
+		return proof{token: text}.orAccessKey(), nil
 	}
 	if !strings.EqualFold(scheme, "basic") {
 		return proof{}, fault.Unauthenticated.New("the authorization is not a bearer token")
@@ -34,13 +34,19 @@ func parseAuthorization(header string) (proof, error) {
 	return key, nil
 }
 
+// AccessKeyID returns the id of the access key in an Authorization header, or "" if it has none.
+func AccessKeyID(header string) string {
+	p, _ := parseAuthorization(header)
+	return p.keyID
+}
+
 // parseAccessKey reads ID:SECRET.
 func parseAccessKey(text string) (proof, bool) {
 	id, secret, ok := strings.Cut(text, ":")
 	return proof{keyID: id, secret: secret}, ok && len(id) == identity.AccessKeyDigits
 }
 
-// orAccessKey reads a token of the form ID:SECRET as an access key, which is how many SDKs send one to a service.
+// orAccessKey reads a token of the form ID:SECRET as an access key, which is how many SDKs send one.
 func (p proof) orAccessKey() proof {
 	key, isKey := parseAccessKey(p.token)
 	if isKey && !p.isName() {

@@ -63,7 +63,6 @@ func (a *Authenticator) verifyUser(ctx context.Context, v *command.Reading, reso
 	if err != nil {
 		return command.Caller{}, err
 	}
-	p = p.orAccessKey()
 	if p.keyID == "" && !p.isName() && !strings.Contains(p.token, ".") {
 		return command.Caller{}, fault.Unauthenticated.New("it is neither a token nor an access key in the form ID:SECRET")
 	}

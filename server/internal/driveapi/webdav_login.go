@@ -1,6 +1,7 @@
 package driveapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -95,7 +96,7 @@ func credentialOf(r *http.Request) (authorization, name string) {
 	} else if basic {
 		return authorization, user
 	}
-	return authorization, authorization
+	return authorization, cmp.Or(authn.AccessKeyID(authorization), authorization)
 }
 
 func isAnonymous(r *http.Request) bool {
