@@ -25,11 +25,13 @@ const (
 // had, newer says whether the proof may be newer than the state that was checked:
 // then nobody knows here, and the error is fault.Unavailable.
 func (a *Authenticator) CheckWithRetry(ctx context.Context, check func(*command.Reading) (newer bool, err error)) error {
+	// A new leader may not have applied the credential that it issued as a follower.
+	wasBehind := a.store.LacksAcknowledged()
 	v := a.store.View(command.Caller{})
 	newer, refusal := check(v)
 	index := v.Index
 	v.Close()
-	if fault.KindOf(refusal) != fault.Unauthenticated || a.store.IsLeader() {
+	if fault.KindOf(refusal) != fault.Unauthenticated || a.store.IsLeader() && !wasBehind {
 		return refusal
 	}
 	if !a.store.HasState() {

@@ -5,6 +5,7 @@ package call
 import (
 	"context"
 	"net"
+	"slices"
 	"strconv"
 
 	"google.golang.org/grpc"
@@ -34,6 +35,8 @@ const (
 	HeaderCaller = "acquired-caller-bin"
 	// HeaderFingerprint stands for the times of a request, if they differ between retries.
 	HeaderFingerprint = "acquired-request-fingerprint"
+	// trailerApplied is the leader's index at the end of a forwarded call, which may have written more than once.
+	trailerApplied = "acquired-applied"
 )
 
 type consistency uint8
@@ -55,6 +58,9 @@ type Info struct {
 	Fingerprint string
 	Consistency consistency
 	Seen        uint64
+	// TracksIndex is set if the call names both its read level and Seen, as the Go client does. It then
+	// need not wait for the writes of the node's other callers.
+	TracksIndex bool
 	// IsWaiting reports whether the caller still wants an answer, which it may after the node's own
 	// timeout. It is nil for calls that did not come through the API.
 	IsWaiting func() bool
@@ -88,7 +94,8 @@ func (c *Info) ReadHeaders(ctx context.Context) error {
 			return err
 		}
 	}
-	if modes := metadata.ValueFromIncomingContext(ctx, headerRead); len(modes) > 0 {
+	modes := metadata.ValueFromIncomingContext(ctx, headerRead)
+	if len(modes) > 0 {
 		switch modes[0] {
 		case "seen":
 		case "latest":
@@ -105,6 +112,7 @@ func (c *Info) ReadHeaders(ctx context.Context) error {
 			return fault.Invalid.New("header %s is %q: it must be an index", headerSeen, Truncate(seen[0]))
 		}
 		c.Seen = index
+		c.TracksIndex = len(modes) > 0
 	}
 	return nil
 }
@@ -129,6 +137,22 @@ func Truncate(s string) string { return s[:min(len(s), 80)] }
 // SetIndex sends the response's index to the caller. Only the first index of a call is sent.
 func SetIndex(ctx context.Context, index uint64) {
 	_ = grpc.SetHeader(ctx, metadata.Pairs(HeaderIndex, strconv.FormatUint(index, 10)))
+}
+
+// SetApplied tells the node that forwarded a call which index holds all its effects.
+func SetApplied(ctx context.Context, index uint64) {
+	_ = grpc.SetTrailer(ctx, metadata.Pairs(trailerApplied, strconv.FormatUint(index, 10)))
+}
+
+// AppliedIndex returns the highest index in the headers and trailers of an answer, or 0.
+func AppliedIndex(answer metadata.MD) uint64 {
+	var highest uint64
+	for _, text := range slices.Concat(answer.Get(HeaderIndex), answer.Get(trailerApplied)) {
+		if index, err := strconv.ParseUint(text, 10, 64); err == nil {
+			highest = max(highest, index)
+		}
+	}
+	return highest
 }
 
 // SetGeneration sends the cluster's generation to the caller, unless it is 0.

@@ -84,13 +84,16 @@ func (s *Server) forwardWhole(ctx context.Context, c *call.Info, name string, re
 		out = metadata.AppendToOutgoingContext(out, call.HeaderFingerprint, c.Fingerprint)
 	}
 	res := new(emptypb.Empty) // it keeps the fields that it does not know, and so hands on all
-	var header metadata.MD
-	invoke := func(ctx context.Context) error { return conn.Invoke(ctx, name, req, res, grpc.Header(&header)) }
+	var header, trailer metadata.MD
+	invoke := func(ctx context.Context) error {
+		return conn.Invoke(ctx, name, req, res, grpc.Header(&header), grpc.Trailer(&trailer))
+	}
 	if s.methods[name].unhurried {
 		err = fault.FromGRPC(invoke(out))
 	} else {
 		err = s.store.CallLeader(out, leader, invoke)
 	}
+	s.store.AcknowledgeAnswer(ctx, metadata.Join(header, trailer), err)
 	if index := header.Get(call.HeaderIndex); len(index) > 0 {
 		_ = grpc.SetHeader(ctx, metadata.Pairs(call.HeaderIndex, index[0]))
 	}

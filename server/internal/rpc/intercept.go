@@ -45,6 +45,10 @@ type method struct {
 	rebuilds bool
 	// diagnoses: it reports the node's generation, whichever the client has seen.
 	diagnoses bool
+	// reads: it is an authenticated call of the API without side effects.
+	reads bool
+	// ofCluster: it belongs to the Cluster service, which operators need most when there is no leader.
+	ofCluster bool
 }
 
 // harmlessReads are the reads with a handler of their own that a read-only token may call. Others,
@@ -81,6 +85,8 @@ func describe(service string, m grpc.MethodInfo, authenticateHealth bool, inside
 	d.reconciles = c.Read && !d.outside
 	d.rebuilds = slices.Contains(rebuildCalls, c.Name)
 	d.diagnoses = c.Name == pb.Cluster_Doctor_FullMethodName
+	d.reads = c.Read && !c.Open
+	d.ofCluster = service == pb.Cluster_ServiceDesc.ServiceName
 	return d
 }
 
@@ -137,7 +143,7 @@ func (s *Server) intercept(service any, stream grpc.ServerStream, info *grpc.Str
 	if info.IsClientStream && info.IsServerStream {
 		authenticated.stopping = s.serving.Done()
 	}
-	err = handle(service, authenticated)
+	err = s.withOwnWrites(ctx, m, c, func() error { return handle(service, authenticated) })
 	if m.foreign {
 		err = fault.FromGRPC(err) // the health and reflection services return plain statuses
 	}

@@ -7,12 +7,15 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm"
 	"acquired/fsm/command"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
+	"acquired/server/internal/call"
 )
 
 // ForwardSystem is ProposeSystem on any node: a follower forwards the command. The leader accepts only
@@ -36,12 +39,15 @@ func (s *Store) ForwardSystem(ctx context.Context, name string, req proto.Messag
 	if err != nil {
 		return err
 	}
-	_, err = client.Record(ctx, &statev1.RecordRequest{Command: name, Body: body})
-	return fault.FromGRPC(err)
+	var trailer metadata.MD
+	_, err = client.Record(ctx, &statev1.RecordRequest{Command: name, Body: body}, grpc.Trailer(&trailer))
+	err = fault.FromGRPC(err)
+	s.AcknowledgeAnswer(ctx, trailer, err)
+	return err
 }
 
 // Record proposes a node's observation about a login or about workers.
-func (p *peerService) Record(_ context.Context, req *statev1.RecordRequest) (*statev1.RecordResponse, error) {
+func (p *peerService) Record(ctx context.Context, req *statev1.RecordRequest) (*statev1.RecordResponse, error) {
 	if !p.store.config.Hooks.MayForward(req.Command) {
 		return nil, fault.Denied.New("a node does not give the command %.40q on its own", req.Command)
 	}
@@ -51,6 +57,7 @@ func (p *peerService) Record(_ context.Context, req *statev1.RecordRequest) (*st
 	if err != nil {
 		return nil, err
 	}
+	call.SetApplied(ctx, p.store.applied.index())
 	return &statev1.RecordResponse{}, results[0].Err
 }
 

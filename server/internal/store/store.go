@@ -49,6 +49,8 @@ type Store struct {
 	unflushed time.Duration // spent applying entries since the last flush; see flushAfter
 	fresh     freshness
 	committed *commitMark
+	// acknowledged is the newest index at which this node has passed on an answer of the leader.
+	acknowledged *commitMark
 
 	ownDisk        atomic.Pointer[ownDisk] // nil until the directory has joined
 	quarantineOnce sync.Once
@@ -226,7 +228,10 @@ func (s *Store) openStorage() (err error) {
 		Fatal: s.fatal, ObserveWrite: s.metrics.wrote,
 	})
 	if err == nil {
-		err = s.openCommitMark()
+		s.committed, err = s.openMark(commitMarkFile)
+	}
+	if err == nil {
+		s.acknowledged, err = s.openMark(acknowledgedFile)
 	}
 	if err == nil {
 		err = s.reconcileLog()
