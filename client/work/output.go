@@ -1,6 +1,7 @@
 package work
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"time"
@@ -29,7 +30,11 @@ type Source interface {
 func (t *Task) Stream(ctx context.Context, from Source) (finish func() error) {
 	ended, done := make(chan struct{}), make(chan error, 1)
 	sending, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	go func() { done <- t.stream(sending, from, ended) }()
+	go func() {
+		var err error
+		crash := t.session.isolate(t, func() { err = t.stream(sending, from, ended) })
+		done <- cmp.Or(crash, err)
+	}()
 	return func() error {
 		close(ended)
 		defer cancel()
@@ -78,6 +83,8 @@ func (t *Task) stream(ctx context.Context, from Source, ended <-chan struct{}) e
 		case <-t.follow:
 			followed = true
 		case <-tick:
+		case <-t.returned: // without a call of finish
+			last = true
 		case <-ended:
 			last = true
 		}

@@ -29,7 +29,7 @@ func (s *session) run(ctx, working, after context.Context, t *Task) {
 	started, begin := working.Err() == nil || t.storing != nil, time.Now()
 	var result error
 	if started {
-		result = s.do(ctx, t)
+		result = s.callJob(ctx, t)
 	}
 	took, cause := cmp.Or(t.Took, time.Since(begin)), context.Cause(ctx)
 	after, end := s.patient(working, after)
@@ -57,7 +57,7 @@ func (s *session) run(ctx, working, after context.Context, t *Task) {
 	}
 	settled := result != ErrKept && (err == nil || isOver(err))
 	if settled {
-		t.settle()
+		s.settle(t)
 	}
 	s.mu.Lock()
 	delete(s.runs, t.Token)

@@ -110,7 +110,7 @@ func (s *session) resume(ctx, after context.Context) error {
 		_, err := insist(ctx, func(ctx context.Context) (*pb.ReclaimJobResponse, error) { return s.client.Job.Reclaim(ctx, req) })
 		if isOver(err) {
 			s.log.InfoContext(ctx, "the kept results of a run are no longer needed", "job", t.Id, "reason", err)
-			t.settle()
+			s.settle(t)
 			continue
 		}
 		t.storingReported = err == nil && req.Storing != nil // after another error, the function's reports try again
@@ -124,8 +124,8 @@ func (s *session) resume(ctx, after context.Context) error {
 	return nil
 }
 
-func (t *Task) settle() {
+func (s *session) settle(t *Task) {
 	if t.Settled != nil {
-		t.Settled()
+		_ = s.isolate(t, t.Settled) // the job is over, so the log is all that can show a panic
 	}
 }

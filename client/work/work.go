@@ -98,6 +98,8 @@ type Task struct {
 	jobs            pb.JobClient
 	// follow gets a value when somebody begins to follow the output.
 	follow chan struct{}
+	// returned is closed when the function has returned or panicked.
+	returned chan struct{}
 }
 
 // A Failure says more of how a run ended than another error, which is a failure with the status 1.
@@ -172,6 +174,9 @@ const (
 // Run takes jobs and calls do for each, in a goroutine of its own, until ctx ends. Then it
 // returns nil, when all jobs have ended or were given back. It returns an error if the worker is
 // refused.
+//
+// If do panics, that run fails with the stack as its error output, and the other jobs go on. A panic in
+// a goroutine that do has started still ends the program.
 func Run(ctx context.Context, c *client.Client, w Worker, do func(context.Context, *Task) error) error {
 	ctx = client.WithForwarding(ctx) // a cluster has more workers than its leader takes connections
 	s := &session{
