@@ -140,6 +140,8 @@ func (c Config) checkCaller() error {
 		return fault.Invalid.New("an ssh key and the principal whose key it is belong together")
 	case c.Principal != "" && (!strings.HasPrefix(c.Principal, "/") || !isVisible(c.Principal)):
 		return fault.Invalid.New("principal %q is not a path", c.Principal)
+	case len(c.Token) > maxToken:
+		return fault.Invalid.New("token has %d bytes, over the limit of %d", len(c.Token), maxToken)
 	case !isVisible(c.Token):
 		return fault.Invalid.New("token has a character that no token has, such as a space or the end of a line")
 	case c.Name != "" && (!strings.HasPrefix(c.Name, "/") || !isVisible(c.Name)):

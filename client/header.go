@@ -138,6 +138,9 @@ func (c *Client) describe(ctx context.Context, m api.Call) (context.Context, err
 	if err := checkToken(ctx); err != nil {
 		return ctx, err
 	}
+	if err := checkMetadata(ctx); err != nil {
+		return ctx, err
+	}
 	if m.Read {
 		read, err := c.readOf(ctx)
 		return c.outgoing(ctx, headerRead, string(read)), err

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -52,7 +53,11 @@ func (c *Client) openStream(ctx context.Context, n *node, m api.Call, descriptio
 		c.see(indexOf(header))
 		c.nodes.release(n)
 	})
+	var isSent atomic.Bool
 	ended := func(err error) {
+		if !isSent.Load() {
+			err = unsentFault(err)
+		}
 		if ctx.Err() == nil && errors.Is(fault.FromGRPC(err), fault.Unavailable) {
 			c.nodes.failed(n, fault.FromGRPC(err)) // a stream that takes its place is opened at another node
 		}
@@ -69,8 +74,9 @@ func (c *Client) openStream(ctx context.Context, n *node, m api.Call, descriptio
 	if err != nil {
 		cancel()
 		finish()
-		return nil, conclude(fault.FromGRPC(err), false, 0)
+		return nil, conclude(unsentFault(err), false, 0)
 	}
+	isSent.Store(true)
 	s := &stream{ClientStream: opened, caller: ctx, read: m.Read, single: !description.ServerStreams, cancel: cancel}
 	s.onHeader = func(header metadata.MD) {
 		c.generation.see(generationOf(header))

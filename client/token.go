@@ -22,8 +22,7 @@ func tokenOf(ctx context.Context) (token string, ok bool) {
 	return token, ok
 }
 
-// maxToken leaves room for other headers within a node's limit of 64 KiB. gRPC reports a call over
-// that limit like a failure of the node.
+// maxToken leaves room for other headers within a node's limit of 64 KiB.
 const maxToken = 60 << 10
 
 // checkToken refuses a token of WithToken that cannot be sent.
