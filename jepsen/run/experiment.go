@@ -28,7 +28,7 @@ func experiment(o *options) (history.Result, error) {
 	recorder := history.NewRecorder()
 	config := testbed.Config{Nodes: o.nodes, Seed: o.seed, Program: o.program, ServiceProgram: o.service, Dir: o.dir, Now: recorder.Now, Crashed: abort}
 	if o.upgrades() {
-		config.Program = o.previous
+		config.Program, config.Previous = o.previous, o.previous
 	}
 	if o.standby {
 		config.StandbyProgram = o.program

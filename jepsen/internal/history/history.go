@@ -43,6 +43,10 @@ type Op struct {
 	Read client.Read `json:"read,omitempty"`
 	// Seen is the index that a seen read asked for.
 	Seen uint64 `json:"seen,omitempty"`
+	// Plain marks a read that was sent without acquired's headers.
+	Plain bool `json:"plain,omitempty"`
+	// Agent is the process of the node that answered. It is 0 if that is uncertain, or of the previous release.
+	Agent int `json:"agent,omitempty"`
 	// Repeat marks a write that was answered before, sent again with the same request id.
 	Repeat   bool          `json:"repeat,omitempty"`
 	Attempts int           `json:"attempts"`

@@ -45,7 +45,7 @@ func (v *Violation) Error() string {
 // Check judges a history. It reports the first violation of each check and of each workload.
 // models has the initial state of every workload.
 func Check(h *History, models map[string]Model) Verdict {
-	violations := []*Violation{checkRepeats(h), checkRealTime(h)}
+	violations := []*Violation{checkRepeats(h), checkRealTime(h), checkOwnWrites(h)}
 	workloads := slices.Sorted(maps.Keys(models))
 	for _, name := range workloads {
 		violations = append(violations, replay(h, name, models[name]))

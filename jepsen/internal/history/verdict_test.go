@@ -46,6 +46,11 @@ func repeat(op *Op)  { op.Repeat = true }
 func failed(op *Op)  { op.Outcome, op.Index = Failed, 0 }
 func unknown(op *Op) { op.Outcome, op.Index = Unknown, 0 }
 
+func plainAt(agent int, op *Op) *Op {
+	op.Agent, op.Plain = agent, !op.Write()
+	return op
+}
+
 func check(h *History) Verdict { return Check(h, map[string]Model{"w": &register{}}) }
 
 func TestViolations(t *testing.T) {
@@ -64,6 +69,10 @@ func TestViolations(t *testing.T) {
 		{"old latest read", []*Op{write(1, 2, 1, 2), latest(0, 1, 3, 4)}, nil, "latest read is older"},
 		{"latest read behind an any read", []*Op{write(1, 2, 1, 9), read(client.Any, 1, 2, 2, 3), latest(0, 1, 4, 5)}, nil, "latest read is older"},
 		{"old seen read", []*Op{with(read(client.Seen, 0, 1, 1, 2), func(op *Op) { op.Seen = 2 })}, nil, "seen read is older"},
+		{"old plain read", []*Op{plainAt(7, write(1, 2, 1, 2)), plainAt(7, read(client.Seen, 0, 1, 3, 4))}, nil, "plain read misses"},
+		{"concurrent plain read", []*Op{plainAt(7, write(1, 2, 1, 4)), plainAt(7, read(client.Seen, 0, 1, 3, 5))}, nil, ""},
+		{"old plain read elsewhere", []*Op{plainAt(7, write(1, 2, 1, 2)), plainAt(8, read(client.Seen, 0, 1, 3, 4))}, nil, ""},
+		{"plain read at the previous release", []*Op{write(1, 2, 1, 2), plainAt(0, read(client.Seen, 0, 1, 3, 4))}, nil, ""},
 		{"lost write", []*Op{write(1, 1, 1, 2), latest(0, 2, 3, 4)}, nil, "got 0, want 1"},
 		{"read ahead of its index", []*Op{write(1, 2, 1, 2), read(client.Any, 1, 1, 3, 4)}, nil, "got 1, want 0"},
 		{"index used twice", []*Op{write(1, 1, 1, 2), write(2, 1, 3, 4)}, nil, "visible before it was sent"},

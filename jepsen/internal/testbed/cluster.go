@@ -28,6 +28,8 @@ type Config struct {
 	Seed  uint64
 	// Program creates the cluster, and is the first that its nodes run.
 	Program string
+	// Previous is the program of the previous release, if the run upgrades from it.
+	Previous string
 	// StandbyProgram, unless it is empty, runs one more node, which joins as a standby.
 	StandbyProgram string
 	// ServiceProgram is the result of BuildService, or empty if the run has no replicas.
@@ -76,6 +78,7 @@ type Cluster struct {
 	Network *Network
 
 	program        string
+	previous       string
 	serviceProgram string
 	logDir         string
 	sharedFiles    bool
@@ -93,7 +96,7 @@ func Start(config Config) (*Cluster, error) {
 		return nil, errors.New("the testbed needs namespaces of its own")
 	}
 	c := &Cluster{
-		Network: newNetwork(config.Seed), program: config.Program, scratch: filepath.Join(config.Dir, "scratch"),
+		Network: newNetwork(config.Seed), program: config.Program, previous: config.Previous, scratch: filepath.Join(config.Dir, "scratch"),
 		serviceProgram: config.ServiceProgram, logDir: config.Dir, sharedFiles: config.SharedFiles, now: config.Now, crashed: config.Crashed,
 	}
 	if err := os.MkdirAll(c.scratch, 0o700); err != nil {

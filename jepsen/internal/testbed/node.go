@@ -39,6 +39,7 @@ type Node struct {
 // agent is one run of the program. Node.mu guards it.
 type agent struct {
 	process *os.Process
+	program string
 	paused  bool
 	// mayExit is set when an exit is the expected result of a fault.
 	mayExit bool
@@ -67,7 +68,7 @@ func (n *Node) Start() error {
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", n.ID, err)
 	}
-	a := &agent{process: cmd.Process, exited: make(chan struct{})}
+	a := &agent{process: cmd.Process, program: n.Program, exited: make(chan struct{})}
 	n.mu.Lock()
 	n.agent = a
 	n.mu.Unlock()
@@ -119,6 +120,15 @@ func (n *Node) logLine(a *agent, line string) {
 	} else {
 		n.cluster.observe(n, Following)
 	}
+}
+
+// TestedAgent returns the process id of the node's last agent, or 0 if that is of the previous release.
+func (n *Node) TestedAgent() int {
+	a := n.current()
+	if a.process == nil || a.program == n.cluster.previous {
+		return 0
+	}
+	return a.process.Pid
 }
 
 func (n *Node) current() agent {

@@ -124,6 +124,7 @@ func (l *Load) Start(ctx context.Context, rate float64) {
 						p.repeat(ctx)
 					default:
 						w.Write(ctx, p)
+						p.sometimesReadBack(ctx, w)
 					}
 				}
 			})

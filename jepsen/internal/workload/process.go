@@ -40,7 +40,9 @@ type Process struct {
 	names    int
 	node     int
 	// A pinned process makes latest reads at one node, with the longest timeout.
-	pinned   bool
+	pinned bool
+	// A plain process stays at its node, and reads without headers.
+	plain    bool
 	failures int
 	last     history.Outcome
 	// answered are the writes that can be repeated.
@@ -102,8 +104,11 @@ func (c *caller) Invoke(ctx context.Context, method string, request, response an
 		op.Read = client.Latest
 		if !p.pinned && !slices.Contains(options, grpc.CallOption(latestRead{})) {
 			op.Read = freshness[p.IntN(len(freshness))]
+			op.Plain = p.plain
 		}
-		if op.Read == client.Seen {
+		if op.Plain {
+			op.Read = client.Seen
+		} else if op.Read == client.Seen {
 			op.Seen = p.load.Newest()
 		}
 		return c.call(ctx, op, method, response.(proto.Message))
@@ -120,6 +125,17 @@ func (c *caller) Invoke(ctx context.Context, method string, request, response an
 		p.answered = append(p.answered, answeredWrite{op, c, method, len(p.load.backups)})
 	}
 	return err
+}
+
+// sometimesReadBack follows one write in four with a read at the same node, as a program without a
+// client library would make it.
+func (p *Process) sometimesReadBack(ctx context.Context, w Workload) {
+	if p.IntN(4) > 0 {
+		return
+	}
+	p.plain = true
+	w.Read(ctx, p)
+	p.plain = false
 }
 
 // repeat sends an answered write again, with its request id.
@@ -189,12 +205,14 @@ func (c *caller) attempt(ctx context.Context, op *history.Op, method string, res
 		timeout = longestTimeout
 	case p.failures > 0:
 		p.node = (p.node + 1 + p.IntN(len(nodes)-1)) % len(nodes)
-	case p.IntN(4) == 0:
+	case !p.plain && p.IntN(4) == 0:
 		p.node = p.IntN(len(nodes))
 	}
 	op.Node = nodes[p.node].ID
 	headers := metadata.Pairs("acquired-request-id", op.RequestID)
-	if !op.Write() {
+	if op.Plain {
+		headers = metadata.MD{}
+	} else if !op.Write() {
 		headers = metadata.Pairs("acquired-read", string(op.Read), "acquired-seen", strconv.FormatUint(op.Seen, 10))
 	}
 	if c.token != "" {
@@ -203,7 +221,11 @@ func (c *caller) attempt(ctx context.Context, op *history.Op, method string, res
 	ctx, cancel := context.WithTimeout(metadata.NewOutgoingContext(ctx, headers), timeout)
 	defer cancel()
 	var answer metadata.MD
+	op.Agent = nodes[p.node].TestedAgent()
 	err = fault.FromGRPC(p.load.conns[c.conns][p.node].Invoke(ctx, method, op.Request, response, grpc.Header(&answer)))
+	if nodes[p.node].TestedAgent() != op.Agent {
+		op.Agent = 0
+	}
 	if p.failures++; !errors.Is(err, fault.Unavailable) {
 		p.failures = 0
 	}
