@@ -4,10 +4,14 @@ package server_test
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -222,5 +226,30 @@ func TestPlainCallerWaitsForWhatANodeRecordedForIt(t *testing.T) {
 		p.cluster.Cut(p.node)
 		p.connect()
 		p.wantNoOldReads()
+	})
+}
+
+// A power cut leaves the acknowledged index too low, and a lost restore too high.
+func TestPlainCallerAtAFollowerWithAWrongMark(t *testing.T) {
+	asPlainCaller(t, func(t *testing.T, p *plainCaller) {
+		for _, index := range []uint64{0, 1 << 40} {
+			path := fmt.Sprint("/data/", index)
+			if err := p.create(path); err != nil {
+				t.Fatal(err)
+			}
+			p.cluster.StopNode(p.node)
+			mark := make([]byte, 16)
+			binary.BigEndian.PutUint64(mark, index)
+			mark = binary.BigEndian.AppendUint32(mark, crc32.ChecksumIEEE(mark))
+			if err := os.WriteFile(filepath.Join(p.cluster.DataDir(p.node), "acknowledged"), mark, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			p.cluster.StartNode(p.node)
+			p.cluster.WaitReady(p.node)
+			p.connect()
+			if !p.findsOverREST(path) {
+				t.Errorf("the write is missing after a start with the mark %d", index)
+			}
+		}
 	})
 }

@@ -71,8 +71,11 @@ func (s *Store) WaitAcknowledged(ctx context.Context, c *call.Info) error {
 	limited, cancel := context.WithTimeout(ctx, seenTimeout)
 	defer cancel()
 	err := s.applied.wait(limited, index)
+	if err == nil || !s.LacksAcknowledged() { // probeFreshness may have set the mark back
+		return nil
+	}
 	r := s.raft.Load()
-	if err != nil && r != nil && r.CommitIndex() >= index && s.StaleReason() == "" {
+	if r != nil && r.CommitIndex() >= index && s.StaleReason() == "" {
 		return s.applied.wait(ctx, index) // the node is only busy
 	}
 	return err
