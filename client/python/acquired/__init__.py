@@ -4,7 +4,7 @@
 
     with acquired.Client("https://acquired.example.org", access_key=("ID", "SECRET")) as cluster:
         print(cluster.balance("/account/physics"))
-        for member in cluster.project.iter_members(path="/project/lhc"):
+        for member in cluster.project.iter_members(project="/project/lhc"):
             print(member.principal)
 
 Every call of the API is a typed method, such as cluster.ledger.open_account, whose messages are in
@@ -185,12 +185,8 @@ class Client(Services):
 
     def pages(self, call: str, field: str, **request: object) -> Iterator[Any]:
         """Yields every item of a paginated list: pages("ledger/accounts", "accounts")."""
-        while True:
-            response = self.call(call, **request)
-            yield from response[field]
-            if not response.get("cursor"):
-                return
-            request["cursor"] = response["cursor"]
+        for page in self._transport.pages(call, encode_within_json(request)):
+            yield from page[field]
 
     def call(self, call: str, **request: object) -> dict[str, Any]:
         """Makes any call, such as "ledger/open-account", with the request and the response as JSON.

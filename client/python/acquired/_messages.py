@@ -92,13 +92,8 @@ class Service:
         return result
 
     def _pages(self, item: type[T], field: str, call: str, request: Mapping[str, object], timeout: float | None) -> Iterator[T]:
-        sent = _encode_request(request)
-        while True:
-            page = self._transport.call(call, sent, timeout)
-            yield from (decode(item, one) for one in page[field])
-            if not page["cursor"]:
-                return
-            sent["cursor"] = page["cursor"]
+        for page in self._transport.pages(call, _encode_request(request), timeout):
+            yield from (decode(item, one) for one in page.get(field, ()))
 
     def _open(self, call: str, request: Mapping[str, object], timeout: float | None) -> typing.ContextManager[typing.IO[bytes]]:
         body, headers = json.dumps(_encode_request(request)).encode(), {"Content-Type": "application/json"}

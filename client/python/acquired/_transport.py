@@ -25,6 +25,8 @@ T = TypeVar("T")
 _MAX_TIMEOUT = 300
 # The seconds to connect to a node that was not configured, which a firewall may hide.
 _LEARNED_CONNECT_TIMEOUT = 2
+# The statuses for a body, a URL and headers that are too large, which no retry changes.
+_TOO_LARGE = (413, 414, 431)
 
 
 class Fault(Exception):
@@ -43,6 +45,13 @@ class Fault(Exception):
 def is_outage(fault: Fault) -> bool:
     """Reports whether a retry may help. None does before the cluster is upgraded, or has disk space again."""
     return fault.kind == "unavailable" and not fault.details.keys() & {"needs_format", "low_disk"}
+
+
+def _check_headers(headers: Mapping[str, str]) -> None:
+    """Refuses what an HTTP server would, in words that do not look like an outage or reveal a credential."""
+    for name, value in headers.items():
+        if not (value.isascii() and value.isprintable()):
+            raise Fault("invalid", "the header %s must be printable ASCII, without line breaks" % name)
 
 
 class _Connection(http.client.HTTPConnection):
@@ -82,6 +91,7 @@ class _Connection(http.client.HTTPConnection):
         """Sends a request, and returns its response unless that is an error."""
         self.timeout = timeout
         self.sent = self.indexed = False
+        _check_headers(headers)
         if self.sock and self._closed_while_idle():
             self.close()
         if self.sock:
@@ -98,6 +108,8 @@ class _Connection(http.client.HTTPConnection):
         self.generation = int(response.headers.get("Acquired-Generation") or 0)
         if 200 <= response.status < 300:
             return response
+        if response.status == 431:  # the server resets the connection, so the body may be unreadable
+            raise self.foreign(response)
         try:
             problem = json.loads(response.read())
             raise Fault(problem["title"], problem["detail"], problem.get("details"), response.status)
@@ -113,7 +125,7 @@ class _Connection(http.client.HTTPConnection):
     def foreign(self, response: http.client.HTTPResponse) -> Fault:
         """Returns the error for a response that no node wrote, such as the error page of a proxy."""
         message = "%s returned %d %s, which is not a response of acquired" % (self.host, response.status, response.reason)
-        return Fault("invalid" if response.status == 413 else "unavailable", message, status=response.status)
+        return Fault("invalid" if response.status in _TOO_LARGE else "unavailable", message, status=response.status)
 
 
 class _Outcome:
@@ -186,6 +198,15 @@ class Transport:
 
         outcome = _Outcome(self._is_write("POST", "/v1/" + call), has_key=True)
         return self._retry(attempt, outcome, timeout, keep=True)
+
+    def pages(self, call: str, request: Mapping[str, object], timeout: float | None = None) -> Iterator[dict[str, Any]]:
+        """Yields the pages of a list. The last one has no cursor or, like that of the journal, is marked as done."""
+        while True:
+            page = self.call(call, request, timeout)
+            yield page
+            if page.get("done") or not page.get("cursor"):
+                return
+            request = {**request, "cursor": page["cursor"]}
 
     @contextlib.contextmanager
     def open(
@@ -282,7 +303,7 @@ class Transport:
 
     def _failed(self, connection: _Connection, error: BaseException, outcome: _Outcome, keep: bool) -> Fault:
         """Raises an error that is final. Otherwise it turns to the next node, and returns the error as a Fault."""
-        if isinstance(error, Fault) and error.kind != "unavailable" and keep and error.status != 413:
+        if isinstance(error, Fault) and error.kind != "unavailable" and keep and error.status not in _TOO_LARGE:
             try:
                 raise outcome.after(error, connection)
             finally:
