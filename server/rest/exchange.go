@@ -224,6 +224,10 @@ func (s *exchange) linkNext(m protoreflect.Message) {
 	if f == nil || f.Kind() != protoreflect.StringKind || m.Get(f).String() == "" || s.r.Method == http.MethodPost {
 		return
 	}
+	// The last page of the journal has a cursor too, for entries that are added later.
+	if growing, ok := m.Interface().(interface{ GetDone() bool }); ok && growing.GetDone() {
+		return
+	}
 	next := *s.r.URL
 	query := next.Query()
 	query.Set("cursor", m.Get(f).String())
