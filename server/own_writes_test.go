@@ -4,14 +4,12 @@ package server_test
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
+	"io"
 	"math/rand/v2"
 	"net/http"
-	"os"
-	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -19,6 +17,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
@@ -193,28 +192,87 @@ func (p *plainCaller) wantNoOldReads() {
 	reads.Wait()
 }
 
-func TestPlainCallerAtAFollowerThatIsCutOffAndRestarted(t *testing.T) {
+// wantAnswerWithin makes a GET request, which must succeed within the limit of virtual time.
+func (p *plainCaller) wantAnswerWithin(limit time.Duration, target string, headers ...string) {
+	p.t.Helper()
+	begin := time.Now()
+	got := p.rest.ask("GET", target, nil, headers...)
+	if took := time.Since(begin); got.status != http.StatusOK || took > limit {
+		p.t.Fatalf("%s %q: got status %d after %s, want 200 within %s", target, headers, got.status, took, limit)
+	}
+}
+
+const describeRoot = "/v1/acl/describe?path=/"
+
+// cutOffAfter leaves the node without a write that it has answered. That may need several attempts,
+// because a follower sometimes gets an entry together with its commit.
+func (p *plainCaller) cutOffAfter(write func()) {
+	ctx := metadata.AppendToOutgoingContext(p.t.Context(), "acquired-read", "any")
+	for isBehind := false; !isBehind; {
+		write()
+		synctest.Wait()
+		status, err := pb.NewClusterClient(p.conn).Status(ctx, &pb.StatusRequest{})
+		if err != nil {
+			p.t.Fatal(err)
+		}
+		isBehind = slices.ContainsFunc(status.Nodes, func(n *pb.NodeStatus) bool { return n.Applied > status.Index })
+	}
+	p.cluster.Cut(p.node)
+	p.connect()
+}
+
+// cutOffAfterWrite returns a path that the node has created for the caller, but lacks.
+func (p *plainCaller) cutOffAfterWrite() string {
+	path := "/data/last"
+	p.cutOffAfter(func() {
+		path += "x"
+		if err := p.create(path); err != nil {
+			p.t.Fatal(err)
+		}
+	})
+	return path
+}
+
+func TestPlainCallerHoldsUpNoCallerWithAnIndex(t *testing.T) {
 	asPlainCaller(t, func(t *testing.T, p *plainCaller) {
-		if err := p.create("/data/last"); err != nil {
-			t.Fatal(err)
+		p.cutOffAfterWrite()
+		p.wantNoOldReads()
+		p.wantAnswerWithin(0, describeRoot, "Acquired-Seen", "1") // like Python and the console
+		other := p.cluster.DialConfig(despiteCuts(p.cluster, p.cluster.Config(p.node)))
+		for _, ctx := range []context.Context{t.Context(), client.WithRead(t.Context(), client.Any)} {
+			succeeds(t)(other.Acl.List(ctx, &pb.ListRequest{Path: "/"}))
 		}
-		p.cluster.Cut(p.node)
-		for range 2 {
-			p.connect()
-			p.wantNoOldReads()
-			// A client that tracks its own index does not wait for the writes of others.
-			other := p.cluster.DialConfig(despiteCuts(p.cluster, p.cluster.Config(p.node)))
-			for _, ctx := range []context.Context{t.Context(), client.WithRead(t.Context(), client.Any)} {
-				succeeds(t)(other.Acl.List(ctx, &pb.ListRequest{Path: "/"}))
-			}
-			p.cluster.StopNode(p.node)
-			p.cluster.StartNode(p.node)
+	})
+}
+
+func TestPlainCallerMonitorsAndBacksUpANodeThatIsCutOff(t *testing.T) {
+	asPlainCaller(t, func(t *testing.T, p *plainCaller) {
+		p.cutOffAfterWrite()
+		p.wantAnswerWithin(time.Second, "/v1/cluster/status")
+		p.wantNoOldReads() // meanwhile, the node gives its leader up
+		p.wantAnswerWithin(0, "/v1/cluster/status")
+		backup, err := pb.NewClusterClient(p.conn).SaveSnapshot(t.Context(), &pb.SaveSnapshotRequest{})
+		for err == nil {
+			_, err = backup.Recv()
 		}
+		if !errors.Is(err, io.EOF) {
+			t.Errorf("the backup failed: %v", err)
+		}
+	})
+}
+
+func TestPlainCallerAtARestartedFollower(t *testing.T) {
+	asPlainCaller(t, func(t *testing.T, p *plainCaller) {
+		path := p.cutOffAfterWrite()
+		p.cluster.StopNode(p.node)
+		p.cluster.StartNode(p.node)
+		p.connect()
+		p.wantAnswerWithin(0, describeRoot) // the last survivor of a cluster serves the state that it has
 		p.cluster.Heal(p.node)
 		p.cluster.WaitReady(p.node)
 		p.connect()
-		if !p.finds("/data/last") {
-			t.Error("the write is missing after the node has come back")
+		if !p.findsOverREST(path) {
+			t.Error("the write is missing although the node has a leader again")
 		}
 	})
 }
@@ -222,34 +280,34 @@ func TestPlainCallerAtAFollowerThatIsCutOffAndRestarted(t *testing.T) {
 // A node records a device login in its own name.
 func TestPlainCallerWaitsForWhatANodeRecordedForIt(t *testing.T) {
 	asPlainCaller(t, func(t *testing.T, p *plainCaller) {
-		succeeds(t)(pb.NewIdentityClient(p.conn).AskLogin(t.Context(), &pb.AskLoginRequest{Label: "laptop"}))
-		p.cluster.Cut(p.node)
-		p.connect()
+		p.cutOffAfter(func() {
+			succeeds(t)(pb.NewIdentityClient(p.conn).AskLogin(t.Context(), &pb.AskLoginRequest{Label: "laptop"}))
+		})
 		p.wantNoOldReads()
 	})
 }
 
-// A power cut leaves the acknowledged index too low, and a lost restore too high.
-func TestPlainCallerAtAFollowerWithAWrongMark(t *testing.T) {
+func TestPlainCallerWaitsForNoLeaseRenewalOrForwardedRead(t *testing.T) {
 	asPlainCaller(t, func(t *testing.T, p *plainCaller) {
-		for _, index := range []uint64{0, 1 << 40} {
-			path := fmt.Sprint("/data/", index)
-			if err := p.create(path); err != nil {
-				t.Fatal(err)
-			}
-			p.cluster.StopNode(p.node)
-			mark := make([]byte, 16)
-			binary.BigEndian.PutUint64(mark, index)
-			mark = binary.BigEndian.AppendUint32(mark, crc32.ChecksumIEEE(mark))
-			if err := os.WriteFile(filepath.Join(p.cluster.DataDir(p.node), "acknowledged"), mark, 0o600); err != nil {
-				t.Fatal(err)
-			}
-			p.cluster.StartNode(p.node)
-			p.cluster.WaitReady(p.node)
-			p.connect()
-			if !p.findsOverREST(path) {
-				t.Errorf("the write is missing after a start with the mark %d", index)
-			}
+		const queue = "/queue/idle"
+		jobs := pb.NewJobClient(p.conn)
+		succeeds(t)(jobs.CreateQueue(t.Context(), &pb.CreateQueueRequest{Path: queue}))
+		joined, err := jobs.Join(t.Context(), &pb.JoinWorkersRequest{Queues: []string{queue}, LeaseSeconds: 15})
+		if err != nil {
+			t.Fatal(err)
+		}
+		catchUp(t, p.cluster, p.node)
+		waited := make(chan error, 1)
+		go func() {
+			_, err := jobs.Wait(t.Context(), &pb.WaitForJobsRequest{Worker: joined.Worker, Seconds: 12})
+			waited <- err
+		}()
+		for ticks := time.Tick(25 * time.Millisecond); len(waited) == 0; <-ticks {
+			succeeds(t)(pb.NewUsageClient(p.conn).SlurmJobs(t.Context(), &pb.SlurmJobsRequest{}))
+			p.wantAnswerWithin(0, describeRoot)
+		}
+		if err := <-waited; err != nil {
+			t.Fatal(err)
 		}
 	})
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // checkOwnWrites checks that a plain read includes every write that its agent had answered before.
-// It does not look across restarts, which may be power cuts.
+// It does not look across restarts, at which a node forgets its answers.
 func checkOwnWrites(h *History) *Violation {
 	var writes, reads []*Op
 	for _, op := range h.Ops {

@@ -58,7 +58,7 @@ type Info struct {
 	Fingerprint string
 	Consistency consistency
 	Seen        uint64
-	// TracksIndex is set if the call names both its read level and Seen, as the Go client does. It then
+	// TracksIndex is set if the call states Seen, as the clients and the console do. It then
 	// need not wait for the writes of the node's other callers.
 	TracksIndex bool
 	// IsWaiting reports whether the caller still wants an answer, which it may after the node's own
@@ -80,6 +80,16 @@ func Of(ctx context.Context) *Info {
 	return c
 }
 
+type backgroundKey struct{}
+
+// InBackground marks the writes of ctx as answered to no caller, so that no read waits for them.
+func InBackground(ctx context.Context) context.Context {
+	return context.WithValue(ctx, backgroundKey{}, true)
+}
+
+// IsBackground reports whether ctx comes from InBackground.
+func IsBackground(ctx context.Context) bool { return ctx.Value(backgroundKey{}) != nil }
+
 // ReadHeaders sets the fields that the headers of an incoming call give.
 func (c *Info) ReadHeaders(ctx context.Context) error {
 	if ids := metadata.ValueFromIncomingContext(ctx, HeaderRequestID); len(ids) > 0 {
@@ -94,8 +104,7 @@ func (c *Info) ReadHeaders(ctx context.Context) error {
 			return err
 		}
 	}
-	modes := metadata.ValueFromIncomingContext(ctx, headerRead)
-	if len(modes) > 0 {
+	if modes := metadata.ValueFromIncomingContext(ctx, headerRead); len(modes) > 0 {
 		switch modes[0] {
 		case "seen":
 		case "latest":
@@ -112,7 +121,7 @@ func (c *Info) ReadHeaders(ctx context.Context) error {
 			return fault.Invalid.New("header %s is %q: it must be an index", headerSeen, Truncate(seen[0]))
 		}
 		c.Seen = index
-		c.TracksIndex = len(modes) > 0
+		c.TracksIndex = true
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/job"
 	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/internal/call"
 )
 
 // workerWaitList has the workers that wait at this node.
@@ -128,7 +129,7 @@ func (l *workerWaitList) renew(a *API, v *command.Reading) {
 	a.server.Go(func() {
 		ctx, cancel := context.WithTimeout(a.server.Life(), renewInterval)
 		defer cancel()
-		if err := a.server.ForwardSystem(ctx, job.Renew.Name, req); err != nil {
+		if err := a.server.ForwardSystem(call.InBackground(ctx), job.Renew.Name, req); err != nil {
 			a.server.Log.LogAttrs(ctx, slog.LevelDebug, "leases of waiting workers were not renewed", slog.Any("error", err))
 		}
 	})

@@ -93,7 +93,9 @@ func (s *Server) forwardWhole(ctx context.Context, c *call.Info, name string, re
 	} else {
 		err = s.store.CallLeader(out, leader, invoke)
 	}
-	s.store.AcknowledgeAnswer(ctx, metadata.Join(header, trailer), err)
+	if !s.methods[name].reads {
+		s.store.AcknowledgeAnswer(ctx, metadata.Join(header, trailer), err)
+	}
 	if index := header.Get(call.HeaderIndex); len(index) > 0 {
 		_ = grpc.SetHeader(ctx, metadata.Pairs(call.HeaderIndex, index[0]))
 	}

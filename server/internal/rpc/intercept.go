@@ -143,7 +143,10 @@ func (s *Server) intercept(service any, stream grpc.ServerStream, info *grpc.Str
 	if info.IsClientStream && info.IsServerStream {
 		authenticated.stopping = s.serving.Done()
 	}
-	err = s.withOwnWrites(ctx, m, c, func() error { return handle(service, authenticated) })
+	err = handle(service, s.withOwnWrites(authenticated, m, c))
+	if c != nil && c.Forwarded {
+		call.SetApplied(ctx, s.store.Position().Index)
+	}
 	if m.foreign {
 		err = fault.FromGRPC(err) // the health and reflection services return plain statuses
 	}

@@ -3,7 +3,8 @@ package store
 import (
 	"context"
 	"errors"
-	"log/slog"
+	"sync"
+	"sync/atomic"
 
 	"google.golang.org/grpc/metadata"
 
@@ -11,74 +12,89 @@ import (
 	"acquired/server/internal/call"
 )
 
-// A follower passes the leader's answer on before it has applied the write itself. So that a caller
-// without an index of its own still reads that write, the node marks the newest index that it has
-// acknowledged, and default reads wait for the mark. Writes do not wait.
+// acknowledgedMark is the newest index at which this process has answered a write for the leader.
+// A follower passes an answer on before it has applied the write itself, so default reads wait for the mark.
+type acknowledgedMark struct {
+	index atomic.Uint64
 
-// acknowledgedFile keeps the mark across a restart. It is synced only when the node stops.
-const acknowledgedFile = "acknowledged"
-
-// acknowledge makes default reads wait for the index. Call it before the caller gets its answer.
-func (s *Store) acknowledge(index uint64) {
-	_, err := s.acknowledged.advance(entryID{index: index})
-	s.warnIfMarkUnsaved(err)
+	mu sync.Mutex // held for all changes
+	// sinceProbe is the highest index that was acknowledged after beginProbe.
+	sinceProbe uint64
 }
 
-// warnIfMarkUnsaved does not stop the node, because the mark still holds in memory.
-func (s *Store) warnIfMarkUnsaved(err error) {
-	if err != nil {
-		s.log.LogAttrs(s.life, slog.LevelWarn, "the acknowledged index was not saved", slog.Any("error", err))
-	}
+// advance must be called before the caller gets its answer.
+func (m *acknowledgedMark) advance(index uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.sinceProbe = max(m.sinceProbe, index)
+	m.index.Store(max(m.index.Load(), index))
 }
 
-// AcknowledgeAnswer makes default reads wait for all that a call to the leader has written or seen.
-// answer holds the headers and trailers of that call, and err is its fault.
+// beginProbe notes that the node is about to ask the leader for the committed index.
+func (m *acknowledgedMark) beginProbe() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.sinceProbe = 0
+}
+
+// endProbe lowers a mark that came from a lost restore, for which reads would wait in vain.
+func (m *acknowledgedMark) endProbe(committed uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	reachable := max(committed, m.sinceProbe)
+	m.index.Store(min(m.index.Load(), reachable))
+}
+
+// AcknowledgeAnswer makes default reads wait for a write that the leader has answered. answer holds
+// the headers and trailers of that call, and err is its fault.
 func (s *Store) AcknowledgeAnswer(ctx context.Context, answer metadata.MD, err error) {
-	if errors.Is(err, fault.Unavailable) {
-		return
-	}
-	index := call.AppliedIndex(answer)
-	if index == 0 { // a leader of an earlier release reports none for some calls
-		s.acknowledgeLatest(ctx)
-		return
-	}
-	s.acknowledge(index)
-}
-
-// acknowledgeLatest marks everything that the cluster has committed, if a leader confirms it.
-func (s *Store) acknowledgeLatest(ctx context.Context) {
-	if index, err := s.reads.index(ctx); err == nil {
-		s.acknowledge(index)
+	if !call.IsBackground(ctx) && !errors.Is(err, fault.Unavailable) {
+		s.acknowledged.advance(call.AppliedIndex(answer))
 	}
 }
 
 // LacksAcknowledged reports whether the node has acknowledged a write that it has not applied yet.
-func (s *Store) LacksAcknowledged() bool { return s.applied.index() < s.acknowledged.load().index }
+func (s *Store) LacksAcknowledged() bool { return s.applied.index() < s.acknowledged.index.Load() }
 
-// WaitAcknowledged waits until the state has every write that this node has acknowledged, if the call
-// is a default read.
-func (s *Store) WaitAcknowledged(ctx context.Context, c *call.Info) error {
-	if c.Consistency != call.ReadSeen || c.TracksIndex {
-		return nil
-	}
-	if s.isUnconfirmedSinceStart() { // a power cut may have set the mark back
-		s.acknowledgeLatest(ctx)
-	}
-	index := s.acknowledged.load().index
+// WaitAcknowledged waits until the state has every write that this node has acknowledged so far.
+func (s *Store) WaitAcknowledged(ctx context.Context) error {
+	beforeRestart := s.acknowledgedBeforeRestart(ctx)
+	index := max(beforeRestart, s.acknowledged.index.Load())
 	if s.applied.index() >= index {
 		return nil
+	}
+	defer call.TracePart(ctx, "wait for state")()
+	if err := s.canServe(ctx, &call.Info{Seen: index}); err != nil {
+		return err
 	}
 	limited, cancel := context.WithTimeout(ctx, seenTimeout)
 	defer cancel()
 	err := s.applied.wait(limited, index)
-	if err == nil || !s.LacksAcknowledged() { // probeFreshness may have set the mark back
+	if err == nil {
 		return nil
 	}
 	r := s.raft.Load()
 	if r != nil && r.CommitIndex() >= index && s.StaleReason() == "" {
 		return s.applied.wait(ctx, index) // the node is only busy
 	}
-	return err
+	return fault.Unserved(fault.Definite, "node %s may lack a write that it has answered (%v): "+
+		`use another node, or the read level "any" to accept an old state`, s.config.Node, err)
+}
+
+// acknowledgedBeforeRestart returns an index that holds all answers of the node's earlier processes. It
+// returns 0 once the state has caught up, or if no leader answers. The result must not raise the mark,
+// or the node would refuse reads throughout a later outage.
+func (s *Store) acknowledgedBeforeRestart(ctx context.Context) uint64 {
+	if !s.isUnconfirmedSinceStart() {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	index, err := s.reads.index(ctx)
+	if err != nil {
+		return 0
+	}
+	return index
 }
 
 // isUnconfirmedSinceStart reports whether the node serves the state on its disk, and no leader has confirmed it yet.

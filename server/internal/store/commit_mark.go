@@ -48,27 +48,12 @@ func (m *commitMark) advance(to entryID) (bool, error) {
 	if to.index <= m.load().index {
 		return false, nil
 	}
-	return true, m.store(to)
-}
-
-// rewind sets the mark back, unless it has moved since it was at from.
-func (m *commitMark) rewind(from, to entryID) error {
-	m.writing.Lock()
-	defer m.writing.Unlock()
-	if m.load() != from {
-		return nil
-	}
-	return m.store(to)
-}
-
-// store requires the lock.
-func (m *commitMark) store(to entryID) error {
 	m.newest.Store(&to)
 	record := binary.BigEndian.AppendUint64(make([]byte, 0, commitMarkSize), to.index)
 	record = binary.BigEndian.AppendUint64(record, to.term)
 	record = binary.BigEndian.AppendUint32(record, crc32.ChecksumIEEE(record))
 	_, err := m.file.WriteAt(record, 0)
-	return err
+	return true, err
 }
 
 // read returns zeros if the file is empty or damaged.
@@ -118,23 +103,23 @@ func (s *Store) syncCommitMark() {
 	}
 }
 
-// openMark reads a mark. One without a log is left over from data that somebody has deleted.
-func (s *Store) openMark(name string) (*commitMark, error) {
+// openCommitMark reads the mark. One without a log is left over from data that somebody has deleted.
+func (s *Store) openCommitMark() error {
 	flags := os.O_CREATE | os.O_RDWR
 	if s.phase() == phaseFresh {
 		flags |= os.O_TRUNC
 	}
-	file, err := os.OpenFile(s.data.in(name), flags, 0o600)
+	file, err := os.OpenFile(s.data.in(commitMarkFile), flags, 0o600)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	mark := &commitMark{file: file}
-	index, term, err := mark.read()
-	if err := errors.Join(err, file.Sync(), durable.SyncFolder(s.data.path)); err != nil {
-		return nil, errors.Join(err, file.Close())
+	s.committed = &commitMark{file: file}
+	if err := errors.Join(file.Sync(), durable.SyncFolder(s.data.path)); err != nil {
+		return err
 	}
-	mark.newest.Store(&entryID{index, term})
-	return mark, nil
+	index, term, err := s.committed.read()
+	s.committed.newest.Store(&entryID{index, term})
+	return err
 }
 
 // replayThrough applies the log up to a committed entry. If the log has that entry, all entries before

@@ -56,7 +56,7 @@ func (s *Store) forwardEntry(entry *statev1.Entry) ([]fsm.Result, error) {
 	}
 	results := make([]fsm.Result, len(res.Answers))
 	for i, answer := range res.Answers {
-		s.acknowledge(answer.Index)
+		s.acknowledged.advance(answer.Index)
 		results[i] = ResultOf(answer)
 		if answer.Index == 0 && answer.Fault == nil {
 			results[i].Err = ErrAnswerLeftOut

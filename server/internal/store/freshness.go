@@ -137,14 +137,12 @@ func (s *Store) probeFreshness() *freshnessProbe {
 	s.fresh.mu.Lock()
 	asked, epoch := time.Now(), s.fresh.epoch
 	s.fresh.mu.Unlock()
-	acknowledged := s.acknowledged.load()
+	s.acknowledged.beginProbe()
 	index, err := s.reads.index(s.life)
 	if err != nil {
 		return nil
 	}
-	if index < acknowledged.index { // it came from a restore that was lost, so reads would wait in vain
-		s.warnIfMarkUnsaved(s.acknowledged.rewind(acknowledged, entryID{index: index}))
-	}
+	s.acknowledged.endProbe(index)
 	return &freshnessProbe{asked, epoch, index}
 }
 

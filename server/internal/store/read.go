@@ -36,9 +36,6 @@ func (s *Store) LatestView(ctx context.Context, caller command.Caller) (*command
 // freshen waits until the state is as new as the call asks for.
 func (s *Store) freshen(ctx context.Context, c *call.Info) error {
 	defer call.TracePart(ctx, "wait for state")()
-	if err := s.WaitAcknowledged(ctx, c); err != nil {
-		return err
-	}
 	if err := s.canServe(ctx, c); err != nil {
 		return err
 	}

@@ -70,9 +70,6 @@ func (s *Store) CloseStorage() error {
 	if s.logs != nil {
 		errs = append(errs, s.logs.Close())
 	}
-	if s.acknowledged != nil {
-		errs = append(errs, durable.Close(s.acknowledged.file, nil))
-	}
 	if s.committed != nil {
 		errs = append(errs, durable.Close(s.committed.file, nil))
 	}

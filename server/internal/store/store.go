@@ -49,8 +49,8 @@ type Store struct {
 	unflushed time.Duration // spent applying entries since the last flush; see flushAfter
 	fresh     freshness
 	committed *commitMark
-	// acknowledged is the newest index at which this node has passed on an answer of the leader.
-	acknowledged *commitMark
+
+	acknowledged acknowledgedMark
 
 	ownDisk        atomic.Pointer[ownDisk] // nil until the directory has joined
 	quarantineOnce sync.Once
@@ -228,10 +228,7 @@ func (s *Store) openStorage() (err error) {
 		Fatal: s.fatal, ObserveWrite: s.metrics.wrote,
 	})
 	if err == nil {
-		s.committed, err = s.openMark(commitMarkFile)
-	}
-	if err == nil {
-		s.acknowledged, err = s.openMark(acknowledgedFile)
+		err = s.openCommitMark()
 	}
 	if err == nil {
 		err = s.reconcileLog()

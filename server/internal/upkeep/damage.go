@@ -21,7 +21,8 @@ func (k *Keeper) recordDamage(ctx context.Context, object uint64, damage string)
 }
 
 func (k *Keeper) proposeDamage(ctx context.Context, object uint64, damage string) error {
-	return k.backend.ForwardSystem(ctx, drive.Checked.Name, &statev1.ObjectsCheckedRequest{Objects: []*statev1.CheckedObject{{Object: object, Damage: damage}}})
+	req := &statev1.ObjectsCheckedRequest{Objects: []*statev1.CheckedObject{{Object: object, Damage: damage}}}
+	return k.backend.ForwardSystem(call.InBackground(ctx), drive.Checked.Name, req)
 }
 
 // recordReadDamage runs on any node. It returns once the object is marked, so that an upload that follows the
