@@ -146,16 +146,19 @@ func testChdir(s *site) {
 		s.t.Errorf("%v is left", left)
 	}
 
-	// A new job names the results of a lost one, and a retry stores them.
+	// A new job stores the results of a lost one, and a retry of that one keeps them.
 	s.wantEnd(lost, "failed", "")
-	s.wantEnd(s.submit(abandoned, resuming), "succeeded", ".acquired-job-"+lost)
+	s.wantEnd(s.submit(abandoned, resuming), "succeeded", `left them: "first"`)
 	s.Run("job", "retry", lost)
-	s.wantEnd(lost, "succeeded", `left them: "first"`)
+	s.wantEnd(lost, "succeeded", "")
+	if stored := s.read(abandoned.Output); stored["first"] != "1\n" {
+		s.t.Errorf("the folder has %q, want the first result", stored)
+	}
 
 	// What is written through the link of an input is named, and a log that the job removed is not.
 	data := s.createDrive("linked", map[string]string{"data/reads": "x"}) + "/data"
 	indexer := s.submit(&pb.JobSpec{Directory: study, Inputs: []string{data}}, "touch data/index; rm slurm-*.out")
-	s.wantEnd(indexer, "succeeded", `temporary copies: "data/index"`)
+	s.wantEnd(indexer, "succeeded", `has no --out: "data/index"`)
 	if log := s.show(indexer).Log; log != "" {
 		s.t.Errorf("the job's log is %s, which it removed", log)
 	}
@@ -220,9 +223,11 @@ func testReruns(s *site) {
 			s.t.Errorf("job %s left %v", id, litter)
 		}
 	}
-	// A link that the worker cannot replace with its file does not fail the job.
+	// A read-only out does not keep the worker from storing a file beside it.
 	locked := &pb.JobSpec{Output: s.createDrive("locked", nil) + "/out"}
-	s.wantEnd(s.submit(locked, "echo 1 >target; ln -s ../target out/link; chmod 500 out"), "succeeded", `"target"`)
+	id := s.submit(locked, "echo 1 >target; ln -s ../target out/link; chmod 500 out")
+	s.wantEnd(id, "succeeded", "")
+	s.wantResults(id, locked.Output, map[string]string{"link": "1\n"})
 }
 
 // testFullDirectory shows that a job needs no room in its shared directory, unless it names a file there.

@@ -80,10 +80,6 @@ func (f *specFlags) applyDirectives(cmd *cobra.Command, script string) error {
 	for _, ignored := range asked.Ignored {
 		fmt.Fprintln(notes, "warning: ignored #SBATCH", cli.Printable(ignored))
 	}
-	keepsFiles := cmd.Flags().Changed("chdir") || cmd.Flags().Changed("out")
-	if len(used)+len(asked.Ignored) > 0 && !keepsFiles {
-		fmt.Fprintln(notes, "warning: the job starts in an empty directory that is deleted afterwards; to keep its files, use --chdir . or --out")
-	}
 	return nil
 }
 

@@ -11,6 +11,11 @@ import (
 // maxScript is the cluster's limit for all that a job carries, in bytes.
 const maxScript = 64 << 10
 
+// isSnakemakeStep reports whether a script has the line with which Snakemake describes a step to schedulers.
+func isSnakemakeStep(script []byte) bool {
+	return bytes.Contains(script, []byte("\n# properties = {")) && bytes.Contains(script, []byte("snakemake"))
+}
+
 // readScript reads a script file. It returns nil if name is a program rather than a script.
 func readScript(name string) ([]byte, error) {
 	shell := strings.HasSuffix(name, ".sh")

@@ -57,7 +57,7 @@ var specVerb = cli.Verb{
 		"name":            "a name, unique among your jobs; submitting the same job again under it runs nothing, and returns the first",
 		"priority":        "0 to 9, highest first; it orders only your own jobs (default: 5)",
 		"tries":           "how many times to try a failing job, 1 to 25 (default: 3, or 1 with --fail-when-lost)",
-		"fail-when-lost":  "fail the job instead of running it again when its worker is lost or shut down",
+		"fail-when-lost":  "fail the job instead of running it again when its worker is lost or shut down (default: only for a step of Snakemake)",
 		"notify":          "send you mail when the job, or the whole array, ends",
 		"levels":          "security levels that the worker must be certified for, such as high/moderate/low",
 		"uses":            "data that the job reads, below /data; may be repeated",
@@ -66,7 +66,7 @@ var specVerb = cli.Verb{
 		"chdir=directory": "start in this directory of a shared file system, instead of a scratch directory",
 		"image":           "run in this Apptainer image: a file or folder in a drive, or a path on the worker",
 		"in=inputs":       "a file or folder in a drive to copy into the job's directory; {task} is the task's number; may be repeated",
-		"out=output":      "a folder in a drive for the job's directory \"out\" and its complete output",
+		"out=output":      "a folder in a drive for the files that the job writes, and its complete output",
 		"payer":           "the account that pays, instead of the payer of the project",
 		"start-after":     "the earliest start" + datehelp.Start, "start-by": "when the job expires if it has not started" + datehelp.End + " (default: +30d)",
 	},
@@ -132,6 +132,9 @@ func specCommand(use string, do func(cmd *cobra.Command, f *specFlags) error) *c
 func (f *specFlags) fill(cmd *cobra.Command) (err error) {
 	if cmd.Flags().Changed("time") && (f.time <= 0 || f.time%time.Second != 0) {
 		return cli.Usage("--time %s is not a positive, whole number of seconds", f.time)
+	}
+	if isSnakemakeStep(f.spec.Script) && !cmd.Flags().Changed("fail-when-lost") {
+		f.spec.FailWhenLost = true // a second run would take its half-written file for the result
 	}
 	f.spec.TimeLimitSeconds = uint64(f.time / time.Second) // with 0, the cluster chooses
 	f.spec.OfferSeconds = uint64((f.offer + time.Second - 1) / time.Second)

@@ -30,16 +30,16 @@ func warnOfSlurmFeatures(script []byte, isArray bool, notes io.Writer) {
 	}
 }
 
-// explainResults says which files of a job are stored in its output folder.
+// explainResults says which files of a job are kept.
 func explainResults(spec *pb.JobSpec, notes io.Writer) {
 	switch {
+	case spec.Output == "" && spec.Directory == "" && len(spec.Script)+len(spec.Inputs)+len(spec.Image) > 0 && !isSnakemakeStep(spec.Script):
+		fmt.Fprintln(notes, "warning: the job starts in a directory that is deleted afterwards; to keep its files, use --chdir . or --out")
 	case spec.Output == "":
 	case spec.Directory != "":
 		fmt.Fprintln(notes, "Storing the files that the job writes to out/; its other files stay in its directory")
-	case sbatch.HasDirectives(spec.Script):
-		fmt.Fprintln(notes, "Storing the files that the job writes to out/, and deleting the others; if out/ stays empty, storing all new files")
 	default:
-		fmt.Fprintln(notes, "Storing the files that the job writes to out/, and deleting the others")
+		fmt.Fprintln(notes, "Storing all files that the job creates or changes in its directory, including temporary ones and changed inputs")
 	}
 }
 

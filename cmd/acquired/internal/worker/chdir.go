@@ -29,6 +29,9 @@ type links struct {
 	Output string
 	Resume resumeDirectory
 	Run    uint32
+	// Lineage is for the resume directory.
+	Lineage string
+	Mark    unstoredMark
 }
 
 // sharedDirectory is the directory of a job with --chdir.
@@ -41,6 +44,8 @@ type sharedDirectory struct {
 	// resume is empty if nothing is kept for the next run.
 	resume resumeDirectory
 	record resumeRecord
+	mark   unstoredMark
+	lost   []lostRun
 	notes  []string
 }
 
@@ -77,11 +82,13 @@ func (w *workspace) link(t *work.Task, a account) (shared sharedDirectory, err e
 	shared.user = a.user
 	if t.Results != nil {
 		shared.output = filepath.Join(t.Directory, t.Results.Name)
+		shared.mark = newMark(t, hasOutput, a.isTemporary)
 		if !a.isTemporary { // the next job with a temporary user id is somebody else's
 			shared.resume = resumeDirectoryOf(t)
 		}
 	}
 	record := links{Directory: t.Directory, Names: names, User: a.user, Output: shared.output, Resume: shared.resume, Run: t.Run}
+	record.Lineage, record.Mark = lineageOf(t).String(), shared.mark
 	if err := saveJSON(w.links(), record); err != nil {
 		return shared, err
 	}
@@ -135,6 +142,9 @@ func (w *workspace) unlink() error {
 		return err
 	}
 	return asUser(l.User, func() (err error) {
+		if exists(w.journal()) { // the run has finished
+			l.Mark.dropLineage()
+		}
 		for _, name := range slices.Backward(l.Names) {
 			at := filepath.Join(l.Directory, name)
 			if target, _ := os.Readlink(at); target != filepath.Join(w.scratch(), name) {

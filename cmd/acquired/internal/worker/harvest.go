@@ -34,16 +34,14 @@ func (s *sharedDirectory) beginRun(t *work.Task) error {
 		return nil
 	}
 	var present fileSet
-	err := asUser(s.user, func() (err error) {
+	err := asUser(s.user, func() error {
 		present, _ = surveyOutput(s.output) // harvest reports it
-		if s.isClaimed && s.resume != "" {
-			if s.record, err = s.resume.begin(t, s.user, present); err == nil {
-				return nil
-			}
-			s.notes = append(s.notes, "cannot keep results from one run to the next: "+err.Error())
-			s.record = resumeRecord{}
+		names := namesIn(t.Directory)
+		isRecorded := s.beginRecord(t, names, present)
+		s.lost = s.findLostRuns(t, names)
+		if present == nil || !isRecorded {
+			_ = s.mark.create() // the job cannot create checkpoints there either
 		}
-		s.record.beginRun(present)
 		return nil
 	})
 	hasEarlierResults := present != nil && s.record.IsComplete
@@ -51,9 +49,27 @@ func (s *sharedDirectory) beginRun(t *work.Task) error {
 		// The run may skip work whose results it does not have, so it must not undo them.
 		t.EarlierResults = nil
 		s.notes = append(s.notes, "this run began without the results of earlier runs. Files that they stored stay in the output folder, "+
-			"unless this run replaced them. If the job skipped finished work, check that its results are complete")
+			"unless this run replaced them")
 	}
 	return err
+}
+
+// beginRecord starts the run's record, and reports whether later runs will find it.
+func (s *sharedDirectory) beginRecord(t *work.Task, names []string, present fileSet) (isSaved bool) {
+	if s.isClaimed && s.resume != "" {
+		var err error
+		s.record, err = s.resume.begin(t, s.user, present)
+		if err == nil {
+			err = s.inherit(s.findPredecessors(t, names), present)
+		}
+		if err == nil {
+			return true
+		}
+		s.notes = append(s.notes, "cannot keep results from one run to the next: "+err.Error())
+		s.record = resumeRecord{}
+	}
+	s.record.beginRun(present)
+	return false
 }
 
 // harvest copies the results of all of the job's runs from the shared directory into the scratch directory.
@@ -69,10 +85,7 @@ func (s *sharedDirectory) harvest(w *workspace, t *work.Task, room uint64, befor
 	}
 	var rescued []rescuedRun
 	err = asUser(s.user, func() (err error) {
-		s.noteOtherJobs(t)
-		if s.resume.isOwnedBy(s.user) {
-			rescued, err = s.resume.rescuedRuns(results)
-		}
+		rescued, err = s.findRescued(t, results)
 		return err
 	})
 	if err != nil || len(own)+len(rescued) == 0 {
@@ -97,7 +110,6 @@ func (s *sharedDirectory) harvest(w *workspace, t *work.Task, room uint64, befor
 			}
 			s.notes = append(s.notes, notes...)
 		}
-		s.resume.removeIfEmpty()
 		return nil
 	})
 }

@@ -28,6 +28,16 @@ func (w *workspace) rescue() error {
 	if err != nil || l.Resume == "" { // unlink reports the error
 		return nil
 	}
+	if err := w.copyToResume(l); err != nil {
+		return err
+	}
+	if !exists(w.collected()) { // what was collected is safe only once it is stored
+		w.removeMark()
+	}
+	return nil
+}
+
+func (w *workspace) copyToResume(l links) error {
 	if err := os.Chmod(w.root, 0o711); err != nil { // as during the run
 		return err
 	}
@@ -45,7 +55,7 @@ func (w *workspace) rescue() error {
 		if !fitInto(spareBytes(l.Directory), files) {
 			return fmt.Errorf("%s has no room for them", l.Directory)
 		}
-		if err := l.Resume.create(l.User); err != nil {
+		if err := l.Resume.create(l.User, l.Lineage); err != nil {
 			return err
 		}
 		// The next run may have begun on another worker, and must not find half a copy.
@@ -58,16 +68,36 @@ func (w *workspace) rescue() error {
 	})
 }
 
-// noteOtherJobs names the rescued results of other jobs: a script that is submitted again finds their
-// checkpoints too. Tasks skip this, because each would list a directory that grows with the array.
-func (s *sharedDirectory) noteOtherJobs(t *work.Task) {
+// findRescued returns the results of the interrupted runs of the job and its predecessors.
+func (s *sharedDirectory) findRescued(t *work.Task, results string) (all []rescuedRun, err error) {
+	sources := s.findPredecessors(t, namesIn(t.Directory))
+	if s.resume.isOwnedBy(s.user) {
+		sources = slices.Insert(sources, 0, predecessor{directory: s.resume})
+	}
+	for _, source := range sources {
+		runs, err := source.directory.rescuedRuns(results)
+		if err != nil {
+			return nil, err
+		}
+		for _, run := range runs {
+			run.stays = source.hasOwnFolder
+			all = append(all, run)
+		}
+	}
+	s.noteOtherJobs(t, all)
+	return all, nil
+}
+
+// noteOtherJobs names the rescued results that the job does not store. Tasks skip this, because each would
+// name those of the rest of its array.
+func (s *sharedDirectory) noteOtherJobs(t *work.Task, own []rescuedRun) {
 	if t.Array != "" {
 		return
 	}
 	names, _ := fs.Glob(os.DirFS(t.Directory), resumePrefix+"*/"+rescuedPrefix+"*") // the pattern is valid
 	others := make(fileSet)
 	for _, name := range names {
-		if filepath.Dir(name) != filepath.Base(string(s.resume)) {
+		if !slices.ContainsFunc(own, func(run rescuedRun) bool { return run.directory == filepath.Join(t.Directory, name) }) {
 			others[name] = fileStamp{}
 		}
 	}
@@ -79,6 +109,8 @@ type rescuedRun struct {
 	number    uint32
 	directory string
 	files     fileSet
+	// stays is set if another job still needs the directory.
+	stays bool
 }
 
 // rescuedRuns returns the newest run first. It leaves out the files that the present run has written again.
@@ -138,11 +170,18 @@ func (r rescuedRun) moveTo(w *workspace, results string) (notes []string, err er
 		if _, err := os.Lstat(filepath.Join(results, name)); !errors.Is(err, fs.ErrNotExist) {
 			name = filepath.Join(filepath.Base(r.directory), name)
 		}
+		for exists(filepath.Join(results, name)) { // several jobs had a run of this number
+			name = filepath.Join(filepath.Base(r.directory), name)
+		}
 		target := filepath.Join(results, name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(target), 0o700), os.Rename(unfinished, target)); err != nil {
 			return nil, err
 		}
 		added[name] = stamp
 	}
-	return added.notes(fmt.Sprintf("stored as the interrupted run %d left them", r.number), ""), removeTree(r.directory)
+	if !r.stays {
+		err = removeTree(r.directory)
+		resumeDirectory(filepath.Dir(r.directory)).removeIfEmpty()
+	}
+	return added.notes(fmt.Sprintf("stored as the interrupted run %d left them", r.number), ""), err
 }

@@ -58,22 +58,34 @@ func (d resumeDirectory) isOwnedBy(user *syscall.Credential) bool {
 	return err == nil && info.IsDir() && ownerOf(info) == uidOf(user)
 }
 
-func (d resumeDirectory) create(user *syscall.Credential) error {
+func (d resumeDirectory) create(user *syscall.Credential, lineage string) error {
 	if err := os.Mkdir(string(d), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	if !d.isOwnedBy(user) {
-		d.removeIfEmpty() // the file system may give all new files one owner
+		_ = syscall.Rmdir(string(d)) // the file system may give all new files one owner
 		return fmt.Errorf("%s belongs to another Unix user", d)
 	}
-	return nil
+	return d.saveLineage(lineage)
 }
 
-func (d resumeDirectory) removeIfEmpty() { _ = syscall.Rmdir(string(d)) }
+// removeIfEmpty removes a directory that has nothing but its lineage.
+func (d resumeDirectory) removeIfEmpty() {
+	if len(namesIn(string(d))) == 1 {
+		_ = os.Remove(d.lineageFile())
+	}
+	_ = syscall.Rmdir(string(d))
+}
+
+// forget removes the record, and the directory unless it has rescued results.
+func (d resumeDirectory) forget() {
+	_ = os.Remove(d.record())
+	d.removeIfEmpty()
+}
 
 // begin records the start of a run that finds these files in a real "out".
 func (d resumeDirectory) begin(t *work.Task, user *syscall.Credential, present fileSet) (record resumeRecord, err error) {
-	if err := d.create(user); err != nil {
+	if err := d.create(user, lineageOf(t).String()); err != nil {
 		return record, err
 	}
 	if record, err = d.load(); err != nil {
@@ -138,8 +150,7 @@ func (d resumeDirectory) endRun(user *syscall.Credential, output string) {
 	switch {
 	case err != nil:
 	case len(record.Own) == 0:
-		_ = os.Remove(d.record())
-		d.removeIfEmpty()
+		d.forget()
 	default:
 		_ = d.save(record)
 	}
@@ -150,8 +161,7 @@ func (w *workspace) forgetRuns() {
 	if l, err := loadJSON[links](w.links()); err == nil && l.Resume != "" {
 		_ = asUser(l.User, func() error {
 			if l.Resume.isOwnedBy(l.User) {
-				_ = os.Remove(l.Resume.record())
-				l.Resume.removeIfEmpty()
+				l.Resume.forget()
 			}
 			return nil
 		})

@@ -144,10 +144,7 @@ func (r *runner) runIn(ctx context.Context, t *work.Task, w *workspace) (j *jour
 	if err != nil {
 		return nil, notStarted(ctx, t, err)
 	}
-	var staged fileSet
-	if t.Results != nil || t.Directory != "" && len(t.Inputs) > 0 {
-		staged, _ = survey(w.scratch()) // the worker has just written it
-	}
+	staged, _ := survey(w.scratch()) // the worker has just written it
 	e, err := r.execute(ctx, t, w, a)
 	if err != nil {
 		return nil, err
@@ -160,9 +157,10 @@ func (r *runner) runIn(ctx context.Context, t *work.Task, w *workspace) (j *jour
 		if r.scratchSize > 0 {
 			room = min(room, r.scratchSize)
 		}
-		e.unsaved = shared.harvest(w, t, room, func() { r.beginHarvest(t, w, a) })
+		missing := shared.checkLostRuns() // first, so that harvest finds all that was rescued until then
+		e.unsaved = cmp.Or(shared.harvest(w, t, room, func() { r.beginHarvest(t, w, a) }), missing)
 	}
-	if mustStore || t.Results == nil && staged != nil {
+	if mustStore || t.Results == nil && r.mayLeaveResults(t, w) {
 		e.settleStrays(t, w, a, staged)
 	}
 	if isDiskFault(e.unsaved) && checkSpace(r.parent()) != nil { // the job can cause other errors
@@ -184,6 +182,12 @@ func (r *runner) runIn(ctx context.Context, t *work.Task, w *workspace) (j *jour
 		r.log.WarnContext(ctx, "cannot record the end of a run", "job", t.Id, "error", err)
 	}
 	return j, result
+}
+
+// mayLeaveResults reports whether the scratch directory of a job without an output folder can have results.
+// A worker's fixed command delivers them itself, and the worker's own directory lasts.
+func (r *runner) mayLeaveResults(t *work.Task, w *workspace) bool {
+	return len(r.command) == 0 && !t.Audit && r.directoryFor(t, w) != ""
 }
 
 // prepare does all that can fail before the job's command starts.
@@ -270,7 +274,7 @@ type execution struct {
 	notes []string
 	// unsent says why the answers of an audit scan are incomplete.
 	unsent error
-	// unsaved says why results in the job's own directory are incomplete.
+	// unsaved says why the results are incomplete.
 	unsaved error
 	// streamsAreCut is set if the output for the job's folder or directory is incomplete, and overLimit if its files
 	// exceeded the scratch size.
@@ -279,10 +283,12 @@ type execution struct {
 
 func (e *execution) settleStrays(t *work.Task, w *workspace, a account, staged fileSet) {
 	err := asUser(a.user, func() error {
-		e.notes = append(e.notes, w.settleStrays(t, staged)...)
+		notes, lost := w.settleStrays(t, staged)
+		e.notes = append(e.notes, notes...)
+		e.unsaved = cmp.Or(e.unsaved, lost)
 		return nil
 	})
-	if err != nil {
+	if err != nil && t.Results != nil {
 		e.notes = append(e.notes, "cannot list the files that are deleted with the scratch directory: "+err.Error())
 	}
 }

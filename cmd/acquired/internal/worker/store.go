@@ -56,6 +56,9 @@ func (r *runner) store(t *work.Task, w *workspace, j *journal) error {
 		began, isLastAttempt := time.Now(), stop.Err() != nil
 		err := r.upload(ctx, api, t, w, j)
 		t.Tail = j.Tail
+		if err == nil {
+			w.removeMark()
+		}
 		switch cause := context.Cause(stop); {
 		case err == nil && j.result() == nil:
 			w.forgetRuns()
