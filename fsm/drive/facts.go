@@ -38,7 +38,7 @@ var _ = facts.Watch(shares, func(r kv.Reader, sh *share, s *facts.Set) {
 	if sh.version != none {
 		o.Text("version", sh.version.String())
 	}
-}).Omit(facts.InLine, "item", "created", "backers.since", "backers.operator").
+}).Omit(facts.InLine, "item", "created", "backers.since", "backers.operator", "askers", "namesProjects").
 	Omit(facts.Secret, "secret").
 	Omit(facts.Traffic, "uploaded", "ofRun")
 

@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
 	"acquired/fsm/kv"
+	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -61,7 +63,7 @@ func FindLink(r kv.Reader, id command.ID) (l Link, ok bool) {
 	return linkOf(r, &s), true
 }
 
-// Link returns a link to a caller who could have created it.
+// Link returns a link to a caller who could have created it, or whose request for it was approved.
 func (a *Access) Link(id string) (Link, error) {
 	s, d, err := a.findShare(id)
 	if err != nil {
@@ -70,7 +72,31 @@ func (a *Access) Link(id string) (Link, error) {
 	if !s.isLink() {
 		return Link{}, errNoLink(s.id)
 	}
+	if a.askedFor(&s) {
+		return linkOf(a.r, &s), a.require(&place{drive: d}, s.permissions()...)
+	}
 	return linkOf(a.r, &s), a.mayBack(&s, &d)
+}
+
+// linkAskerFormat is the first format in which a link records who asked for it.
+const linkAskerFormat = 6
+
+// addAsker records the asker if the command runs as an approved request. The oldest asker makes room.
+func (s *share) addAsker(tx *command.Tx) {
+	if tx.Format < linkAskerFormat || tx.Caller.Second == "" || !s.isLink() {
+		return
+	}
+	asker := backer{who: tree.RefTo(tx, tx.Caller.Second), since: tx.Time}
+	others := slices.DeleteFunc(slices.Clone(s.askers), func(b backer) bool { return b.who.Born == asker.who.Born })
+	if len(others) == maxBackers {
+		others = others[1:]
+	}
+	s.askers = append(others, asker)
+}
+
+// askedFor reports whether the caller asked for a link, and has not been revoked since.
+func (a *Access) askedFor(s *share) bool {
+	return slices.ContainsFunc(s.askers, func(b backer) bool { return a.is(b.who) && identity.Backs(a.r, b.who, b.since) })
 }
 
 func errNoLink(id command.ID) error { return fault.Conflict.New("share %s is not a link", id) }

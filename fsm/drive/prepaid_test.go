@@ -120,3 +120,13 @@ func TestPrepaidStorageIsSpendingOfItsMonthWithoutDays(t *testing.T) {
 		equal(t, "the month of the payment by "+by, rows(by, second), []string(nil))
 	}
 }
+
+func TestAPrepaidDriveReportsWhatIsReserved(t *testing.T) {
+	w := newWorld(t)
+	w.openBooks("200.00")
+	d := fsmtest.Must(w.Operator, drive.Create, &pb.CreateDriveRequest{Path: archive, Settings: w.prepaid(100, "/account/physics")}).Drive
+	equal(t, "at first", []string{d.PrepaidAmount, d.ReservedAmount, d.Asset}, []string{"100.00", "100.00", "EUR"})
+	w.days(41)
+	d = must(fsmtest.Ask(w.mia, drive.Describe, &pb.DrivePathRequest{Path: archive}))
+	equal(t, "after a month", []string{d.PrepaidAmount, d.ReservedAmount}, []string{"100.00", w.balance("/account/physics").DebitsPending})
+}

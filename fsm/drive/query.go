@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
@@ -83,7 +84,21 @@ func (d *drive) describe(a *Access) *pb.DriveInfo {
 		info.Claims = append(info.Claims, &pb.DriveClaim{Resource: names.Of(tierResource(t.tier)), Amount: t.bytes})
 	}
 	info.Claims = append(info.Claims, &pb.DriveClaim{Resource: names.Of(filesResource), Amount: d.claimed.rows})
+	d.billing.term.describe(a.r, info)
 	return info
+}
+
+// termAmountsFormat is the first format in which the response of a command has the amounts of a term.
+const termAmountsFormat = 6
+
+func (t *term) describe(r kv.Reader, info *pb.DriveInfo) {
+	tx, isCommand := r.(*command.Tx)
+	if t.until == 0 || isCommand && tx.Format < termAmountsFormat {
+		return
+	}
+	scale := ledger.ScaleOf(r, t.asset)
+	reserved, _ := t.held.Sub(t.paid) // payTerm never pays more than is held
+	info.PrepaidAmount, info.ReservedAmount, info.Asset = t.held.Format(scale), reserved.Format(scale), t.asset
 }
 
 func listTrash(v *command.Reading, req *pb.DrivePageRequest) (*pb.DriveTrashResponse, error) {
@@ -162,7 +177,7 @@ func listShares(v *command.Reading, req *pb.DriveSharesRequest) (*pb.DriveShares
 	}
 	res, all := &pb.DriveSharesResponse{}, acl.MayOne(v, &v.Caller, v.Time, command.Admin, command.Share, command.Publish)(d.path)
 	for s := range sharesByDrive.Scan(v, d.root, after, false) {
-		if !all && !a.backs(&s) {
+		if !all && !a.backs(&s) && !a.askedFor(&s) {
 			continue
 		}
 		if len(res.Shares) == limit {
@@ -217,7 +232,7 @@ func (a *Access) describeShare(s *share, manager bool) *pb.DriveShare {
 	}
 	for _, ref := range s.with {
 		if ref.Find(a.r) != nil {
-			one.With = append(one.With, describe.who(ref))
+			one.With = append(one.With, a.nameRecipient(describe, s, &d, ref))
 		}
 	}
 	for _, b := range s.backers {

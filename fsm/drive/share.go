@@ -35,6 +35,10 @@ type share struct {
 	maxUpload, uploaded uint64
 	// fromFormat3 marks a link from before links could be mounted: see Link.FromFormat3.
 	fromFormat3 bool
+	// askers had their request to create or renew the link approved. They may get its URL, but do not back it.
+	askers []backer
+	// namesProjects is set if the member roles in with were given as projects.
+	namesProjects bool
 	// ofRun is set for the share of a job's run, which has no backers and is never stored.
 	ofRun bool
 }
@@ -43,14 +47,19 @@ func (s *share) fields(f kv.Fields) kv.Fields {
 	f = f.With(s.id.Fields, s.drive.Fields, s.item.Fields, s.version.Fields).Bool(&s.read).Bool(&s.write)
 	f = kv.List(kv.List(f, &s.with, maxGrantees, (*tree.Ref).Fields), &s.backers, maxBackers, (*backer).fields)
 	f = f.Int(&s.created, &s.expires, &s.secret)
-	if f.End(s.maxUpload == 0 && !s.fromFormat3) {
+	fitsFormat5 := len(s.askers) == 0 && !s.namesProjects
+	if f.End(s.maxUpload == 0 && !s.fromFormat3 && fitsFormat5) {
 		return f
 	}
 	f = f.Uint(&s.maxUpload, &s.uploaded)
-	if f.End(!s.fromFormat3) {
+	if f.End(!s.fromFormat3 && fitsFormat5) {
 		return f
 	}
-	return f.Bool(&s.fromFormat3)
+	f = f.Bool(&s.fromFormat3)
+	if f.End(fitsFormat5) {
+		return f
+	}
+	return kv.List(f, &s.askers, maxBackers, (*backer).fields).Bool(&s.namesProjects)
 }
 
 // backer is a principal that lends its permissions to a share. Revoking its credentials ends that,
@@ -95,7 +104,7 @@ func isShared(r kv.Reader, target command.ID) bool {
 	return len(first(sharesByTarget.Scan(r, target, nil, false), 1)) > 0
 }
 
-func (s *share) isLink() bool { return len(s.with) == 0 }
+func (s *share) isLink() bool { return len(s.with) == 0 && !s.namesProjects }
 
 // permissions returns what the share passes on.
 func (s *share) permissions() (all []command.Operation) {
@@ -205,7 +214,7 @@ func noteAboutShare[Req shareRequest](verb string) func(Req) *command.Note {
 }
 
 // parseShare returns the share that a request describes, without its references.
-func parseShare(req *pb.CreateShareRequest) (s share, with []path.Path, err error) {
+func parseShare(r kv.Reader, req *pb.CreateShareRequest) (s share, with []path.Path, err error) {
 	for _, name := range req.Permissions {
 		o, _ := command.ParseOperation(name)
 		if o != command.Read && o != command.Write {
@@ -227,7 +236,7 @@ func parseShare(req *pb.CreateShareRequest) (s share, with []path.Path, err erro
 		if err != nil {
 			return s, nil, err
 		}
-		if !p.Under(tree.Users) && !p.Under(tree.Workloads) && !p.Under(tree.Roles) {
+		if !p.Under(tree.Users) && !p.Under(tree.Workloads) && !p.Under(tree.Roles) && !isProjectRecipient(r, p) {
 			return s, nil, fault.Invalid.New("%s is not a principal, a directory of principals or a role", p)
 		}
 		with = append(with, p)
@@ -237,18 +246,23 @@ func parseShare(req *pb.CreateShareRequest) (s share, with []path.Path, err erro
 	return s, slices.Compact(with), cmp.Or(err, checkAddresses(req.Path))
 }
 
-func mayShare(_ kv.Reader, req *pb.CreateShareRequest) ([]command.Need, error) {
-	_, with, err := parseShare(req)
+func mayShare(r kv.Reader, req *pb.CreateShareRequest) ([]command.Need, error) {
+	_, with, err := parseShare(r, req)
 	needs, _ := command.Public(nil, req)
-	for _, p := range with {
+	for _, p := range slices.DeleteFunc(with, tree.IsProject) { // addProjects checks those
 		needs = append(needs, command.Need{Operation: command.View, Path: p})
 	}
 	return needs, err
 }
 
 func createShare(tx *command.Tx, req *pb.CreateShareRequest) (*pb.DriveShare, error) {
-	s, with, _ := parseShare(req)
+	s, with, _ := parseShare(tx, req)
+	var projects []path.Path
 	for _, at := range with {
+		if tree.IsProject(at) {
+			projects = append(projects, at)
+			continue
+		}
 		n := tree.Find(tx, at)
 		if n == nil {
 			return nil, command.NotFound(at)
@@ -266,6 +280,7 @@ func createShare(tx *command.Tx, req *pb.CreateShareRequest) (*pb.DriveShare, er
 	if p.via != nil {
 		return nil, errNotThroughShare("sharing a file")
 	}
+	s.namesProjects = len(projects) > 0
 	if err := e.back(&s, &p.drive); err != nil {
 		return nil, err
 	}
@@ -280,6 +295,10 @@ func createShare(tx *command.Tx, req *pb.CreateShareRequest) (*pb.DriveShare, er
 	if err := cmp.Or(s.checkTerms(tx, &p.drive, c.last()), countShare(tx, s.drive, 1)); err != nil {
 		return nil, err
 	}
+	if err := e.addProjects(&s, &p.drive, projects); err != nil {
+		return nil, err
+	}
+	s.addAsker(tx)
 	reschedule(tx, shareDue, s.id, 0, s.expires)
 	shares.Insert(tx.Tx, s)
 	rememberSharedName(tx, s.id, p.drive.pathOf(c))
@@ -390,6 +409,7 @@ func renewShare(tx *command.Tx, req *pb.RenewShareRequest) (*pb.DriveShare, erro
 		return nil, errNoLink(s.id)
 	}
 	s.secret = max(s.secret+1, tx.Time)
+	s.addAsker(tx)
 	shares.Put(tx.Tx, s)
 	return e.describeShare(&s, true), nil
 }

@@ -85,6 +85,7 @@ func approve(tx *command.Tx, req *pb.ApproveRequestRequest) (*pb.ApproveRequestR
 	}
 	r.auditApproval(tx)
 	r.recordRenewal(tx, o.answer)
+	r.recordResult(tx, o.answer)
 	return r.endApproved(tx, o.answer)
 }
 

@@ -62,6 +62,7 @@ func (v *reader) describe(r *request) *pb.AskedCommand {
 		AskedUnixNanos: r.asked, ClosedUnixNanos: r.closedAt(), Decider: v.nameOf(r.decider), Answer: r.answer,
 		Message: &anypb.Any{TypeUrl: "type.googleapis.com/" + r.kind, Value: r.message},
 	}
+	res.ResultIds = r.resultIDs
 	if current != denied { // the answer is a refusal, which was worded for the approver
 		res.Answer = v.told.In(r.answer)
 	}

@@ -96,12 +96,15 @@ type request struct {
 	archived bool
 	// renewal is what an approved renewal granted, because its defaults change with the allocation.
 	renewal amendment
+
+	// Since format 6: the ids that the approved command returned.
+	resultIDs []string
 }
 
 func (r *request) fields(f kv.Fields) kv.Fields {
 	f = r.asker.Fields(f.Uint(&r.number, (*uint64)(&r.state))).Text(&r.kind).Bytes(&r.message)
 	f = f.Text(&r.reason).Int(&r.asked, &r.until).Path(&r.decider.Path).Text(&r.answer)
-	fitsFormat4 := !r.archived && r.renewal == amendment{}
+	fitsFormat4 := !r.archived && r.renewal == amendment{} && len(r.resultIDs) == 0
 	if f.End(r.decider.Born == 0 && r.targets.index == 0 && fitsFormat4) {
 		return f
 	}
@@ -115,7 +118,11 @@ func (r *request) fields(f kv.Fields) kv.Fields {
 	if f.End(fitsFormat4) {
 		return f
 	}
-	return f.With(r.project.Fields).Bool(&r.archived).Text(&r.renewal.amount).Int(&r.renewal.end)
+	f = f.With(r.project.Fields).Bool(&r.archived).Text(&r.renewal.amount).Int(&r.renewal.end)
+	if f.End(len(r.resultIDs) == 0) {
+		return f
+	}
+	return kv.List(f, &r.resultIDs, maxResultIDs, func(id *string, f kv.Fields) kv.Fields { return f.Text(id) })
 }
 
 var requests = kv.NewTable(&Schema, "request/request", (*request).fields, func(r request) number { return number(r.number) }, 0)

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 	"acquired/server/textfile"
 )
 
@@ -21,8 +22,13 @@ var (
 var fileActions = map[string]action{
 	"create-drive": {
 		title: "New drive", call: pb.Drive_Create_FullMethodName,
-		inputs: []input{{field: "path", label: "Project and name", help: "Such as climate/results.", under: "/drive", creates: true}},
-		done:   "Created {path}.", next: toFile,
+		inputs: prepayInputs(input{field: "path", label: "Project and name", help: "Such as climate/results.", under: "/drive", creates: true}, true),
+		done:   "Created {path}.", answer: confirmPrepayment, next: toFile,
+	},
+	"prepay-drive": {
+		title: "Prepay {path}", call: pb.Drive_Change_FullMethodName, allowed: mayInDrive("Admin"), button: "Prepay",
+		inputs: prepayInputs(ofFile, false),
+		done:   "Prepaid {path}.", answer: confirmPrepayment, next: toFile,
 	},
 	"create-folder": {
 		title: "New folder in {path}", call: pb.Drive_Op_FullMethodName,
@@ -57,9 +63,21 @@ var fileActions = map[string]action{
 	"share-file": {
 		title: "Share {path}", call: pb.Drive_Share_FullMethodName, facts: fileFacts, allowed: mayInDrive("Share"), button: "Share",
 		inputs: []input{
-			ofFile, {field: "with", label: "With", help: "They can read it. The path of a role works too.", kind: peopleKind}, expiry,
+			ofFile, {field: "with", label: "With", help: "They can read it. The path of a role works too.", kind: peopleKind, optional: true},
+			{field: "with", as: "projects", label: "Projects", help: "Their exact names, separated by commas. All their members can read it.", under: "/project", optional: true},
+			expiry,
 		},
-		done: "Shared with {with}.", next: toFile,
+		prepare: func(_ *visit, m proto.Message) error {
+			if len(m.(*pb.CreateShareRequest).With) == 0 {
+				return fault.Invalid.New("name a person or a project").With("field", "with")
+			}
+			return nil
+		},
+		answer: func(v *visit, vs values, _ proto.Message) (string, []string) {
+			recipients := peopleKind.say(v, vs, vs["with"]) + ", " + vs["projects"]
+			return "Shared with " + strings.Trim(recipients, ", ") + ".", nil
+		},
+		next: toFile,
 	},
 	"publish-file": {
 		title: "Create a public link", call: pb.Drive_Share_FullMethodName, facts: fileFacts, allowed: mayInDrive("Publish"), button: "Create link",
@@ -69,7 +87,7 @@ var fileActions = map[string]action{
 			return nil
 		},
 		warning: "Anybody who has the link can read {path} without logging in.",
-		done:    "You can end the link on the page of the drive.", next: toFile,
+		done:    "The page of the drive lists the link, and lets you end it.", next: toFile,
 		secrets: func(v *visit, m proto.Message) ([]field, error) {
 			link, err := v.drive.Link(v.Context(), &pb.DriveLinkRequest{Id: m.(*pb.DriveShare).Id})
 			return []field{{"Link", link.GetUrl()}}, err

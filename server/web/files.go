@@ -84,6 +84,8 @@ type folderPage struct {
 	Drive  *pb.DriveInfo
 	Trash  list[*pb.TrashEntry]
 	Shares list[*pb.DriveShare]
+	// URLs has the addresses of the links that the user may have, by id.
+	URLs map[string]string
 	// Shared reports that the user came through a share, which cannot be shared further.
 	Shared bool
 }
@@ -156,6 +158,10 @@ func (p *folderPage) describeDrive(v *visit) (err error) {
 		return err
 	}
 	p.Shares, err = fetchOptionalList(v, "shares_cursor", rows, v.sharesOf(top))
+	if err != nil {
+		return err
+	}
+	p.URLs, err = v.linkURLs(p.Shares.Items)
 	return err
 }
 

@@ -39,6 +39,8 @@ type requestPage struct {
 	Asked, Approved string
 	// Amends reports whether the cluster supports changed approvals and comments.
 	Amends bool
+	// URL is that of an approved public link.
+	URL string
 }
 
 // InWords reports whether the page can fold away the summary, which has paths. An approver sees it unless
@@ -75,6 +77,9 @@ func showRequest(v *visit, status int, refusal string, typed url.Values) error {
 		if page.Answers, err = v.takesPartIn(r.Id); err != nil {
 			return err
 		}
+	}
+	if page.URL, err = v.approvedLink(r); err != nil {
+		return err
 	}
 	policy, err := v.requestPolicy()
 	if err != nil {

@@ -2284,7 +2284,8 @@ class DriveService(Service):
 
         permissions: Read, Write or both. Empty is Read.
 
-        with_: 1 to 64 principals, directories of principals, or roles. Empty for a link.
+        with_: 1 to 64 principals, directories of principals, roles or projects. Empty for a link. A project
+        stands for its members, and requires View on it or Admin on the drive.
 
         link: Admits everybody who has the URL.
 
@@ -2385,7 +2386,9 @@ class DriveService(Service):
         id: str = "",
         timeout: t.Optional[float] = None,
     ) -> m.DriveLinkResponse:
-        """Returns the URL of a link. Requires the same as creating it."""
+        """Returns the URL of a link. Requires the same as creating it. A caller whose request for the link was
+        approved does not need Publish.
+        """
         return self._call(m.DriveLinkResponse, "drive/link", {
             "id": id,
         }, timeout)

@@ -1812,6 +1812,11 @@ class DriveInfo:
     """Set while unpaid bills make the drive read-only."""
     archived: bool = False
     """The drive is read-only because its project is archived."""
+    prepaid_amount: str = ""
+    """The price of the whole prepaid term, and the part of it that is still reserved."""
+    reserved_amount: str = ""
+    asset: str = ""
+    """The asset of both amounts."""
 
 
 @dc.dataclass
@@ -2317,7 +2322,9 @@ class CreateShareRequest:
     permissions: t.List[str] = dc.field(default_factory=builtins.list)
     """Read, Write or both. Empty is Read."""
     with_: t.List[str] = dc.field(default_factory=builtins.list)
-    """1 to 64 principals, directories of principals, or roles. Empty for a link."""
+    """1 to 64 principals, directories of principals, roles or projects. Empty for a link. A project stands
+    for its members, and requires View on it or Admin on the drive.
+    """
     link: bool = False
     """Admits everybody who has the URL."""
     expires_unix_nanos: int = 0
@@ -6773,6 +6780,10 @@ class AskedCommand:
     """When the request was decided or withdrawn, or expired."""
     read_only: bool = False
     """Set in a list for an open request of a project that the caller leads, if the caller cannot decide it."""
+    result_ids: t.List[str] = dc.field(default_factory=builtins.list)
+    """The ids that the approved command returned, such as that of a new link, job, claim or allocation. At
+    most 1000 are kept.
+    """
 
 
 @dc.dataclass

@@ -15,6 +15,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
+	"acquired/cmd/acquired/internal/prepaid"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/textfile"
@@ -121,6 +122,9 @@ func printDrive(w io.Writer, answer proto.Message) {
 	if s.GetPaidUntilUnixNanos() != 0 {
 		cli.Row(w, "prepaid", fmt.Sprintf("until %s by %s", formatTime(s.PaidUntilUnixNanos), cmp.Or(s.Payer, "its project")))
 	}
+	if d.Asset != "" {
+		cli.Row(w, "reserved", fmt.Sprintf("%s of the term's %s %s", d.ReservedAmount, d.PrepaidAmount, d.Asset))
+	}
 	if d.Archived {
 		cli.Row(w, "read-only", "its project is archived")
 	} else if d.ReadOnly {
@@ -192,10 +196,22 @@ func withSettings(cmd *cobra.Command, settings **pb.DriveSettings) *cobra.Comman
 	return cmd
 }
 
+// printChange confirms a command, with the amount that it reserved if its settings start a prepaid term.
+func printChange(verb string, asked **pb.DriveSettings) func(io.Writer, proto.Message) {
+	return func(w io.Writer, answer proto.Message) {
+		d := answer.(*pb.DriveResponse).Drive
+		line := verb + " drive " + d.GetPath()
+		if term := prepaid.Describe(d); term != "" && (*asked).GetPaidUntilUnixNanos() != 0 {
+			line += " and " + term
+		}
+		fmt.Fprintln(w, line)
+	}
+}
+
 func createCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.CreateDriveRequest{}
 	return withSettings(cli.Verb{
-		Method: pb.Drive_Create_FullMethodName, Use: "create PATH", Short: "Create a drive", Says: "Created drive {path}",
+		Method: pb.Drive_Create_FullMethodName, Use: "create PATH", Short: "Create a drive", Print: printChange("Created", &req.Settings),
 		Everyday: true,
 		Long: `Creates the drive /drive/PROJECT/NAME. The members of the project can read, write and share its
 files; its managers also administer it and create public links.
@@ -204,14 +220,20 @@ A drive at the top of another drive inherits its access rules, which you can the
 folder has that name, it becomes the new drive.`,
 		Example: "  acquired drive create /drive/physics/run7",
 		Flags:   map[string]string{"tier": "the storage tier of new files (default: the cluster's first tier)"},
-		Hint:    cli.HintList("a drive is /drive/PROJECT/NAME; see acquired project list"),
+		Hint: func(err error) error {
+			hint := "a drive is /drive/PROJECT/NAME; see acquired project list"
+			if req.Settings.GetPaidUntilUnixNanos() != 0 {
+				hint = "a tier without a price is free, and needs no --paid-until; " + hint
+			}
+			return cli.HintList(hint)(err)
+		},
 	}.With(g, req), &req.Settings)
 }
 
 func changeCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.ChangeDriveRequest{}
 	return withPrune(g, withSettings(cli.Verb{
-		Method: pb.Drive_Change_FullMethodName, Use: "change PATH", Short: "Change the settings of a drive", Says: "Changed drive {path}",
+		Method: pb.Drive_Change_FullMethodName, Use: "change PATH", Short: "Change the settings of a drive", Print: printChange("Changed", &req.Settings),
 		Example: "  acquired drive change /drive/physics/run7 --versions 20 --trash-days 90",
 		Flags:   map[string]string{"tier": "the storage tier of new files; drive tier moves the existing ones"},
 	}.With(g, req), &req.Settings))

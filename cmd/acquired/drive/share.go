@@ -2,6 +2,7 @@ package drive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
+	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/textfile"
@@ -27,6 +29,7 @@ func shareCommands(g *cli.Globals) []*cobra.Command {
 		{
 			Method: pb.Drive_Shares_FullMethodName, Use: "shares [PATH]", Short: "List the shares and links of a drive, or what is shared with you",
 			Flags: map[string]string{"inactive=only_inactive": "list only those that do not work now"}, Print: printShares,
+			Hint: cli.HintList("give the path of a whole drive, not of a file or folder; see acquired drive list"),
 		},
 		{
 			Method: pb.Drive_AdoptShare_FullMethodName, Use: "adopt ID", Short: "Keep a share or link working under your own permissions", Says: "You now back share {id}",
@@ -76,15 +79,69 @@ func permissionFlags(cmd *cobra.Command, req *pb.CreateShareRequest) *cobra.Comm
 
 func shareCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.CreateShareRequest{}
-	return permissionFlags(cli.Verb{
-		Method: pb.Drive_Share_FullMethodName, Use: "share PATH --with WHO", Short: "Share a file or folder with users or groups",
+	var id cli.RequestFlag
+	cmd := cli.Verb{
+		Use: "share PATH --with WHO", Short: "Share a file or folder with users, projects or groups",
 		Everyday: true,
-		Example:  "  acquired drive share /drive/physics/run7/a.csv --with /user/bo --expires +30d",
+		Long: `A name without a path is a user or, if no user has it, a project. A project stands for its present and
+future members. Sharing with a project that you cannot see requires Admin on the drive.`,
+		Example: `  acquired drive share /drive/physics/run7/a.csv --with /user/bo --expires +30d
+  acquired drive share /drive/physics/run7 --with /project/chemistry`,
 		Flags: map[string]string{
-			"with": "a principal, a directory of principals, or a role; can be repeated", "version": versionHelp, "expires": expiresHelp,
+			"with": "a principal, a project, a directory of principals, or a role; can be repeated", "version": versionHelp, "expires": expiresHelp,
 		},
-		Says: "Shared {path} with {with} as share:{id}[ until {expires}]",
-	}.With(g, req), req)
+	}.Fill(req.ProtoReflect(), func(cmd *cobra.Command) error {
+		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+			notUsers, err := resolveRecipients(ctx, c, req.With)
+			if err != nil {
+				return nil, err
+			}
+			share, err := c.Drive.Share(client.WithRequestID(ctx, id.Resolve()), req)
+			if err != nil {
+				return nil, id.Explain(explainRecipient(err, notUsers))
+			}
+			const says = "Shared {path} with {with} as share:{id}[ until {expires}]"
+			return cli.Say(answer(share), "%s", cli.Expand(says, share.ProtoReflect(), req.ProtoReflect())), nil
+		})
+	})
+	id.Register(cmd.Flags())
+	return permissionFlags(cmd, req)
+}
+
+// notUser is a name that was taken for a project, with the error of the search for a user.
+type notUser struct {
+	project string
+	refusal error
+}
+
+// resolveRecipients replaces names with paths. Only the share itself can tell whether a hidden project exists.
+func resolveRecipients(ctx context.Context, c *client.Client, names []string) (notUsers []notUser, err error) {
+	for i, name := range names {
+		if names[i], err = cli.FindPerson(ctx, c, name); err == nil {
+			continue
+		}
+		project, invalid := path.Parse("/project/" + name)
+		if invalid != nil || !errors.Is(err, fault.NotFound) {
+			return nil, err
+		}
+		names[i] = string(project)
+		notUsers = append(notUsers, notUser{names[i], err})
+	}
+	return notUsers, nil
+}
+
+// explainRecipient reports a name that fails as a project too as an unknown user, which is the likelier mistake.
+func explainRecipient(err error, notUsers []notUser) error {
+	refusal, ok := errors.AsType[*fault.Fault](err)
+	if !ok {
+		return err
+	}
+	for _, name := range notUsers {
+		if refusal.Details["path"] == name.project || refusal.Details["operation"] == "Admin" {
+			return cli.WithHint(name.refusal, "if you mean a project: %v", err)
+		}
+	}
+	return err
 }
 
 // link prints as its URL alone, so that scripts can capture it.
@@ -106,9 +163,10 @@ func linkCommand(g *cli.Globals) *cobra.Command {
 	cmd := cli.Verb{
 		Use: "link PATH", Short: "Create a public link to a file or folder, and print its URL",
 		Everyday: true,
-		Long:     "Anybody who has the URL can use the link, without an account. It requires Publish on the drive.",
-		Example:  "  acquired drive link /drive/physics/run7/plot.png --expires +30d",
-		Flags:    map[string]string{"version": versionHelp, "expires": expiresHelp},
+		Long: "Anybody who has the URL can use the link, without an account. It requires Publish on the drive.\n" +
+			`If you ask for it with "request make", "request show" prints the URL once it is approved.`,
+		Example: "  acquired drive link /drive/physics/run7/plot.png --expires +30d",
+		Flags:   map[string]string{"version": versionHelp, "expires": expiresHelp},
 	}.Fill(req.ProtoReflect(), func(cmd *cobra.Command) error {
 		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 			share, err := c.Drive.Share(client.WithRequestID(ctx, id.Resolve()), req)
@@ -137,7 +195,13 @@ func urlCommand(g *cli.Globals) *cobra.Command {
 	return &cobra.Command{
 		Use: "url ID", Short: "Print the URL of a link again", Args: cli.Arguments(1, 1, "ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) { return urlOf(ctx, c, args[0]) })
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				l, err := urlOf(ctx, c, args[0])
+				if errors.Is(err, fault.Invalid) {
+					err = cli.WithHint(err, "to list the ids of links: acquired drive shares DRIVE")
+				}
+				return l, err
+			})
 		},
 	}
 }

@@ -23,7 +23,7 @@ import (
 
 // Command is "request".
 func Command(g *cli.Globals) *cobra.Command {
-	commands := append(cli.Commands(g, verbs), approveCommand(g))
+	commands := append(cli.Commands(g, verbs), withResult(g, show, &pb.DescribeRequestRequest{}), approveCommand(g))
 	for _, cmd := range commands {
 		explainReadOnly(g, cmd)
 	}
@@ -34,7 +34,7 @@ func Command(g *cli.Globals) *cobra.Command {
 
 func approveCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.ApproveRequestRequest{}
-	cmd := endflag.Add(approve.With(g, req), &req.EndUnixNanos)
+	cmd := endflag.Add(withResult(g, approve, req), &req.EndUnixNanos)
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if typed := cmd.Flags().Lookup("amount").Value.String(); strings.Trim(typed, "0123456789.") != "" {
@@ -104,6 +104,23 @@ You cannot approve a request if you, or anyone who vouched for you, took part in
 	Flags:   map[string]string{"amount": "approve this amount instead of the one that was asked for"},
 }
 
+var show = cli.Verb{
+	Method:   pb.Request_Describe_FullMethodName,
+	Use:      "show ID",
+	Short:    "Show a request and everything that it would change",
+	Everyday: true,
+	Example:  "  acquired request show 12",
+	Print:    printRequest,
+	Warning: func(ctx context.Context, c *client.Client, _, answer proto.Message) string {
+		r := answer.(*pb.AskedCommand)
+		if r.ClosedUnixNanos == 0 { // its state says that it is suspended
+			return ""
+		}
+		return person.DisabledAmong(ctx, c.People, r.Asker, r.Decider)
+	},
+	WholeSeconds: true,
+}
+
 var policyVerbs = []cli.Verb{{
 	Method:  pb.Request_Policy_FullMethodName,
 	Use:     "show",
@@ -137,21 +154,6 @@ var verbs = []cli.Verb{{
 		"project": "list only the requests about this project",
 	},
 	Print:        printRequests,
-	WholeSeconds: true,
-}, {
-	Method:   pb.Request_Describe_FullMethodName,
-	Use:      "show ID",
-	Short:    "Show a request and everything that it would change",
-	Everyday: true,
-	Example:  "  acquired request show 12",
-	Print:    printRequest,
-	Warning: func(ctx context.Context, c *client.Client, _, answer proto.Message) string {
-		r := answer.(*pb.AskedCommand)
-		if r.ClosedUnixNanos == 0 { // its state says that it is suspended
-			return ""
-		}
-		return person.DisabledAmong(ctx, c.People, r.Asker, r.Decider)
-	},
 	WholeSeconds: true,
 }, {
 	Method:  pb.Request_Comment_FullMethodName,

@@ -519,7 +519,12 @@ type DriveInfo struct {
 	// Set while unpaid bills make the drive read-only.
 	ReadOnly bool `protobuf:"varint,12,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
 	// The drive is read-only because its project is archived.
-	Archived      bool `protobuf:"varint,40,opt,name=archived,proto3" json:"archived,omitempty"`
+	Archived bool `protobuf:"varint,40,opt,name=archived,proto3" json:"archived,omitempty"`
+	// The price of the whole prepaid term, and the part of it that is still reserved.
+	PrepaidAmount  string `protobuf:"bytes,41,opt,name=prepaid_amount,json=prepaidAmount,proto3" json:"prepaid_amount,omitempty"`
+	ReservedAmount string `protobuf:"bytes,42,opt,name=reserved_amount,json=reservedAmount,proto3" json:"reserved_amount,omitempty"`
+	// The asset of both amounts.
+	Asset         string `protobuf:"bytes,43,opt,name=asset,proto3" json:"asset,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -643,6 +648,27 @@ func (x *DriveInfo) GetArchived() bool {
 		return x.Archived
 	}
 	return false
+}
+
+func (x *DriveInfo) GetPrepaidAmount() string {
+	if x != nil {
+		return x.PrepaidAmount
+	}
+	return ""
+}
+
+func (x *DriveInfo) GetReservedAmount() string {
+	if x != nil {
+		return x.ReservedAmount
+	}
+	return ""
+}
+
+func (x *DriveInfo) GetAsset() string {
+	if x != nil {
+		return x.Asset
+	}
+	return ""
 }
 
 type DriveClaim struct {
@@ -4050,7 +4076,8 @@ type CreateShareRequest struct {
 	Version string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	// Read, Write or both. Empty is Read.
 	Permissions []string `protobuf:"bytes,3,rep,name=permissions,proto3" json:"permissions,omitempty"`
-	// 1 to 64 principals, directories of principals, or roles. Empty for a link.
+	// 1 to 64 principals, directories of principals, roles or projects. Empty for a link. A project stands
+	// for its members, and requires View on it or Admin on the drive.
 	With []string `protobuf:"bytes,4,rep,name=with,proto3" json:"with,omitempty"`
 	// Admits everybody who has the URL.
 	Link bool `protobuf:"varint,5,opt,name=link,proto3" json:"link,omitempty"`
@@ -4661,7 +4688,7 @@ const file_acquired_v1_drive_proto_rawDesc = "" +
 	"\x05purge\x18\x02 \x01(\bR\x05purge\"S\n" +
 	"\rDriveResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12,\n" +
-	"\x05drive\x18\x02 \x01(\v2\x16.acquired.v1.DriveInfoR\x05drive\"\xad\x03\n" +
+	"\x05drive\x18\x02 \x01(\v2\x16.acquired.v1.DriveInfoR\x05drive\"\xa5\x04\n" +
 	"\tDriveInfo\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
 	"\aproject\x18\x02 \x01(\tR\aproject\x12\x12\n" +
@@ -4678,7 +4705,10 @@ const file_acquired_v1_drive_proto_rawDesc = "" +
 	" \x01(\x04R\vuploadBytes\x12/\n" +
 	"\x06claims\x18\v \x03(\v2\x17.acquired.v1.DriveClaimR\x06claims\x12\x1b\n" +
 	"\tread_only\x18\f \x01(\bR\breadOnly\x12 \n" +
-	"\barchived\x18( \x01(\bB\x04\x80\xa6&\x01R\barchived\"@\n" +
+	"\barchived\x18( \x01(\bB\x04\x80\xa6&\x01R\barchived\x12+\n" +
+	"\x0eprepaid_amount\x18) \x01(\tB\x04\x80\xa6&\x01R\rprepaidAmount\x12-\n" +
+	"\x0freserved_amount\x18* \x01(\tB\x04\x80\xa6&\x01R\x0ereservedAmount\x12\x1a\n" +
+	"\x05asset\x18+ \x01(\tB\x04\x80\xa6&\x01R\x05asset\"@\n" +
 	"\n" +
 	"DriveClaim\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x16\n" +

@@ -136,7 +136,8 @@ type DriveClient interface {
 	EndShare(ctx context.Context, in *EndShareRequest, opts ...grpc.CallOption) (*DriveWriteResponse, error)
 	// Lists shares.
 	Shares(ctx context.Context, in *DriveSharesRequest, opts ...grpc.CallOption) (*DriveSharesResponse, error)
-	// Returns the URL of a link. Requires the same as creating it.
+	// Returns the URL of a link. Requires the same as creating it. A caller whose request for the link
+	// was approved does not need Publish.
 	Link(ctx context.Context, in *DriveLinkRequest, opts ...grpc.CallOption) (*DriveLinkResponse, error)
 }
 
@@ -542,7 +543,8 @@ type DriveServer interface {
 	EndShare(context.Context, *EndShareRequest) (*DriveWriteResponse, error)
 	// Lists shares.
 	Shares(context.Context, *DriveSharesRequest) (*DriveSharesResponse, error)
-	// Returns the URL of a link. Requires the same as creating it.
+	// Returns the URL of a link. Requires the same as creating it. A caller whose request for the link
+	// was approved does not need Publish.
 	Link(context.Context, *DriveLinkRequest) (*DriveLinkResponse, error)
 	mustEmbedUnimplementedDriveServer()
 }

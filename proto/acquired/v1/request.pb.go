@@ -684,7 +684,10 @@ type AskedCommand struct {
 	// When the request was decided or withdrawn, or expired.
 	ClosedUnixNanos int64 `protobuf:"varint,30,opt,name=closed_unix_nanos,json=closedUnixNanos,proto3" json:"closed_unix_nanos,omitempty"`
 	// Set in a list for an open request of a project that the caller leads, if the caller cannot decide it.
-	ReadOnly      bool `protobuf:"varint,31,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	ReadOnly bool `protobuf:"varint,31,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	// The ids that the approved command returned, such as that of a new link, job, claim or allocation.
+	// At most 1000 are kept.
+	ResultIds     []string `protobuf:"bytes,35,rep,name=result_ids,json=resultIds,proto3" json:"result_ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -906,6 +909,13 @@ func (x *AskedCommand) GetReadOnly() bool {
 		return x.ReadOnly
 	}
 	return false
+}
+
+func (x *AskedCommand) GetResultIds() []string {
+	if x != nil {
+		return x.ResultIds
+	}
+	return nil
 }
 
 // RequestedChange is one value, in words, before and after approval.
@@ -1470,7 +1480,7 @@ const file_acquired_v1_request_proto_rawDesc = "" +
 	"\aproject\x18\x05 \x01(\tR\aproject\"a\n" +
 	"\x10RequestsResponse\x125\n" +
 	"\brequests\x18\x01 \x03(\v2\x19.acquired.v1.AskedCommandR\brequests\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xef\a\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x94\b\n" +
 	"\fAskedCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x14\n" +
@@ -1500,7 +1510,9 @@ const file_acquired_v1_request_proto_rawDesc = "" +
 	"\bcomments\x18\x18 \x03(\v2\x1b.acquired.v1.RequestCommentB\x04\x80\xa6&\x01R\bcomments\x12)\n" +
 	"\rawaits_answer\x18\x19 \x01(\bB\x04\x80\xa6&\x01R\fawaitsAnswer\x120\n" +
 	"\x11closed_unix_nanos\x18\x1e \x01(\x03B\x04\x80\xa6&\x01R\x0fclosedUnixNanos\x12!\n" +
-	"\tread_only\x18\x1f \x01(\bB\x04\x80\xa6&\x01R\breadOnly\"S\n" +
+	"\tread_only\x18\x1f \x01(\bB\x04\x80\xa6&\x01R\breadOnly\x12#\n" +
+	"\n" +
+	"result_ids\x18# \x03(\tB\x04\x80\xa6&\x01R\tresultIds\"S\n" +
 	"\x0fRequestedChange\x12\x12\n" +
 	"\x04what\x18\x01 \x01(\tR\x04what\x12\x16\n" +
 	"\x06before\x18\x02 \x01(\tR\x06before\x12\x14\n" +

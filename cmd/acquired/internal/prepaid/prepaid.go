@@ -1,0 +1,27 @@
+// Package prepaid describes the prepaid term of a drive, for the verbs that can start one.
+package prepaid
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/textfile"
+)
+
+// Describe returns a phrase such as "reserved 9.00 USD from /account/grant for 2.0 TiB until ...", or "" for a
+// drive without a term.
+func Describe(d *pb.DriveInfo) string {
+	s := d.GetSettings()
+	if s.GetPaidUntilUnixNanos() == 0 {
+		return ""
+	}
+	amount := "the price" // clusters below format 6 do not return it
+	if d.Asset != "" {
+		amount = d.ReservedAmount + " " + d.Asset
+	}
+	payer := cmp.Or(s.Payer, "the funds of "+d.Project)
+	until := time.Unix(0, s.PaidUntilUnixNanos).UTC().Format(time.RFC3339)
+	return fmt.Sprintf("reserved %s from %s for %s until %s", amount, payer, textfile.FormatSize(s.GetSizeBytes()), until)
+}
