@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,7 +14,6 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
-	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/textfile"
@@ -84,7 +84,7 @@ func shareCommand(g *cli.Globals) *cobra.Command {
 		Use: "share PATH --with WHO", Short: "Share a file or folder with users, projects or groups",
 		Everyday: true,
 		Long: `A name without a path is a user or, if no user has it, a project. A project stands for its present and
-future members. Sharing with a project that you cannot see requires Admin on the drive.`,
+future members. Sharing with a project that you cannot see requires its path, and Admin on the drive.`,
 		Example: `  acquired drive share /drive/physics/run7/a.csv --with /user/bo --expires +30d
   acquired drive share /drive/physics/run7 --with /project/chemistry`,
 		Flags: map[string]string{
@@ -92,13 +92,12 @@ future members. Sharing with a project that you cannot see requires Admin on the
 		},
 	}.Fill(req.ProtoReflect(), func(cmd *cobra.Command) error {
 		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-			notUsers, err := resolveRecipients(ctx, c, req.With)
-			if err != nil {
+			if err := resolveRecipients(ctx, c, req.With); err != nil {
 				return nil, err
 			}
 			share, err := c.Drive.Share(client.WithRequestID(ctx, id.Resolve()), req)
 			if err != nil {
-				return nil, id.Explain(explainRecipient(err, notUsers))
+				return nil, id.Explain(hintProjectShare(err, req.With))
 			}
 			const says = "Shared {path} with {with} as share:{id}[ until {expires}]"
 			return cli.Say(answer(share), "%s", cli.Expand(says, share.ProtoReflect(), req.ProtoReflect())), nil
@@ -108,38 +107,29 @@ future members. Sharing with a project that you cannot see requires Admin on the
 	return permissionFlags(cmd, req)
 }
 
-// notUser is a name that was taken for a project, with the error of the search for a user.
-type notUser struct {
-	project string
-	refusal error
-}
-
-// resolveRecipients replaces names with paths. Only the share itself can tell whether a hidden project exists.
-func resolveRecipients(ctx context.Context, c *client.Client, names []string) (notUsers []notUser, err error) {
+// resolveRecipients replaces names with paths. A hidden project requires its path, because the name may have been
+// meant for a user who is hidden or removed.
+func resolveRecipients(ctx context.Context, c *client.Client, names []string) (err error) {
 	for i, name := range names {
 		if names[i], err = cli.FindPerson(ctx, c, name); err == nil {
 			continue
 		}
-		project, invalid := path.Parse("/project/" + name)
-		if invalid != nil || !errors.Is(err, fault.NotFound) {
-			return nil, err
+		if !errors.Is(err, fault.NotFound) {
+			return err
 		}
-		names[i] = string(project)
-		notUsers = append(notUsers, notUser{names[i], err})
+		names[i] = "/project/" + name
+		if _, unseen := c.Project.Describe(ctx, &pb.DescribeProjectRequest{Path: names[i]}); unseen != nil {
+			return cli.WithHint(err, "if you mean a project, use --with %s", names[i])
+		}
 	}
-	return notUsers, nil
+	return nil
 }
 
-// explainRecipient reports a name that fails as a project too as an unknown user, which is the likelier mistake.
-func explainRecipient(err error, notUsers []notUser) error {
-	refusal, ok := errors.AsType[*fault.Fault](err)
-	if !ok {
-		return err
-	}
-	for _, name := range notUsers {
-		if refusal.Details["path"] == name.project || refusal.Details["operation"] == "Admin" {
-			return cli.WithHint(name.refusal, "if you mean a project: %v", err)
-		}
+// hintProjectShare explains why an older cluster refuses a project as a recipient.
+func hintProjectShare(err error, recipients []string) error {
+	hasProject := slices.ContainsFunc(recipients, func(path string) bool { return strings.HasPrefix(path, "/project/") })
+	if hasProject && errors.Is(err, fault.Invalid) {
+		return cli.WithHint(err, "if the cluster is below format 6, it must be upgraded before you can share with a project")
 	}
 	return err
 }
