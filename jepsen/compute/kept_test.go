@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,12 +33,12 @@ func TestNoSuccessWithoutResults(t *testing.T) {
 	}
 	scratch := t.TempDir()
 	worker := startWorker(scratch)
-	for n := range 10 * *resultJobs {
+	for n := range 15 * *resultJobs {
 		s.checkDrawnJob(random, n)
 	}
 	for _, losesDisk := range []bool{false, true} {
 		var jobs []*interruptedJob
-		for n := range 16 {
+		for n := range 20 {
 			jobs = append(jobs, s.startInterrupted(random, fmt.Sprint("i", n, "-", losesDisk)))
 		}
 		worker.signal(syscall.SIGKILL)
@@ -48,107 +49,174 @@ func TestNoSuccessWithoutResults(t *testing.T) {
 		for _, j := range jobs {
 			s.continueInterrupted(j, losesDisk)
 		}
+		for _, j := range jobs {
+			s.checkContinued(j)
+		}
 	}
 }
 
-// writes each leave the text %s in one file. Several have the same name inside and outside out.
-var writes = []string{
-	"echo %s >result", "echo %s >out/result", "echo %s >out/log", "echo %s >.hidden", "mkdir log; echo %s >log/part",
-	"echo %s >>data/changed", "sed -i s/old/%s/ data/edited", "echo %s >data/index", "echo %s >copied; cp copied out",
-	"echo %s >target; ln -s ../target out/link", "mkdir locked; echo %s >locked/file; chmod 500 locked",
+// fileKind decides whether a file that a job leaves is stored.
+type fileKind int
+
+const (
+	inOut fileKind = iota
+	newFile
+	neverStored
+)
+
+// writes each leave the text %s in one file. The job's log must name those outside out.
+var writes = []struct {
+	kind          fileKind
+	command, name string
+}{
+	{inOut, "echo %s >out/result", ""},
+	{inOut, "echo %s >copied; cp copied out/copy", ""},
+	{inOut, "echo %s >target; ln -s ../target out/link", ""},
+	{newFile, "echo %s >result", "result"},
+	{newFile, "echo %s >.hidden", ".hidden"},
+	{newFile, "echo %s >data/index", "data/"},
+	{newFile, "mkdir locked; echo %s >locked/file; chmod 500 locked", "locked/"},
+	{neverStored, "echo %s >>data/changed", "data/"},
+	{neverStored, "sed -i s/old/%s/ data/edited", "data/"},
+	{neverStored, "mkdir -p clone/.git; echo %s >clone/.git/config", "clone/"},
+	{neverStored, "mkdir -p env/lib; touch env/pyvenv.cfg; echo %s >env/lib/module", "env/"},
 }
 
-// checkDrawnJob requires each text exactly once in the output folder, and no input that was only read or renamed.
-func (s *site) checkDrawnJob(random *rand.Rand, number int) {
+// drawJob returns a job and the beginning of its script.
+func (s *site) drawJob(random *rand.Rand, number int) (spec *pb.JobSpec, script string) {
 	path := s.createDrive(fmt.Sprint("k", number), map[string]string{"data/changed": "old\n", "data/edited": "old\n", "data/read": "untouched\n"})
-	spec := &pb.JobSpec{Inputs: []string{path + "/data"}, Output: path + "/out"}
-	script := "mkdir -p out; mv data/read renamed\n"
+	spec = &pb.JobSpec{Inputs: []string{path + "/data"}, Output: path + "/out"}
+	script = "mkdir -p out/empty; mv data/read renamed\n" + []string{"", "echo started\n"}[random.IntN(2)]
 	if random.IntN(4) == 0 {
 		spec.Output = ""
-	} else if random.IntN(4) == 0 {
-		spec.Directory, script = s.t.TempDir(), "cd $ACQUIRED_SCRATCH; "+script
 	}
-	want := map[string]int{"untouched": 0}
-	for _, i := range random.Perm(len(writes))[:1+random.IntN(6)] {
-		text := fmt.Sprintf("text%02d", i)
-		want[text] = 1
-		script += fmt.Sprintf(writes[i], text) + "\n"
+	if random.IntN(4) == 0 {
+		spec.Directory = s.t.TempDir()
+		script = []string{"", "echo 1 >kept; "}[random.IntN(2)] + "cd $ACQUIRED_SCRATCH; " + script
+	}
+	spec.Array = []string{"", "7"}[random.IntN(2)]
+	return spec, script
+}
+
+// checkDrawnJob requires each result exactly once in the output folder, and nothing else.
+func (s *site) checkDrawnJob(random *rand.Rand, number int) {
+	spec, script := s.drawJob(random, number)
+	drawn := random.Perm(len(writes))[:1+random.IntN(3)]
+	has := make(map[fileKind]bool)
+	for _, i := range drawn {
+		has[writes[i].kind] = true
+		script += fmt.Sprintf(writes[i].command, fmt.Sprintf("text%02d", i)) + "\n"
 	}
 	if header := []string{"", "#!/bin/sh -e\n", "#!/bin/sh -e\n#SBATCH --time=5\n"}[random.IntN(3)]; header != "" {
 		spec.Script = []byte(header + script)
 	}
-	spec.Array = []string{"", "7"}[random.IntN(2)]
 	j := s.awaitEnd(s.submit(spec, script))
-	if (j.Outcome == "succeeded") != (spec.Output != "") {
-		s.t.Errorf("job %s %s with the output folder %q: %s", j.Id, j.Outcome, spec.Output, j.Tail)
+	if spec.Array != "" {
+		j = s.show(j.Id + ":7")
 	}
-	if spec.Output == "" {
-		return
+	succeeds, stored, copies := !has[inOut], "", make(map[fileKind]int)
+	if spec.Output != "" {
+		stored = strings.Join(slices.Collect(maps.Values(s.read(spec.Output))), "")
+		if has[inOut] {
+			copies[inOut] = 1
+		} else if has[newFile] && spec.Directory == "" {
+			copies[newFile] = 1
+		}
+		succeeds = len(copies) > 0 || exists(filepath.Join(spec.Directory, "kept"))
 	}
-	stored := strings.Join(slices.Collect(maps.Values(s.read(spec.Output))), "")
-	for text, count := range want {
-		if got := strings.Count(stored, text); got != count {
-			s.t.Errorf("job %s stored %s %d times, want %d:\n%s%s", j.Id, text, got, count, script, j.Tail)
+	if (j.Outcome == "succeeded") != succeeds || strings.Contains(stored, "untouched") {
+		s.t.Errorf("job %s %s and stored %q in %q:\n%s%s", j.Id, j.Outcome, stored, spec.Output, script, j.Tail)
+	}
+	for _, i := range drawn {
+		got, want := strings.Count(stored, fmt.Sprintf("text%02d", i)), copies[writes[i].kind]
+		if got != want || !strings.Contains(j.Tail, writes[i].name) {
+			s.t.Errorf("job %s stored text%02d %d times, want %d and a note:\n%s%s", j.Id, i, got, want, script, j.Tail)
 		}
 	}
 }
 
 // interruptedJob waits between its two steps until its worker is killed.
 type interruptedJob struct {
-	id, script, hold, drive string
-	spec                    *pb.JobSpec
-	hasOut, hasCheckpoint   bool
+	id, drive                                         string
+	spec                                              *pb.JobSpec
+	hasOut, isSideBySide, hasCheckpoint, hasOtherFile bool
 	// next is how its user continues it.
 	next string
 }
 
 func (s *site) startInterrupted(random *rand.Rand, name string) *interruptedJob {
+	place := random.IntN(3)
 	j := &interruptedJob{
-		drive: s.createDrive(name, map[string]string{"other/file": ""}), hold: filepath.Join(s.t.TempDir(), "hold"),
-		hasOut: random.IntN(2) == 0, hasCheckpoint: random.IntN(4) > 0,
+		drive:  s.createDrive(name, map[string]string{"other/file": ""}),
+		hasOut: place == 0, isSideBySide: place == 1, hasCheckpoint: random.IntN(3) > 0, hasOtherFile: random.IntN(3) == 0,
 		next: []string{"retry", "submit", "edit", "other folder"}[random.IntN(4)],
 	}
-	j.spec = &pb.JobSpec{Directory: s.t.TempDir(), Output: j.drive + "/out", FailWhenLost: true}
+	j.spec = &pb.JobSpec{
+		Directory: s.t.TempDir(), Output: j.drive + "/out", FailWhenLost: true,
+		Environment: []*pb.Metadatum{{Key: "ACQUIRED_STDOUT", Value: "logs/job.txt"}},
+	}
+	script, hold := "results=out\n", filepath.Join(s.t.TempDir(), "hold")
+	if j.isSideBySide { // with another script or folder, it would be another job of a sweep
+		script, j.next = "results=$ACQUIRED_SCRATCH/out\n", []string{"retry", "submit"}[random.IntN(2)]
+	}
 	if j.hasOut {
 		s.must(os.Mkdir(filepath.Join(j.spec.Directory, "out"), 0o700))
 	}
-	j.script = "test -e done || echo 1 >out/first\n"
+	script += "mkdir -p __pycache__; test -e done || echo 1 >$results/first\n"
 	if j.hasCheckpoint {
-		j.script += "touch done\n"
+		script += "touch done\n"
 	}
-	j.script += fmt.Sprintf("test -e %s || { touch %[1]s; sleep 600; }; echo 2 >out/second\n", j.hold)
-	j.id = s.submit(j.spec, j.script)
-	eventually(s.t, "the first step is done", func() bool { return exists(j.hold) })
+	if j.hasOtherFile {
+		script += "touch unrelated\n"
+	}
+	script += fmt.Sprintf("test -e %s || { echo half >$results/stale; touch %[1]s; sleep 600; }; echo 2 >$results/second\n", hold)
+	j.spec.Script = []byte(script)
+	j.id = s.submit(j.spec, "")
+	eventually(s.t, "the first step is done", func() bool { return exists(hold) })
 	return j
 }
 
-// continueInterrupted accepts a failure only if the first result no longer exists, and then follows its advice.
+// continueInterrupted lets the job wait only if it cannot have the first result, and then follows its advice.
 func (s *site) continueInterrupted(j *interruptedJob, lostDisk bool) {
 	s.wantEnd(j.id, "failed", "")
 	for _, name := range []string{"out", ".acquired-out"} { // a new job asks for this if their worker is gone
 		_ = syscall.Unlink(filepath.Join(j.spec.Directory, name))
 	}
-	retry := func() {
-		_, err := s.api.Job.Retry(s.t.Context(), &pb.RetryJobsRequest{Ids: []string{j.id}})
-		s.must(err)
-	}
 	switch j.next {
-	case "retry":
-		retry()
 	case "edit":
-		j.id = s.submit(j.spec, j.script+"true")
+		j.spec.Script = append(j.spec.Script, "true"...)
 	case "other folder":
 		j.spec.Output = j.drive + "/other"
-		fallthrough
-	default:
-		j.id = s.submit(j.spec, j.script)
 	}
-	if s.awaitEnd(j.id).Outcome == "failed" && lostDisk && j.hasCheckpoint && !j.hasOut {
-		s.must(os.Remove(filepath.Join(j.spec.Directory, "done")))
-		retry()
+	if j.next == "retry" {
+		_, err := s.api.Job.Retry(s.t.Context(), &pb.RetryJobsRequest{Ids: []string{j.id}})
+		s.must(err)
+	} else {
+		j.id = s.submit(j.spec, "")
 	}
-	s.wantEnd(j.id, "succeeded", "")
-	if stored := s.read(j.spec.Output); stored["first"] != "1\n" || stored["second"] != "2\n" {
-		s.t.Errorf("job %s (%s, own out: %t, disk lost: %t) succeeded with only %q", j.id, j.next, j.hasOut, lostDisk, stored)
+	var mark string
+	eventually(s.t, "job "+j.id+" ends or waits", func() bool {
+		shown := s.show(j.id)
+		mark = regexp.MustCompile(`\.acquired-unstored-\w+`).FindString(shown.WaitsFor)
+		return shown.State == "ended" || mark != ""
+	})
+	if mark == "" {
+		return
+	}
+	lacksResults := lostDisk && !j.hasOut || j.next == "other folder"
+	mayResume := j.hasCheckpoint || j.hasOtherFile || j.hasOut || j.isSideBySide && j.next == "submit"
+	if !lacksResults || !mayResume {
+		s.t.Errorf("%+v waits without need; disk lost: %t", j, lostDisk)
+	}
+	s.must(os.RemoveAll(filepath.Join(j.spec.Directory, "done")))
+	s.must(os.Remove(filepath.Join(j.spec.Directory, mark)))
+}
+
+func (s *site) checkContinued(j *interruptedJob) {
+	ended := s.awaitEnd(j.id)
+	stored := s.read(j.spec.Output)
+	isComplete := stored["first"] == "1\n" && stored["second"] == "2\n"
+	if ended.Outcome != "succeeded" || !isComplete || j.next == "other folder" && stored["stale"] != "" {
+		s.t.Errorf("%+v %s with %q: %s", j, ended.Outcome, stored, ended.Tail)
 	}
 }

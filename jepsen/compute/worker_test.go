@@ -155,6 +155,17 @@ func testChdir(s *site) {
 		s.t.Errorf("the folder has %q, want the first result", stored)
 	}
 
+	// Results that were discarded while storing are missing too.
+	small := s.createDrive("discarded", nil)
+	s.Run("drive", "change", small, "--size", "100B")
+	discarded := &pb.JobSpec{Directory: s.t.TempDir(), Output: small + "/out"}
+	for _, reason := range []string{"exceeds a size of 100", "are not stored yet"} {
+		id := s.submit(discarded, "test -e done || seq 1000 >out/large; touch done")
+		s.awaitWaiting(id, reason)
+		s.Run("job", "cancel", id)
+		s.awaitEnd(id)
+	}
+
 	// What is written through the link of an input is named, and a log that the job removed is not.
 	data := s.createDrive("linked", map[string]string{"data/reads": "x"}) + "/data"
 	indexer := s.submit(&pb.JobSpec{Directory: study, Inputs: []string{data}}, "touch data/index; rm slurm-*.out")
@@ -228,6 +239,13 @@ func testReruns(s *site) {
 	id := s.submit(locked, "echo 1 >target; ln -s ../target out/link; chmod 500 out")
 	s.wantEnd(id, "succeeded", "")
 	s.wantResults(id, locked.Output, map[string]string{"link": "1\n"})
+
+	// The worker leaves alone a directory that out links to.
+	elsewhere := publicDir(s.t)
+	s.awaitEnd(s.submit(locked, fmt.Sprintf("mkdir -m 775 %s/group; rmdir out; ln -s %[1]s/group out", elsewhere)))
+	if info, err := os.Stat(elsewhere + "/group"); err != nil || info.Mode().Perm() != 0o775 {
+		s.t.Errorf("the linked directory is %v (%v), want mode 775", info, err)
+	}
 }
 
 // testFullDirectory shows that a job needs no room in its shared directory, unless it names a file there.

@@ -95,6 +95,8 @@ func followLogs(ctx context.Context, c *client.Client, id string, out, notes io.
 	case run != j.Runs || end < j.OutputBytes:
 		fmt.Fprintln(notes, "[... the job ended before all output was sent; this is the end of it]")
 		printOutput(out, j.Output, j.Tail)
+	default:
+		printWorkerNotes(notes, j)
 	}
 	if err := statusOf(j); err != nil {
 		return err

@@ -66,7 +66,7 @@ var specVerb = cli.Verb{
 		"chdir=directory": "start in this directory of a shared file system, instead of a scratch directory",
 		"image":           "run in this Apptainer image: a file or folder in a drive, or a path on the worker",
 		"in=inputs":       "a file or folder in a drive to copy into the job's directory; {task} is the task's number; may be repeated",
-		"out=output":      "a folder in a drive for the files that the job writes, and its complete output",
+		"out=output":      "a folder in a drive for the job's files in out/ (if there are none, its new files) and its complete output",
 		"payer":           "the account that pays, instead of the payer of the project",
 		"start-after":     "the earliest start" + datehelp.Start, "start-by": "when the job expires if it has not started" + datehelp.End + " (default: +30d)",
 	},
@@ -135,6 +135,7 @@ func (f *specFlags) fill(cmd *cobra.Command) (err error) {
 	}
 	if isSnakemakeStep(f.spec.Script) && !cmd.Flags().Changed("fail-when-lost") {
 		f.spec.FailWhenLost = true // a second run would take its half-written file for the result
+		fmt.Fprintln(cmd.ErrOrStderr(), "Using --fail-when-lost for this step of Snakemake, so --tries defaults to 1")
 	}
 	f.spec.TimeLimitSeconds = uint64(f.time / time.Second) // with 0, the cluster chooses
 	f.spec.OfferSeconds = uint64((f.offer + time.Second - 1) / time.Second)
@@ -255,8 +256,15 @@ func submitCommand(g *cli.Globals) *cobra.Command {
 				return answer, nil
 			}
 			fmt.Fprint(cmd.ErrOrStderr(), answer.line())
-			if ended, err = waitFor(ctx, c, id, cmd.ErrOrStderr()); err != nil || idOnly {
+			if ended, err = waitFor(ctx, c, id, cmd.ErrOrStderr()); err != nil {
 				return answer, err
+			}
+			if ended.Tasks != nil {
+				printFirstTaskNotes(ctx, c, cmd.ErrOrStderr(), ended)
+			}
+			if idOnly {
+				printWorkerNotes(cmd.ErrOrStderr(), ended)
+				return answer, nil
 			}
 			return cli.Answer{Message: ended.ProtoReflect(), Print: printJob}, nil
 		})

@@ -25,13 +25,11 @@ type links struct {
 	Directory string
 	Names     []string
 	User      *syscall.Credential
-	// Output and Resume are as in sharedDirectory.
+	// Output, Resume and Mark are as in sharedDirectory.
 	Output string
 	Resume resumeDirectory
+	Mark   unstoredMark
 	Run    uint32
-	// Lineage is for the resume directory.
-	Lineage string
-	Mark    unstoredMark
 }
 
 // sharedDirectory is the directory of a job with --chdir.
@@ -45,8 +43,23 @@ type sharedDirectory struct {
 	resume resumeDirectory
 	record resumeRecord
 	mark   unstoredMark
-	lost   []lostRun
-	notes  []string
+	// hasStoredBefore is set if an earlier run of the job wrote to the output folder.
+	hasStoredBefore bool
+	notes           []string
+}
+
+func newSharedDirectory(t *work.Task, a account, claimsOutput bool) sharedDirectory {
+	s := sharedDirectory{user: a.user, hasStoredBefore: len(t.EarlierResults) > 0}
+	if t.Results == nil {
+		return s
+	}
+	key := workKey(t, claimsOutput)
+	s.output = filepath.Join(t.Directory, t.Results.Name)
+	s.mark = unstoredMark{Path: filepath.Join(t.Directory, unstoredPrefix+key), Run: fmt.Sprintf("%d-job-%s", t.Token, t.Id)}
+	if !a.isTemporary { // the next job with a temporary user id is somebody else's
+		s.resume = resumeDirectoryOf(t, a.user, key)
+	}
+	return s
 }
 
 // namesToLink returns the names that a job expects in its directory. Runs take turns on each name, so none
@@ -69,7 +82,7 @@ func namesToLink(t *work.Task) (names []string) {
 	})
 }
 
-// link creates the links of a job. It replaces nothing but those of the job's earlier runs.
+// link creates the links and the mark of a job. It replaces nothing but those of the job's earlier runs.
 func (w *workspace) link(t *work.Task, a account) (shared sharedDirectory, err error) {
 	if t.Directory == "" || t.Results == nil && len(t.Inputs) == 0 {
 		return shared, nil
@@ -79,16 +92,8 @@ func (w *workspace) link(t *work.Task, a account) (shared sharedDirectory, err e
 	if hasOutput {
 		names = slices.Insert(names, 0, outputClaim)
 	}
-	shared.user = a.user
-	if t.Results != nil {
-		shared.output = filepath.Join(t.Directory, t.Results.Name)
-		shared.mark = newMark(t, hasOutput, a.isTemporary)
-		if !a.isTemporary { // the next job with a temporary user id is somebody else's
-			shared.resume = resumeDirectoryOf(t)
-		}
-	}
-	record := links{Directory: t.Directory, Names: names, User: a.user, Output: shared.output, Resume: shared.resume, Run: t.Run}
-	record.Lineage, record.Mark = lineageOf(t).String(), shared.mark
+	shared = newSharedDirectory(t, a, hasOutput)
+	record := links{Directory: t.Directory, Names: names, User: a.user, Output: shared.output, Resume: shared.resume, Mark: shared.mark, Run: t.Run}
 	if err := saveJSON(w.links(), record); err != nil {
 		return shared, err
 	}
@@ -103,7 +108,10 @@ func (w *workspace) link(t *work.Task, a account) (shared sharedDirectory, err e
 				return err
 			}
 		}
-		return nil
+		if t.Results == nil {
+			return nil
+		}
+		return shared.takeMark(t)
 	})
 	failed, _ := errors.AsType[*os.LinkError](err)
 	switch {
@@ -142,9 +150,6 @@ func (w *workspace) unlink() error {
 		return err
 	}
 	return asUser(l.User, func() (err error) {
-		if exists(w.journal()) { // the run has finished
-			l.Mark.dropLineage()
-		}
 		for _, name := range slices.Backward(l.Names) {
 			at := filepath.Join(l.Directory, name)
 			if target, _ := os.Readlink(at); target != filepath.Join(w.scratch(), name) {

@@ -34,14 +34,19 @@ func (s *sharedDirectory) beginRun(t *work.Task) error {
 		return nil
 	}
 	var present fileSet
-	err := asUser(s.user, func() error {
+	err := asUser(s.user, func() (err error) {
 		present, _ = surveyOutput(s.output) // harvest reports it
-		names := namesIn(t.Directory)
-		isRecorded := s.beginRecord(t, names, present)
-		s.lost = s.findLostRuns(t, names)
-		if present == nil || !isRecorded {
-			_ = s.mark.create() // the job cannot create checkpoints there either
+		if s.isClaimed && s.resume != "" {
+			if s.record, err = s.resume.begin(t, s.user, present); err == nil {
+				if present != nil { // a real "out" outlasts the machine
+					s.mark.passTo(s.resume.name())
+				}
+				return nil
+			}
+			s.notes = append(s.notes, "cannot keep results from one run to the next: "+err.Error())
+			s.record = resumeRecord{}
 		}
+		s.record.beginRun(present)
 		return nil
 	})
 	hasEarlierResults := present != nil && s.record.IsComplete
@@ -52,24 +57,6 @@ func (s *sharedDirectory) beginRun(t *work.Task) error {
 			"unless this run replaced them")
 	}
 	return err
-}
-
-// beginRecord starts the run's record, and reports whether later runs will find it.
-func (s *sharedDirectory) beginRecord(t *work.Task, names []string, present fileSet) (isSaved bool) {
-	if s.isClaimed && s.resume != "" {
-		var err error
-		s.record, err = s.resume.begin(t, s.user, present)
-		if err == nil {
-			err = s.inherit(s.findPredecessors(t, names), present)
-		}
-		if err == nil {
-			return true
-		}
-		s.notes = append(s.notes, "cannot keep results from one run to the next: "+err.Error())
-		s.record = resumeRecord{}
-	}
-	s.record.beginRun(present)
-	return false
 }
 
 // harvest copies the results of all of the job's runs from the shared directory into the scratch directory.
@@ -85,7 +72,10 @@ func (s *sharedDirectory) harvest(w *workspace, t *work.Task, room uint64, befor
 	}
 	var rescued []rescuedRun
 	err = asUser(s.user, func() (err error) {
-		rescued, err = s.findRescued(t, results)
+		s.noteOtherJobs(t)
+		if s.resume.isOwnedBy(s.user) {
+			rescued, err = s.resume.rescuedRuns(results)
+		}
 		return err
 	})
 	if err != nil || len(own)+len(rescued) == 0 {
@@ -110,6 +100,7 @@ func (s *sharedDirectory) harvest(w *workspace, t *work.Task, room uint64, befor
 			}
 			s.notes = append(s.notes, notes...)
 		}
+		s.resume.removeIfEmpty()
 		return nil
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"acquired/client/work"
 )
@@ -19,85 +20,87 @@ import (
 // in its shared directory does not write those results again, and an interrupted run cannot store them.
 // So they are copied to the job's resume directory, and the next run that finishes adds them to its own.
 
-// rescuedPrefix and the number of an interrupted run name its results.
+// rescuedPrefix, the number of an interrupted run, its token and its job name its results.
 const rescuedPrefix = "interrupted-run-"
 
 // rescue copies the results that were not collected to the resume directory, if the job has one.
 func (w *workspace) rescue() error {
 	l, err := loadJSON[links](w.links())
-	if err != nil || l.Resume == "" { // unlink reports the error
+	if err != nil || l.Output == "" { // unlink reports the error
 		return nil
 	}
-	if err := w.copyToResume(l); err != nil {
-		return err
+	results := filepath.Join(w.scratch(), filepath.Base(l.Output))
+	isCollected := exists(w.collected()) // such results are safe only once they are stored
+	if l.Resume == "" {                  // another job may have the user id by now, so the workspace stays closed
+		if !isCollected && !hasEntries(results) && !hasEntries(l.Output) {
+			w.removeMark()
+		}
+		return nil
 	}
-	if !exists(w.collected()) { // what was collected is safe only once it is stored
-		w.removeMark()
-	}
-	return nil
-}
-
-func (w *workspace) copyToResume(l links) error {
 	if err := os.Chmod(w.root, 0o711); err != nil { // as during the run
 		return err
 	}
-	results := filepath.Join(w.scratch(), filepath.Base(l.Output))
 	return asUser(l.User, func() error {
-		target := filepath.Join(string(l.Resume), fmt.Sprint(rescuedPrefix, l.Run))
-		if info, err := os.Lstat(results); err != nil || !info.IsDir() || exists(target) {
-			return nil
-		}
-		files, unread := survey(results)
-		files.take(isNotRegular)
-		if len(files) == 0 {
-			return unread
-		}
-		if !fitInto(spareBytes(l.Directory), files) {
-			return fmt.Errorf("%s has no room for them", l.Directory)
-		}
-		if err := l.Resume.create(l.User, l.Lineage); err != nil {
+		if err := l.copyToResume(results); err != nil || isCollected || l.Mark.Path == "" || l.Mark.holder() != l.Mark.Run {
 			return err
 		}
-		// The next run may have begun on another worker, and must not find half a copy.
-		unfinished := filepath.Join(string(l.Resume), fmt.Sprint("copying-", l.Run))
-		err := copyFiles(results, unfinished, files)
-		if isDiskFault(err) {
-			return errors.Join(err, removeTree(unfinished))
+		if l.Resume.hasResults(l.User, l.Output) {
+			l.Mark.passTo(l.Resume.name())
+			return nil
 		}
-		return errors.Join(unread, err, os.Rename(unfinished, target))
+		return os.Remove(l.Mark.Path)
 	})
 }
 
-// findRescued returns the results of the interrupted runs of the job and its predecessors.
-func (s *sharedDirectory) findRescued(t *work.Task, results string) (all []rescuedRun, err error) {
-	sources := s.findPredecessors(t, namesIn(t.Directory))
-	if s.resume.isOwnedBy(s.user) {
-		sources = slices.Insert(sources, 0, predecessor{directory: s.resume})
-	}
-	for _, source := range sources {
-		runs, err := source.directory.rescuedRuns(results)
-		if err != nil {
-			return nil, err
-		}
-		for _, run := range runs {
-			run.stays = source.hasOwnFolder
-			all = append(all, run)
-		}
-	}
-	s.noteOtherJobs(t, all)
-	return all, nil
+// hasEntries reports whether a directory may have any.
+func hasEntries(directory string) bool {
+	entries, err := os.ReadDir(directory)
+	return len(entries) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist)
 }
 
-// noteOtherJobs names the rescued results that the job does not store. Tasks skip this, because each would
-// name those of the rest of its array.
-func (s *sharedDirectory) noteOtherJobs(t *work.Task, own []rescuedRun) {
+// hasResults reports whether the directory has rescued results, or a record of results in a real "out".
+func (d resumeDirectory) hasResults(user *syscall.Credential, output string) bool {
+	rescued, _ := fs.Glob(os.DirFS(string(d)), rescuedPrefix+"*") // the pattern is valid
+	return len(rescued) > 0 || d.hasResultsIn(user, output)
+}
+
+// copyToResume returns an error if the next run will not find all results.
+func (l links) copyToResume(results string) error {
+	run := fmt.Sprint(l.Run, "-", l.Mark.Run)
+	target := filepath.Join(string(l.Resume), rescuedPrefix+run)
+	if info, err := os.Lstat(results); err != nil || !info.IsDir() || exists(target) {
+		return nil
+	}
+	files, unread := survey(results)
+	files.take(isNotRegular)
+	if len(files) == 0 {
+		return unread
+	}
+	if !fitInto(spareBytes(l.Directory), files) {
+		return fmt.Errorf("%s has no room for them", l.Directory)
+	}
+	if err := l.Resume.create(l.User); err != nil {
+		return err
+	}
+	// The next run may have begun on another worker, and must not find half a copy.
+	unfinished := filepath.Join(string(l.Resume), "copying-"+run)
+	err := copyFiles(results, unfinished, files)
+	if isDiskFault(err) {
+		return errors.Join(err, removeTree(unfinished))
+	}
+	return errors.Join(unread, err, os.Rename(unfinished, target))
+}
+
+// noteOtherJobs names the rescued results of other jobs: a script that is submitted again finds their
+// checkpoints too. Tasks skip this, because each would list a directory that grows with the array.
+func (s *sharedDirectory) noteOtherJobs(t *work.Task) {
 	if t.Array != "" {
 		return
 	}
 	names, _ := fs.Glob(os.DirFS(t.Directory), resumePrefix+"*/"+rescuedPrefix+"*") // the pattern is valid
 	others := make(fileSet)
 	for _, name := range names {
-		if !slices.ContainsFunc(own, func(run rescuedRun) bool { return run.directory == filepath.Join(t.Directory, name) }) {
+		if filepath.Dir(name) != s.resume.name() {
 			others[name] = fileStamp{}
 		}
 	}
@@ -106,11 +109,11 @@ func (s *sharedDirectory) noteOtherJobs(t *work.Task, own []rescuedRun) {
 
 // rescuedRun has the results of an interrupted run.
 type rescuedRun struct {
-	number    uint32
+	number uint32
+	// token orders the runs of several jobs. Workers of earlier releases left it out.
+	token     uint64
 	directory string
 	files     fileSet
-	// stays is set if another job still needs the directory.
-	stays bool
 }
 
 // rescuedRuns returns the newest run first. It leaves out the files that the present run has written again.
@@ -121,7 +124,7 @@ func (d resumeDirectory) rescuedRuns(results string) (runs []rescuedRun, err err
 	}
 	for _, entry := range entries {
 		run := rescuedRun{directory: filepath.Join(string(d), entry.Name())}
-		if _, err := fmt.Sscanf(entry.Name(), rescuedPrefix+"%d", &run.number); err != nil || !entry.IsDir() {
+		if parsed, _ := fmt.Sscanf(entry.Name(), rescuedPrefix+"%d-%d", &run.number, &run.token); parsed == 0 || !entry.IsDir() {
 			continue
 		}
 		if run.files, err = survey(run.directory); err != nil {
@@ -131,7 +134,9 @@ func (d resumeDirectory) rescuedRuns(results string) (runs []rescuedRun, err err
 		run.dropRepeated(results)
 		runs = append(runs, run)
 	}
-	slices.SortFunc(runs, func(a, b rescuedRun) int { return cmp.Compare(b.number, a.number) })
+	slices.SortFunc(runs, func(a, b rescuedRun) int {
+		return cmp.Or(cmp.Compare(b.token, a.token), cmp.Compare(b.number, a.number))
+	})
 	return runs, nil
 }
 
@@ -168,9 +173,9 @@ func (r rescuedRun) moveTo(w *workspace, results string) (notes []string, err er
 			return nil, err
 		}
 		if _, err := os.Lstat(filepath.Join(results, name)); !errors.Is(err, fs.ErrNotExist) {
-			name = filepath.Join(filepath.Base(r.directory), name)
+			name = filepath.Join(fmt.Sprint(rescuedPrefix, r.number), name)
 		}
-		for exists(filepath.Join(results, name)) { // several jobs had a run of this number
+		if exists(filepath.Join(results, name)) { // several jobs had a run of this number
 			name = filepath.Join(filepath.Base(r.directory), name)
 		}
 		target := filepath.Join(results, name)
@@ -179,9 +184,5 @@ func (r rescuedRun) moveTo(w *workspace, results string) (notes []string, err er
 		}
 		added[name] = stamp
 	}
-	if !r.stays {
-		err = removeTree(r.directory)
-		resumeDirectory(filepath.Dir(r.directory)).removeIfEmpty()
-	}
-	return added.notes(fmt.Sprintf("stored as the interrupted run %d left them", r.number), ""), err
+	return added.notes(fmt.Sprintf("stored as the interrupted run %d left them", r.number), ""), removeTree(r.directory)
 }

@@ -34,13 +34,26 @@ type resumeRecord struct {
 	Before map[uint64]bool
 	// IsComplete says that the record is older than everything that the job has stored.
 	IsComplete bool
+	// Job began the latest run. Workers of earlier releases left it empty.
+	Job string
 }
 
-func resumeDirectoryOf(t *work.Task) resumeDirectory {
-	// Another cluster, or a restored one, may have a job with the same id.
+// resumeDirectoryOf returns the directory of all jobs with one workKey and output folder.
+func resumeDirectoryOf(t *work.Task, user *syscall.Credential, key string) resumeDirectory {
+	name := fmt.Sprintf("%s%016x", resumePrefix, hashText(key+t.Results.Path))
+	// Workers of earlier releases had one for each job.
 	job := hashText(fmt.Sprintf("%q %q %q", t.Results.Path, t.Command, t.Script))
-	return resumeDirectory(filepath.Join(t.Directory, fmt.Sprintf("%s%s-%08x", resumePrefix, t.Id, uint32(job))))
+	oldName := fmt.Sprintf("%s%s-%08x", resumePrefix, t.Id, uint32(job))
+	_ = asUser(user, func() error { // link reports it
+		if exists(filepath.Join(t.Directory, oldName)) {
+			name = oldName
+		}
+		return nil
+	})
+	return resumeDirectory(filepath.Join(t.Directory, name))
 }
+
+func (d resumeDirectory) name() string { return filepath.Base(string(d)) }
 
 func hashText(text string) uint64 {
 	hash := fnv.New64a()
@@ -58,43 +71,37 @@ func (d resumeDirectory) isOwnedBy(user *syscall.Credential) bool {
 	return err == nil && info.IsDir() && ownerOf(info) == uidOf(user)
 }
 
-func (d resumeDirectory) create(user *syscall.Credential, lineage string) error {
+func (d resumeDirectory) create(user *syscall.Credential) error {
 	if err := os.Mkdir(string(d), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	if !d.isOwnedBy(user) {
-		_ = syscall.Rmdir(string(d)) // the file system may give all new files one owner
+		d.removeIfEmpty() // the file system may give all new files one owner
 		return fmt.Errorf("%s belongs to another Unix user", d)
 	}
-	return d.saveLineage(lineage)
+	return nil
 }
 
-// removeIfEmpty removes a directory that has nothing but its lineage.
-func (d resumeDirectory) removeIfEmpty() {
-	if len(namesIn(string(d))) == 1 {
-		_ = os.Remove(d.lineageFile())
-	}
-	_ = syscall.Rmdir(string(d))
-}
-
-// forget removes the record, and the directory unless it has rescued results.
-func (d resumeDirectory) forget() {
-	_ = os.Remove(d.record())
-	d.removeIfEmpty()
-}
+func (d resumeDirectory) removeIfEmpty() { _ = syscall.Rmdir(string(d)) }
 
 // begin records the start of a run that finds these files in a real "out".
 func (d resumeDirectory) begin(t *work.Task, user *syscall.Credential, present fileSet) (record resumeRecord, err error) {
-	if err := d.create(user, lineageOf(t).String()); err != nil {
+	if err := d.create(user); err != nil {
 		return record, err
 	}
 	if record, err = d.load(); err != nil {
 		record = resumeRecord{IsComplete: len(t.EarlierResults) == 0}
 	}
+	if record.isOfOtherJob(t.Id) {
+		record.IsComplete = len(t.EarlierResults) == 0
+	}
+	record.Job = t.Id
 	record.finishRun(present) // one that was interrupted
 	record.beginRun(present)
 	return record, d.save(record)
 }
+
+func (r *resumeRecord) isOfOtherJob(id string) bool { return r.Job != "" && r.Job != id }
 
 func (r *resumeRecord) beginRun(present fileSet) {
 	r.Before = make(map[uint64]bool)
@@ -150,18 +157,32 @@ func (d resumeDirectory) endRun(user *syscall.Credential, output string) {
 	switch {
 	case err != nil:
 	case len(record.Own) == 0:
-		d.forget()
+		_ = os.Remove(d.record())
+		d.removeIfEmpty()
 	default:
 		_ = d.save(record)
 	}
 }
 
+// hasResultsIn reports whether earlier runs wrote to a real "out", which a script can create itself.
+func (d resumeDirectory) hasResultsIn(user *syscall.Credential, output string) bool {
+	if !d.isOwnedBy(user) {
+		return false
+	}
+	record, _ := d.load() // without one, the job has no files there
+	present, _ := surveyOutput(output)
+	record.finishRun(present)
+	return len(record.Own) > 0
+}
+
 // forgetRuns removes the resume directory of a job that has succeeded. Results that were rescued too late stay.
-func (w *workspace) forgetRuns() {
+func (w *workspace) forgetRuns(job string) {
 	if l, err := loadJSON[links](w.links()); err == nil && l.Resume != "" {
 		_ = asUser(l.User, func() error {
-			if l.Resume.isOwnedBy(l.User) {
-				l.Resume.forget()
+			record, _ := l.Resume.load() // the next job may have begun during the upload
+			if l.Resume.isOwnedBy(l.User) && !record.isOfOtherJob(job) {
+				_ = os.Remove(l.Resume.record())
+				l.Resume.removeIfEmpty()
 			}
 			return nil
 		})

@@ -157,11 +157,10 @@ func (r *runner) runIn(ctx context.Context, t *work.Task, w *workspace) (j *jour
 		if r.scratchSize > 0 {
 			room = min(room, r.scratchSize)
 		}
-		missing := shared.checkLostRuns() // first, so that harvest finds all that was rescued until then
-		e.unsaved = cmp.Or(shared.harvest(w, t, room, func() { r.beginHarvest(t, w, a) }), missing)
+		e.unsaved = shared.harvest(w, t, room, func() { r.beginHarvest(t, w, a) })
 	}
 	if mustStore || t.Results == nil && r.mayLeaveResults(t, w) {
-		e.settleStrays(t, w, a, staged)
+		e.settleStrays(t, w, a, &shared, staged)
 	}
 	if isDiskFault(e.unsaved) && checkSpace(r.parent()) != nil { // the job can cause other errors
 		return nil, &work.WorkerError{Err: e.unsaved, Started: true}
@@ -259,10 +258,13 @@ func (r *runner) resultOf(t *work.Task, e *execution, cause error) error {
 	}
 }
 
+// NotePrefix begins each line that the worker adds to a job's standard error.
+const NotePrefix = "acquired: "
+
 // withNotes appends the worker's notes to the end of a job's standard error.
 func withNotes(tail string, notes ...string) string {
 	for _, note := range notes {
-		tail = EndLine(tail) + "acquired: " + note + "\n"
+		tail = EndLine(tail) + NotePrefix + note + "\n"
 	}
 	return tail
 }
@@ -281,9 +283,9 @@ type execution struct {
 	streamsAreCut, overLimit bool
 }
 
-func (e *execution) settleStrays(t *work.Task, w *workspace, a account, staged fileSet) {
+func (e *execution) settleStrays(t *work.Task, w *workspace, a account, shared *sharedDirectory, staged fileSet) {
 	err := asUser(a.user, func() error {
-		notes, lost := w.settleStrays(t, staged)
+		notes, lost := w.settleStrays(t, shared, staged)
 		e.notes = append(e.notes, notes...)
 		e.unsaved = cmp.Or(e.unsaved, lost)
 		return nil

@@ -61,7 +61,7 @@ func (r *runner) store(t *work.Task, w *workspace, j *journal) error {
 		}
 		switch cause := context.Cause(stop); {
 		case err == nil && j.result() == nil:
-			w.forgetRuns()
+			w.forgetRuns(t.Id)
 			return nil
 		case err == nil:
 			return j.result()

@@ -1,8 +1,8 @@
 package worker
 
 import (
-	"bytes"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,11 +12,11 @@ import (
 	"acquired/client/work"
 )
 
-// besideFolder gets the strays whose names are taken in "out".
-const besideFolder = "beside-out"
+// pythonCache is the directory that Python creates beside the modules that it imports.
+const pythonCache = "__pycache__"
 
-// strays are the files that a run created or changed in its scratch directory, outside "out". Nothing tells a
-// result from a temporary file, so all of them are stored.
+// strays are the files that a run created or changed in its scratch directory, outside "out". They may be
+// temporary, large or confidential, so they are stored only if "out" links to them or has no file.
 type strays struct {
 	scratch string
 	files   fileSet
@@ -26,9 +26,9 @@ type strays struct {
 	staged fileSet
 }
 
-// settleStrays adds the strays to "out", and returns notes on what is not going to be stored. An error means
-// that results are lost. Call it as the job's user.
-func (w *workspace) settleStrays(t *work.Task, staged fileSet) (notes []string, lost error) {
+// settleStrays adds the strays that are results to "out", and returns notes on what is stored and deleted. An
+// error means that results are lost. Call it as the job's user.
+func (w *workspace) settleStrays(t *work.Task, shared *sharedDirectory, staged fileSet) (notes []string, lost error) {
 	scratch, err := filepath.EvalSymlinks(w.scratch())
 	if err != nil {
 		return nil, nil // the job removed it
@@ -39,39 +39,63 @@ func (w *workspace) settleStrays(t *work.Task, staged fileSet) (notes []string, 
 		return name == t.Results.GetName() || stamp.kind != fs.ModeIrregular && stamp.hasSameContent(staged[name])
 	})
 	if t.Results == nil {
-		return s.reportDeleted(t)
+		return s.reportDeleted()
 	}
 	out := s.resolve(t.Results.Name)
-	_ = os.Chmod(filepath.Join(scratch, out), 0o700) // the job may have made it read-only
+	if info, err := os.Lstat(filepath.Join(scratch, out)); err == nil && info.IsDir() {
+		_ = os.Chmod(filepath.Join(scratch, out), 0o700) // the job may have made it read-only
+	}
 	results := s.takeResults(out)
-	s.keepLinked(out, results)
+	hasResults := s.keepLinked(out, results) || len(results.take(mayHaveData)) > 0
 	s.dropRenamedInputs()
-	renamed := s.keepRest(out)
-	failed := s.files.take(func(_ string, stamp fileStamp) bool { return stamp.kind.IsRegular() || stamp.kind == fs.ModeIrregular })
-	if len(failed) > 0 {
-		lost = errors.New(failed.notes("cannot add these to "+t.Results.Name+"/", "")[0])
+	var kept fileSet
+	if !hasResults && t.Directory == "" {
+		kept, lost = s.keepNew(out)
+	}
+	if !hasResults && len(kept) == 0 && s.mayHaveResults() && !shared.mayHaveResults(t) {
+		lost = errors.New("the job's only files were deleted: let it move its results to out/, or remove the files that it does not need")
 	}
 	empty := results.take(func(_ string, stamp fileStamp) bool { return stamp.kind.IsDir() })
 	return slices.Concat(
-		renamed.notes("stored in "+besideFolder+"/, because "+t.Results.Name+"/ has the same names", ""),
-		s.files.notes("links and special files were not stored", ""),
+		kept.notes("stored, because the job left no file in out/", ""),
+		s.files.notes("deleted with the scratch directory (to keep them, move them to out/)", ""),
 		empty.notes("empty directories were not stored", t.Results.Name),
 	), lost
 }
 
-// reportDeleted is settleStrays for a job without an output folder. It fails the job if nothing else remains
-// of its work.
-func (s *strays) reportDeleted(t *work.Task) (notes []string, lost error) {
-	s.files.take(isNotRegular)
+// mayHaveData matches regular files and unreadable directories.
+func mayHaveData(_ string, stamp fileStamp) bool {
+	return stamp.kind.IsRegular() || stamp.kind == fs.ModeIrregular
+}
+
+// mayHaveResults reports whether any of the remaining strays could be a result.
+func (s *strays) mayHaveResults() bool {
+	for name, stamp := range s.files {
+		hasContent := stamp.kind.IsRegular() && stamp.size > 0 || stamp.kind == fs.ModeIrregular
+		if hasContent && filepath.Base(filepath.Dir(name)) != pythonCache {
+			return true
+		}
+	}
+	return false
+}
+
+// mayHaveResults reports whether the job may have written to its shared directory, or resumed with nothing left to do.
+func (s *sharedDirectory) mayHaveResults(t *work.Task) bool {
+	return s.output != "" && (s.hasStoredBefore || exists(s.mark.Path) && s.hasChanged(t))
+}
+
+// reportDeleted is settleStrays for a job without an output folder. Only files in "out" are clearly results.
+func (s *strays) reportDeleted() (notes []string, lost error) {
+	s.files.take(func(name string, stamp fileStamp) bool {
+		linksToScratch := stamp.kind == fs.ModeSymlink && s.resolve(name) != name
+		return !mayHaveData(name, stamp) && !linksToScratch
+	})
 	s.dropRenamedInputs()
 	notes = s.files.notes("deleted with the scratch directory, because the job has no --out", "")
-	if t.Output != "" {
-		return notes, nil
-	}
-	for name, stamp := range s.files {
-		_, isInput := s.staged[name]
-		if stamp.size > 0 && (t.Directory == "" || isInput) { // with --chdir, new results are in that directory
-			return notes, errors.New("the job printed nothing, and its files were deleted: submit it with --out FOLDER, or let it remove its temporary files")
+	out := s.resolve("out") + "/"
+	for name := range s.files {
+		if strings.HasPrefix(name, out) {
+			return notes, errors.New("the job left files in out/, but has no output folder: submit it with --out FOLDER")
 		}
 	}
 	return notes, nil
@@ -115,33 +139,42 @@ func (s *strays) dropRenamedInputs() {
 	})
 }
 
-// keepRest adds the remaining regular files to "out", and returns those that went to besideFolder.
-func (s *strays) keepRest(out string) (renamed fileSet) {
-	renamed = make(fileSet)
+// keepNew adds the new files to "out", and returns them. A changed input could replace its original.
+func (s *strays) keepNew(out string) (kept fileSet, lost error) {
+	kept = make(fileSet)
 	for _, name := range s.names {
 		stamp, remains := s.files[name]
+		_, isInput := s.staged[name]
 		switch {
-		case !remains, s.keep(name, filepath.Join(out, name)):
-		case isCopy(filepath.Join(s.scratch, out, name), filepath.Join(s.scratch, name), stamp.size):
-			delete(s.files, name)
-		case s.keep(name, filepath.Join(out, besideFolder, name)):
-			renamed[name] = stamp
+		case !remains || isInput || s.isInToolDirectory(name):
+		case s.keep(name, filepath.Join(out, name)):
+			kept[name] = stamp
+		default:
+			lost = fmt.Errorf("cannot add %q to out/", name)
 		}
 	}
-	return renamed
+	return kept, lost
 }
 
-// isCopy reports whether a file has the content of an original of that size.
-func isCopy(name, original string, size int64) bool {
-	if info, err := os.Lstat(name); err != nil || info.Size() != size {
-		return false
+// isInToolDirectory reports whether a file is in a hidden directory, a cache or an installation of packages.
+func (s *strays) isInToolDirectory(name string) bool {
+	for above := filepath.Dir(name); above != "."; above = filepath.Dir(above) {
+		base := filepath.Base(above)
+		if strings.HasPrefix(base, ".") || base == pythonCache || base == "node_modules" {
+			return true
+		}
+		for _, tag := range []string{"pyvenv.cfg", "conda-meta", "CACHEDIR.TAG"} {
+			if len(s.atOrBelow(filepath.Join(above, tag))) > 0 {
+				return true
+			}
+		}
 	}
-	hash := hashPrefix(name, size)
-	return hash != nil && bytes.Equal(hash, hashPrefix(original, size))
+	return false
 }
 
-// keepLinked replaces the links in "out" that lead to strays with those files. The collector names the others.
-func (s *strays) keepLinked(out string, results fileSet) {
+// keepLinked replaces the links in "out" that lead to strays with those files, and reports whether there were
+// any. The collector names the other links.
+func (s *strays) keepLinked(out string, results fileSet) (hasKept bool) {
 	for name, stamp := range results {
 		if stamp.kind != fs.ModeSymlink {
 			continue
@@ -153,9 +186,10 @@ func (s *strays) keepLinked(out string, results fileSet) {
 			continue
 		}
 		for _, file := range linked {
-			s.keep(file, link+strings.TrimPrefix(file, target))
+			hasKept = s.keep(file, link+strings.TrimPrefix(file, target)) || hasKept
 		}
 	}
+	return hasKept
 }
 
 func (s *strays) atOrBelow(name string) []string {

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -11,98 +12,102 @@ import (
 	"golang.org/x/sys/unix"
 
 	"acquired/client/work"
+	"acquired/cmd/acquired/internal/sbatch"
 )
 
 // A run with --chdir can have its checkpoints in the shared directory, and its results on the worker's disk. If
-// that disk is lost, the next run skips work whose results nobody has. So a run keeps an empty file in the shared
-// directory until its results are safe, and a run that may have continued from such a mark fails.
+// that disk is lost, the next run would skip work whose results nobody has. So a mark in the shared directory
+// says where the results are until they are stored, and a run that cannot reach them does not start.
 
 const unstoredPrefix = ".acquired-unstored-"
 
-// maxCheckpointSearch is how many files a run looks at before it assumes that there is a checkpoint.
-const maxCheckpointSearch = 100_000
+// maxChangeSearch is how many files a run looks at before it assumes that one has changed.
+const maxChangeSearch = 100_000
 
-// unstoredMark is the mark of one run. The zero value is none.
+// workKey is the same for a job that is submitted again, and so finds the checkpoints of the first.
+func workKey(t *work.Task, claimsOutput bool) string {
+	parts := append([]string{t.Submitter, taskFolder(t), string(t.Payload), t.Image}, t.Command...)
+	for _, variable := range t.Environment {
+		parts = append(parts, variable.Key, variable.Value)
+	}
+	for _, input := range t.Inputs {
+		parts = append(parts, input.Path)
+	}
+	if !claimsOutput { // jobs with one key take turns, and these are meant to run side by side
+		parts = append(parts, string(t.Script), t.Results.Path)
+	}
+	return fmt.Sprintf("%016x", hashText(fmt.Sprintf("%q", parts)))
+}
+
+// unstoredMark is a symbolic link, which all users can read. Its target names the holder of the results: a run or
+// a resume directory. Its time is when the first run with unstored results began.
 type unstoredMark struct {
 	Path string
-	// Lineage follows Path for as long as other jobs can tell from the mark that the run was lost: it holds
-	// the claim on "out", which they would have had to wait for.
-	Lineage string
+	// Run names the present run as a holder.
+	Run string
 }
 
-func markPrefix(t *work.Task) string { return unstoredPrefix + t.Id + "-" }
+func (m unstoredMark) holder() string {
+	holder, _ := os.Readlink(m.Path)
+	return holder
+}
 
-func newMark(t *work.Task, claimsOutput, hasTemporaryUser bool) unstoredMark {
-	m := unstoredMark{Path: filepath.Join(t.Directory, fmt.Sprint(markPrefix(t), t.Token))}
-	switch own := lineageOf(t); {
-	case !claimsOutput:
-	case hasTemporaryUser: // its mark outlasts its claim, and must not fail the other jobs of its folder
-		m.Lineage = own.program
-	default:
-		m.Lineage = own.String()
+// passTo changes the holder and keeps the time. If it fails, the old mark still stops later runs.
+func (m unstoredMark) passTo(holder string) {
+	info, err := os.Lstat(m.Path)
+	next := m.Path + "-" + m.Run
+	if err != nil || os.Symlink(holder, next) != nil {
+		return
 	}
-	return m
-}
-
-func (m unstoredMark) create() error {
-	file, err := openRegular(m.Path+m.Lineage, os.O_WRONLY|os.O_CREATE, 0o600)
-	if err != nil {
-		return err
+	began := unix.NsecToTimeval(info.ModTime().UnixNano())
+	if unix.Lutimes(next, []unix.Timeval{began, began}) != nil || os.Rename(next, m.Path) != nil {
+		_ = os.Remove(next)
 	}
-	return file.Close()
 }
 
-// dropLineage lets other jobs ignore the mark while the results are stored.
-func (m unstoredMark) dropLineage() {
-	_ = os.Rename(m.Path+m.Lineage, m.Path) // not every run creates its mark
-}
-
-// removeMark records that the run's results are stored or rescued.
+// removeMark records that the run's results are stored.
 func (w *workspace) removeMark() {
 	l, err := loadJSON[links](w.links())
 	if err != nil || l.Mark.Path == "" {
 		return
 	}
 	_ = asUser(l.User, func() error { // a run that finds the mark names it
-		l.Mark.dropLineage()
+		if holder := l.Mark.holder(); holder != l.Mark.Run && holder != l.Resume.name() {
+			return nil
+		}
 		return os.Remove(l.Mark.Path)
 	})
 }
 
-// lostRun is an earlier run whose results are not safe, and whose work the present run may skip.
-type lostRun struct{ mark, checkpoint string }
-
-// findLostRuns looks for marks among the names in the job's directory. It removes those that no longer matter.
-func (s *sharedDirectory) findLostRuns(t *work.Task, names []string) (lost []lostRun) {
-	own := lineageOf(t)
-	for _, name := range names {
-		isPredecessor := s.isClaimed && strings.HasPrefix(name, unstoredPrefix) && own.continues(name)
-		if !isPredecessor && !strings.HasPrefix(name, markPrefix(t)) {
-			continue
-		}
-		mark := filepath.Join(t.Directory, name)
-		info, err := os.Lstat(mark)
-		if err != nil {
-			continue // its worker has just rescued the results
-		}
-		checkpoint := findChange(t.Directory, info.ModTime().UnixNano())
-		if checkpoint == "" || len(s.record.Own) > 0 { // it starts afresh, or the lost run created a real "out"
-			_ = os.Remove(mark)
-			continue
-		}
-		lost = append(lost, lostRun{mark, checkpoint})
+// takeMark postpones a run that could resume without the earlier results. Call it as the job's user.
+func (s *sharedDirectory) takeMark(t *work.Task) error {
+	if err := os.Symlink(s.mark.Run, s.mark.Path); !errors.Is(err, fs.ErrExist) {
+		return nil // a job can run in a directory that it cannot write
 	}
-	return lost
+	holder := s.mark.holder()
+	isForeign := exists(string(s.resume)) && !s.resume.isOwnedBy(s.user)
+	isReachable := holder == s.resume.name() && !isForeign || s.resume.hasResultsIn(s.user, s.output)
+	mayBeRunning := !s.isClaimed && !strings.HasSuffix(holder, "-job-"+t.Id)
+	if !isReachable && (mayBeRunning || s.hasChanged(t)) {
+		return &work.Postponed{Err: fmt.Errorf("the results of an earlier run (%s) are not stored yet, and this job might skip that work. "+
+			"Wait for that run's worker or job. To start afresh instead, remove your checkpoints, if any, and %s", holder, s.mark.Path)}
+	}
+	s.mark.passTo(s.mark.Run)
+	return nil
 }
 
-// findChange returns a file that may have changed since a time, or "". It skips the files that workers create.
-func findChange(directory string, since int64) (changed string) {
-	top, seen := directory+"/", 0
+// hasChanged reports whether the directory may have a checkpoint or result that is newer than the mark.
+func (s *sharedDirectory) hasChanged(t *work.Task) (changed bool) {
+	mark, err := os.Lstat(s.mark.Path)
+	if err != nil {
+		return true
+	}
+	top, logs, seen := t.Directory+"/", logPaths(t), 0
 	_ = filepath.WalkDir(top, func(at string, entry fs.DirEntry, err error) error {
-		if err != nil || at == top { // the job cannot read it either
+		if err != nil || at == top || slices.Contains(logs, at) {
 			return nil
 		}
-		if isWorkersFile(at) {
+		if isByproduct(at) {
 			if entry.IsDir() {
 				return fs.SkipDir
 			}
@@ -110,8 +115,8 @@ func findChange(directory string, since int64) (changed string) {
 		}
 		seen++
 		var stat unix.Stat_t
-		if seen > maxCheckpointSearch || unix.Lstat(at, &stat) == nil && stat.Ctim.Nano() >= since {
-			changed = at
+		if seen > maxChangeSearch || unix.Lstat(at, &stat) == nil && stat.Ctim.Nano() >= mark.ModTime().UnixNano() {
+			changed = true
 			return fs.SkipAll
 		}
 		return nil
@@ -119,24 +124,27 @@ func findChange(directory string, since int64) (changed string) {
 	return changed
 }
 
-func isWorkersFile(at string) bool {
-	name := filepath.Base(at)
-	isLog, _ := filepath.Match("slurm-*.out*", name) // the pattern is valid
-	target, _ := os.Readlink(at)
-	return isLog || strings.HasPrefix(name, ".acquired-") || strings.Contains(target, "/"+workspacePrefix)
+// logPaths returns the files that the job has named for its output, and the directories above them.
+func logPaths(t *work.Task) (paths []string) {
+	for _, variable := range []string{sbatch.OutputVariable, sbatch.ErrorVariable} {
+		name := slurmRun(t, t.Directory).FileName(jobVariable(t, variable))
+		if !filepath.IsAbs(name) {
+			name = filepath.Join(t.Directory, name)
+		}
+		for ; name != filepath.Dir(name); name = filepath.Dir(name) {
+			paths = append(paths, name)
+		}
+	}
+	return paths
 }
 
-// checkLostRuns returns an error unless the workers of all lost runs have rescued their results by now.
-func (s *sharedDirectory) checkLostRuns() error {
-	if len(s.lost) == 0 {
-		return nil
+// isByproduct reports whether a file belongs to a worker, Git or Python.
+func isByproduct(at string) bool {
+	name := filepath.Base(at)
+	isLog, _ := filepath.Match("slurm-*.out*", name) // the pattern is valid
+	if isLog || strings.HasPrefix(name, ".acquired-") || name == ".git" || name == pythonCache {
+		return true
 	}
-	return asUser(s.user, func() error {
-		i := slices.IndexFunc(s.lost, func(run lostRun) bool { return exists(run.mark) })
-		if i < 0 {
-			return nil
-		}
-		return fmt.Errorf("an earlier run never stored its results, and this one may have skipped that work because of files such as %q. "+
-			"Start the earlier run's worker again, or remove the checkpoints and %q, and then retry the job", s.lost[i].checkpoint, s.lost[i].mark)
-	})
+	target, _ := os.Readlink(at)
+	return strings.Contains(target, "/"+workspacePrefix)
 }
