@@ -5,7 +5,6 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
-	"acquired/proto/fault"
 )
 
 // Set makes a claim that another domain manages hold n of a resource for a project, within the
@@ -20,8 +19,8 @@ func Set(tx *command.Tx, id string, project, resource path.Path, n uint64) error
 		if err != nil {
 			return err
 		}
-		if of.sort != noUnits {
-			return fault.Conflict.New("%s is a pool, so it cannot be claimed by amount", resource).With("resource", string(resource))
+		if err := of.checkNotPool(); err != nil {
+			return err
 		}
 		c = claim{id: id, project: project, born: tree.Find(tx, project).Born, placed: tx.Time, items: []item{{amount: amount{resource: of.born}}}}
 	}

@@ -49,6 +49,8 @@ func checkRemove(tx *command.Tx, p path.Path) error {
 	own := 0
 	for c := range claimsByProject.Scan(tx, number(tree.Find(tx, p).Born), nil, false) {
 		switch {
+		case c.isOfHolding():
+			return nil // its domain refuses the removal, and knows the remedy
 		case c.principal != 0:
 			return fault.Conflict.New("%s has claims, such as %s: release them first", p, c.id).With("path", string(p)).With("id", c.id)
 		case own == maxReleased:

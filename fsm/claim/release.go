@@ -83,12 +83,7 @@ func end(tx *command.Tx, c *claim) {
 		outer.inside--
 		claims.Put(tx.Tx, outer)
 	}
-	counted := c.counted(tx)
-	for _, p := range above(tx, c.project) {
-		for _, of := range counted {
-			subtract(tx, p.born, c.principal, of)
-		}
-	}
+	c.uncount(tx)
 	for _, i := range c.items {
 		if i.units != nil {
 			giveBack(tx, resources.Ref(tx, number(i.resource)), i.units)
@@ -99,6 +94,16 @@ func end(tx *command.Tx, c *claim) {
 		lapses.Delete(tx.Tx, lapseKey{c.ends, c.id})
 	}
 	endings.Insert(tx.Tx, ended{c.id, tx.Time})
+}
+
+// uncount subtracts the claim from its counters.
+func (c *claim) uncount(tx *command.Tx) {
+	counted := c.counted(tx)
+	for _, p := range above(tx, c.project) {
+		for _, of := range counted {
+			subtract(tx, p.born, c.principal, of)
+		}
+	}
 }
 
 func keep(tx *command.Tx, req *pb.KeepClaimsRequest) (*pb.KeepClaimsResponse, error) {

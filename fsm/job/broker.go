@@ -61,6 +61,7 @@ type offer struct {
 // earlier runs. Without an offer, the error says why.
 func (o *order) offers(r kv.Reader, now int64, spent money.Amount, asset string) (all []offer, err error) {
 	var open, onOffer, served, certified, payable, affordable int
+	var overQuota error
 	anyQueue := system.CurrentFormat(r) < 4
 	for q := range queues.All(r) {
 		if q.paused || q.audit || int64(o.limit)*1e6 > q.maxTime || slices.Contains(o.tried, q.number) || !o.who.maySubmit(r, now, &q, &o.shape) {
@@ -99,7 +100,12 @@ func (o *order) offers(r kv.Reader, now int64, spent money.Amount, asset string)
 				continue
 			}
 		}
-		if affordable++; !o.claimsIn(&q) || claim.HasRoom(r, o.project, q.resource, 1) {
+		affordable++
+		if err := q.checkQuotas(r, o); err != nil {
+			overQuota = err
+			continue
+		}
+		if !o.claimsIn(&q) || claim.HasRoom(r, o.project, q.resource, 1) {
 			all = append(all, offer{q, j.most})
 		}
 	}
@@ -117,6 +123,8 @@ func (o *order) offers(r kv.Reader, now int64, spent money.Amount, asset string)
 		return nil, fault.Conflict.New(none+"its payer can pay for none of the %d that are certified for its levels", served)
 	case affordable == 0:
 		return nil, fault.Conflict.New(none+"its whole time limit costs more than %s in each of the %d that fit", o.maxCost, payable)
+	case len(all) == 0 && overQuota != nil:
+		return nil, overQuota
 	case len(all) == 0:
 		return nil, fault.Insufficient.New(none+"%s has reached its quota in each of the %d that fit", o.project, affordable).With("project", string(o.project))
 	}
@@ -124,9 +132,15 @@ func (o *order) offers(r kv.Reader, now int64, spent money.Amount, asset string)
 	return all, nil
 }
 
-func (o *order) claimsIn(q *queue) bool { return o.isBrokered() && o.project != "" && q.resource != "" }
+// claimsIn reports whether the job claims one of the queue's resource. It does not if the queue
+// counts its running jobs against that resource.
+func (o *order) claimsIn(q *queue) bool {
+	return o.isBrokered() && o.project != "" && q.resource != "" && !q.counting.overlaps(q.resource)
+}
 
-func claimID(job command.ID) string { return "job#" + job.String() }
+const brokerClaimPrefix = "job#"
+
+func claimID(job command.ID) string { return brokerClaimPrefix + job.String() }
 
 // claimIn counts a brokered job against its project's quotas for the queue's resource.
 func (o *order) claimIn(tx *command.Tx, q *queue) error {

@@ -129,8 +129,9 @@ func (u *uncalled) take(w *worker, free size) bool {
 // count gives how many jobs of a queue are for the worker.
 func (u *uncalled) count(w *worker, free size, p path.Path) (n uint64) {
 	// With the limits of a take, or the worker would be called again and again for a job that it cannot find.
-	for f := range chooserFor(u.v.CountingWork(), u.v.Time, w, free).lanes(u.queues[p]) {
-		if n += f.lane.jobs; n >= u.enough {
+	from, q := chooserFor(u.v.CountingWork(), u.v.Time, w, free), u.queues[p]
+	for f := range from.lanes(q) {
+		if n += from.withinQuota(q, &f.bench, &f.lane); n >= u.enough {
 			break
 		}
 	}

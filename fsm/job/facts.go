@@ -12,6 +12,8 @@ var _ = facts.Watch(queues, func(_ kv.Reader, q *queue, s *facts.Set) {
 	o.Seconds("max_time", q.maxTime).Seconds("keep", q.keep).Flag("free_failures", q.freeFailures).Flag("paused", q.paused).Flag("audit", q.audit)
 	o.Flag("offered_to_broker", q.brokered == offered).Flag("withheld_from_broker", q.brokered == withheld)
 	o.Flag("always_offered_to_broker", q.brokered == offeredAlways)
+	o.Text("count_cores", string(q.counting[dimensionCores])).Text("count_memory", string(q.counting[dimensionMemory]))
+	o.Text("count_gpus", string(q.counting[dimensionGPUs])).Text("count_jobs", string(q.counting[dimensionJobs]))
 }).Omit(facts.Traffic, "jobs")
 
 var _ = facts.Watch(drains, func(_ kv.Reader, d *drain, s *facts.Set) {

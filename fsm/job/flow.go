@@ -20,6 +20,7 @@ func (j *record) become(tx *command.Tx, q *queue, to state) {
 		j.stepOut(tx)
 	case running:
 		runs.Delete(tx.Tx, j.id)
+		q.releaseQuota(tx, j.id)
 		c := clockOf(tx)
 		c.runs--
 		c.put(tx)

@@ -53,6 +53,9 @@ func checkResourceUnused(r kv.Reader, n *tree.Node) error {
 		if q.resource == n.Path {
 			return inUse(n.Path, "%s has the prices of queue %s: change or remove the queue first", n.Path, q.path)
 		}
+		if slices.Contains(q.counting[:], n.Path) {
+			return inUse(n.Path, "queue %s counts its jobs against %s: change or remove the queue first", q.path, n.Path)
+		}
 	}
 	// A job keeps its price when the queue switches to another resource.
 	for q := range queues.All(r) {

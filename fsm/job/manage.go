@@ -154,6 +154,9 @@ func (j *record) reserveAgain(tx *command.Tx, q *queue, o *order, shared *arrayT
 	if j.startsOver(o) {
 		return j.startOver(tx, q, o)
 	}
+	if err := q.checkQuotas(tx, o); err != nil {
+		return err
+	}
 	if err := o.claimIn(tx, q); err != nil || j.price.isFree() {
 		return err
 	}

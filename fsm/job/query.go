@@ -61,6 +61,11 @@ func show(v *command.Reading, req *pb.ShowJobRequest) (*pb.JobDescription, error
 		described.Spec, described.Result, described.Log, described.Tail = o.describe(), j.result, j.log, j.tail
 		described.Output, described.WaitsFor = j.output, j.waitsFor(v)
 	}
+	if as.listed && j.shownState(v) == ready {
+		if quota := j.explainQuota(v, &o); quota != "" {
+			described.Reason, described.WaitsFor = reasonQuota, quota
+		}
+	}
 	return described, nil
 }
 
@@ -312,18 +317,18 @@ func listQueues(v *command.Reading, req *pb.QueuesRequest) (*pb.QueuesResponse, 
 		}
 	}
 	slices.SortFunc(all, func(a, b queue) int { return cmp.Compare(a.path, b.path) })
-	res := &pb.QueuesResponse{}
+	res, told := &pb.QueuesResponse{}, acl.NamesFor(v, &v.Caller, v.Time)
 	for _, q := range all[:min(limit, len(all))] {
 		d := &pb.QueueDescription{
 			Path: string(q.path), Plan: q.plan, MaxTimeSeconds: uint64(q.maxTime / second),
 			FreeFailures: q.freeFailures, KeepSeconds: uint64(q.keep / second), Paused: q.paused || system.InDrill(v), Audit: q.audit,
-			Brokered: q.brokered.describe(),
-		}
-		if q.resource != "" {
-			d.Resource = acl.NamesFor(v, &v.Caller, v.Time).Of(q.resource)
+			Brokered: q.brokered.describe(), Resource: told.Of(q.resource),
+			CountCores: told.Of(q.counting[dimensionCores]), CountMemory: told.Of(q.counting[dimensionMemory]),
+			CountGpus: told.Of(q.counting[dimensionGPUs]), CountJobs: told.Of(q.counting[dimensionJobs]),
 		}
 		if d.CountsHidden = !mayRead(q.path); !d.CountsHidden {
 			d.Waiting, d.Ready, d.Running, d.Ended = q.jobs[waiting], q.jobs[ready], q.jobs[running], q.jobs[ended]
+			d.OverQuota = q.countOverQuota(v)
 		}
 		res.Queues = append(res.Queues, d)
 	}

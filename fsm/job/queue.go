@@ -41,6 +41,7 @@ type queue struct {
 	audit bool
 	// brokered says whether brokered jobs may go there.
 	brokered offering
+	counting counting
 	// jobs counts those that are kept, by state.
 	jobs [states]uint64
 }
@@ -48,13 +49,17 @@ type queue struct {
 func (q *queue) fields(f kv.Fields) kv.Fields {
 	f = f.Uint(&q.number).Path(&q.path, &q.resource).Text(&q.plan).Int(&q.maxTime).Bool(&q.freeFailures)
 	f = f.Int(&q.keep).Bool(&q.paused).Uint(&q.jobs[waiting], &q.jobs[ready], &q.jobs[running], &q.jobs[ended])
-	if f.End(!q.audit && q.brokered == offeredIfForwarded) {
+	endsAtAudit := q.brokered == offeredIfForwarded && !q.countsJobs()
+	if f.End(!q.audit && endsAtAudit) {
 		return f
 	}
-	if f = f.Bool(&q.audit); f.End(q.brokered == offeredIfForwarded) {
+	if f = f.Bool(&q.audit); f.End(endsAtAudit) {
 		return f
 	}
-	return f.Uint8((*uint8)(&q.brokered))
+	if f = f.Uint8((*uint8)(&q.brokered)); f.End(!q.countsJobs()) {
+		return f
+	}
+	return f.With(q.counting.fields)
 }
 
 var (
@@ -70,6 +75,7 @@ type terms struct {
 	maxTime, keep        *uint64 // seconds
 	freeFailures, paused *bool
 	brokered             *bool
+	counting             countingChange
 }
 
 // check refuses what is wrong in any state, and gives what the terms need.
@@ -87,14 +93,21 @@ func (t *terms) check(r kv.Reader) (needs []command.Need, err error) {
 	if (t.resource == nil) != (t.plan == nil) || t.resource != nil && (*t.resource == "") != (*t.plan == "") {
 		return nil, fault.Invalid.New("a queue with prices needs a resource and a plan of it")
 	}
-	if t.resource == nil || *t.resource == "" {
-		return nil, nil
+	needs, err = t.counting.needs()
+	if err != nil || t.resource == nil || *t.resource == "" {
+		return needs, err
 	}
 	p, err := path.ParseBelow(tree.Resources, "resource", *t.resource)
 	if system.CurrentFormat(r) >= 3 { // apply requires Meter or Admin
-		return []command.Need{{Operation: command.View, Path: p}}, err
+		return append(needs, command.Need{Operation: command.View, Path: p}), err
 	}
-	return []command.Need{{Operation: command.Meter, Path: p}}, err
+	return append(needs, command.Need{Operation: command.Meter, Path: p}), err
+}
+
+// checkProvides refuses a caller who has neither Meter nor Admin on a resource.
+func checkProvides(tx *command.Tx, resource path.Path) error {
+	needs := []command.Need{{Operation: command.Meter, Path: resource}, {Operation: command.Admin, Path: resource}}
+	return acl.Any(tx, &tx.Caller, tx.Time, needs...)
 }
 
 // apply changes the queue.
@@ -102,9 +115,8 @@ func (t *terms) apply(tx *command.Tx, q *queue) error {
 	if t.resource != nil {
 		q.resource, q.plan = checked(*t.resource), *t.plan
 		if q.resource != "" {
-			needs := []command.Need{{Operation: command.Meter, Path: q.resource}, {Operation: command.Admin, Path: q.resource}}
 			if tx.Format >= 3 {
-				if err := acl.Any(tx, &tx.Caller, tx.Time, needs...); err != nil {
+				if err := checkProvides(tx, q.resource); err != nil {
 					return err
 				}
 			}
@@ -128,6 +140,9 @@ func (t *terms) apply(tx *command.Tx, q *queue) error {
 	if t.brokered != nil {
 		q.brokered = offeringOf(*t.brokered)
 	}
+	if err := t.counting.apply(tx, q); err != nil {
+		return err
+	}
 	queues.Put(tx.Tx, *q)
 	return nil
 }
@@ -136,6 +151,7 @@ func termsOfNew(req *pb.CreateQueueRequest) *terms {
 	return &terms{
 		resource: &req.Resource, plan: &req.Plan, freeFailures: &req.FreeFailures, brokered: req.Brokered,
 		maxTime: new(cmp.Or(req.MaxTimeSeconds, defaultTime/second)), keep: new(cmp.Or(req.KeepSeconds, usualKept/second)),
+		counting: countingChange{&req.CountCores, &req.CountMemory, &req.CountGpus, &req.CountJobs},
 	}
 }
 
@@ -178,6 +194,7 @@ func termsOfChange(req *pb.ChangeQueueRequest) *terms {
 	return &terms{
 		resource: req.Resource, plan: req.Plan, maxTime: req.MaxTimeSeconds, keep: req.KeepSeconds,
 		freeFailures: req.FreeFailures, paused: req.Paused, brokered: req.Brokered,
+		counting: countingChange{req.CountCores, req.CountMemory, req.CountGpus, req.CountJobs},
 	}
 }
 

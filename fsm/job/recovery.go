@@ -38,6 +38,7 @@ func reclaim(tx *command.Tx, req *pb.ReclaimJobRequest) (*pb.ReclaimJobResponse,
 		}
 		if req.Storing != nil {
 			err = r.noteStoring(tx, &j, req.Storing)
+			q.releaseQuota(tx, j.id)
 		}
 		runs.Put(tx.Tx, r)
 		return res, err
@@ -54,6 +55,8 @@ func reclaim(tx *command.Tx, req *pb.ReclaimJobRequest) (*pb.ReclaimJobResponse,
 		return nil, fault.Conflict.New("the submitter of job %s was removed", req.Id).With("job", req.Id)
 	case left <= 0:
 		return nil, fault.Conflict.New("the run of job %s is past its time limit", req.Id).With("job", req.Id)
+	case req.Storing == nil && q.quotasFor(tx, &o.who, o.project).roomFor(o.size) == 0:
+		return nil, fault.Conflict.New("the run of job %s was lost, and no longer fits the quotas of its project", req.Id).With("job", req.Id)
 	case c.runs >= MaxRuns:
 		return nil, fault.Exhausted.New("%d jobs are running, which is the limit", c.runs)
 	}
@@ -72,6 +75,8 @@ func reclaim(tx *command.Tx, req *pb.ReclaimJobRequest) (*pb.ReclaimJobResponse,
 	r := run{job: j.id, queue: q.number, token: j.token, worker: w.number, seen: tx.Time, ends: min(c.lease+w.lease, over), over: over}
 	if req.Storing != nil {
 		err = r.noteStoring(tx, &j, req.Storing)
+	} else {
+		q.holdQuota(tx, &o)
 	}
 	runs.Insert(tx.Tx, r)
 	return res, err

@@ -284,6 +284,9 @@ func (d *draft) prepare(r kv.Reader, now int64, spec *pb.JobSpec, bills []*bill)
 	if err := o.mayWorkFor(r, now); err != nil {
 		return nil, err
 	}
+	if err := q.checkQuotas(r, o); err != nil {
+		return nil, err
+	}
 	return charge(r, now, &q, o, j, bills)
 }
 

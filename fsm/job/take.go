@@ -37,6 +37,7 @@ type chooser struct {
 	levels project.Levels
 	// barred are lanes whose jobs must not start, or not here, whatever is free.
 	barred map[uint64]bool
+	quotas quotaCache
 	// promise is nil unless the worker keeps room for a job. With mayPromise, lanes can make one.
 	promise    *promise
 	mayPromise bool
@@ -96,7 +97,7 @@ func (c *chooser) examine(spent *int64, step func()) bool {
 }
 
 func chooserFor(r kv.Reader, now int64, w *worker, free size) *chooser {
-	c := &chooser{r: r, now: now, w: w, free: free, levels: w.certified(r, now), barred: make(map[uint64]bool)}
+	c := &chooser{r: r, now: now, w: w, free: free, levels: w.certified(r, now), barred: make(map[uint64]bool), quotas: make(quotaCache)}
 	if system.CurrentFormat(r) >= 4 {
 		c.meter = kv.MeterOf(r)
 		c.usedBefore = c.meter.Used()
@@ -161,6 +162,13 @@ func (c *chooser) atBench(q *queue, b *bench, endBy int64, spent *effort, yield 
 	for l := range lanes.From(c.r, laneKey{bench: b.number}) {
 		if l.bench != b.number || c.mustGiveUp() {
 			break
+		}
+		hasRoom := true
+		if q.countsJobs() && !c.examine(&spent.fitting, func() { hasRoom = c.withinQuota(q, b, &l) > 0 }) {
+			break
+		}
+		if !hasRoom {
+			continue
 		}
 		if !l.size.fits(c.free) {
 			c.examine(&spent.tooLarge, func() { c.passOver(q, &l) })
@@ -248,10 +256,7 @@ func take(tx *command.Tx, req *pb.TakeJobsRequest) (*pb.TakeJobsResponse, error)
 				break // the worker's next take searches thoroughly again
 			}
 			res.Jobs = append(res.Jobs, &pb.TakenJob{Id: next.job.String(), Token: start(tx, &q, &next, &w)})
-			from.free = from.free.minus(next.lane.size)
-			if from.promise != nil && from.promise.job == next.job {
-				from.promise = nil
-			}
+			from.noteStart(&next)
 		}
 		queues.Put(tx.Tx, q)
 	}
@@ -264,6 +269,15 @@ func take(tx *command.Tx, req *pb.TakeJobsRequest) (*pb.TakeJobsResponse, error)
 		workers.Put(tx.Tx, w)
 	}
 	return res, nil
+}
+
+// noteStart accounts for the room and the quota that a job has taken.
+func (c *chooser) noteStart(started *found) {
+	c.free = c.free.minus(started.lane.size)
+	clear(c.quotas)
+	if p := c.promise; p != nil && (p.job == started.job || c.withinQuota(&p.queue, &p.bench, &p.lane) == 0) {
+		c.promise = nil
+	}
 }
 
 func (s size) plus(other size) size {
@@ -286,6 +300,7 @@ func start(tx *command.Tx, q *queue, next *found, w *worker) (token uint64) {
 	o := mustOrder(tx, next.job)
 	next.bench.serve(tx)
 	j.become(tx, q, running)
+	q.holdQuota(tx, &o)
 	c := clockOf(tx)
 	if c.index != tx.Index {
 		c.index, c.started = tx.Index, 0

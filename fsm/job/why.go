@@ -70,7 +70,7 @@ func (j *record) whyWaiting(v *command.Reading, o *order) (reason, text string) 
 		}
 		return reasonFunds, "there is no money for another run; it asks again at " + calendar.Format(j.due)
 	case reasonTasks:
-		return j.whyArray(v)
+		return j.whyArray(v, o)
 	case reasonArray:
 		return reasonArray, "its array has reached its limit of tasks that run at once"
 	case reasonDependency:
@@ -87,9 +87,13 @@ func (j *record) whyWaiting(v *command.Reading, o *order) (reason, text string) 
 }
 
 // whyArray explains an array by its oldest unfinished task, unless tasks are running.
-func (j *record) whyArray(v *command.Reading) (reason, text string) {
+func (j *record) whyArray(v *command.Reading, of *order) (reason, text string) {
 	if a := mustArray(v, j.id); a.tasks[running] > 0 && !j.oldestTaskIsStoring(v) {
-		return "running", fmt.Sprintf("%d of its tasks are running, and %d wait", a.tasks[running], a.pending+a.tasks[waiting]+a.tasks[ready])
+		text = fmt.Sprintf("%d of its tasks are running, and %d wait", a.tasks[running], a.pending+a.tasks[waiting]+a.tasks[ready])
+		if quota := j.explainQuota(v, of); quota != "" && a.tasks[ready] > 0 {
+			text += "; to start another, " + quota
+		}
+		return "running", text
 	}
 	for _, class := range []uint64{activeTasks, parkedTasks} {
 		for task := range unfinishedTasks.Scan(v, numbered{j.id, class}, nil, false) {
@@ -122,6 +126,14 @@ func (j *record) whyReady(v *command.Reading, o *order) (reason, text string) {
 		limit, _ := runningLimit.For(v, o.who.user())
 		return "user_limit", fmt.Sprintf("its submitter has reached the per-user limit %s of %d: %s, or ask an admin to raise the limit", runningLimit.Name, limit, runningLimit.Remedy)
 	}
+	if quota := j.explainQuota(v, o); quota != "" {
+		return reasonQuota, quota
+	}
+	return j.whyNotTaken(v, o, q)
+}
+
+// whyNotTaken explains a job that may start by the workers of its queue.
+func (j *record) whyNotTaken(v *command.Reading, o *order, q queue) (reason, text string) {
 	var there, levels, fits, healthy, undrained, inTime bool
 	for w := range workersByQueue.Scan(v, q.path, nil, false) {
 		if !w.reaches(j.partner) {

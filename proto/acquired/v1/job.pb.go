@@ -389,7 +389,13 @@ type CreateQueueRequest struct {
 	// audited. This cannot be changed later.
 	Audit bool `protobuf:"varint,7,opt,name=audit,proto3" json:"audit,omitempty"`
 	// Whether the queue is offered to jobs with a max_cost. If unset, it is while its workers forward.
-	Brokered      *bool `protobuf:"varint,8,opt,name=brokered,proto3,oneof" json:"brokered,omitempty"`
+	Brokered *bool `protobuf:"varint,8,opt,name=brokered,proto3,oneof" json:"brokered,omitempty"`
+	// The resources against whose quotas running jobs count their cores, memory, GPUs and number. Each
+	// requires Meter or Admin on the resource, and format 6. With any of them, a job needs a project.
+	CountCores    string `protobuf:"bytes,9,opt,name=count_cores,json=countCores,proto3" json:"count_cores,omitempty"`
+	CountMemory   string `protobuf:"bytes,10,opt,name=count_memory,json=countMemory,proto3" json:"count_memory,omitempty"`
+	CountGpus     string `protobuf:"bytes,11,opt,name=count_gpus,json=countGpus,proto3" json:"count_gpus,omitempty"`
+	CountJobs     string `protobuf:"bytes,12,opt,name=count_jobs,json=countJobs,proto3" json:"count_jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -480,6 +486,34 @@ func (x *CreateQueueRequest) GetBrokered() bool {
 	return false
 }
 
+func (x *CreateQueueRequest) GetCountCores() string {
+	if x != nil {
+		return x.CountCores
+	}
+	return ""
+}
+
+func (x *CreateQueueRequest) GetCountMemory() string {
+	if x != nil {
+		return x.CountMemory
+	}
+	return ""
+}
+
+func (x *CreateQueueRequest) GetCountGpus() string {
+	if x != nil {
+		return x.CountGpus
+	}
+	return ""
+}
+
+func (x *CreateQueueRequest) GetCountJobs() string {
+	if x != nil {
+		return x.CountJobs
+	}
+	return ""
+}
+
 type CreateQueueResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
@@ -536,7 +570,12 @@ type ChangeQueueRequest struct {
 	// A paused queue starts no jobs.
 	Paused *bool `protobuf:"varint,7,opt,name=paused,proto3,oneof" json:"paused,omitempty"`
 	// As in CreateQueueRequest.
-	Brokered      *bool `protobuf:"varint,8,opt,name=brokered,proto3,oneof" json:"brokered,omitempty"`
+	Brokered *bool `protobuf:"varint,8,opt,name=brokered,proto3,oneof" json:"brokered,omitempty"`
+	// As in CreateQueueRequest; an empty string stops counting. Running jobs are recounted, and keep running.
+	CountCores    *string `protobuf:"bytes,9,opt,name=count_cores,json=countCores,proto3,oneof" json:"count_cores,omitempty"`
+	CountMemory   *string `protobuf:"bytes,10,opt,name=count_memory,json=countMemory,proto3,oneof" json:"count_memory,omitempty"`
+	CountGpus     *string `protobuf:"bytes,11,opt,name=count_gpus,json=countGpus,proto3,oneof" json:"count_gpus,omitempty"`
+	CountJobs     *string `protobuf:"bytes,12,opt,name=count_jobs,json=countJobs,proto3,oneof" json:"count_jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -625,6 +664,34 @@ func (x *ChangeQueueRequest) GetBrokered() bool {
 		return *x.Brokered
 	}
 	return false
+}
+
+func (x *ChangeQueueRequest) GetCountCores() string {
+	if x != nil && x.CountCores != nil {
+		return *x.CountCores
+	}
+	return ""
+}
+
+func (x *ChangeQueueRequest) GetCountMemory() string {
+	if x != nil && x.CountMemory != nil {
+		return *x.CountMemory
+	}
+	return ""
+}
+
+func (x *ChangeQueueRequest) GetCountGpus() string {
+	if x != nil && x.CountGpus != nil {
+		return *x.CountGpus
+	}
+	return ""
+}
+
+func (x *ChangeQueueRequest) GetCountJobs() string {
+	if x != nil && x.CountJobs != nil {
+		return *x.CountJobs
+	}
+	return ""
 }
 
 type ChangeQueueResponse struct {
@@ -1771,7 +1838,7 @@ type JobDescription struct {
 	Payers []string `protobuf:"bytes,32,rep,name=payers,proto3" json:"payers,omitempty"`
 	// How much of its cost was refunded.
 	Refunded string `protobuf:"bytes,33,opt,name=refunded,proto3" json:"refunded,omitempty"`
-	// With the reason "files" or "storing": what keeps it from starting, or its results from being stored.
+	// With the reason "quota", "files" or "storing": what keeps it from starting, or its results from being stored.
 	WaitsFor string `protobuf:"bytes,34,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
 	// Set if the submitter was removed: the path followed by " (removed)". Its present holder is somebody else.
 	SubmitterNow  string `protobuf:"bytes,35,opt,name=submitter_now,json=submitterNow,proto3" json:"submitter_now,omitempty"`
@@ -2560,7 +2627,13 @@ type QueueDescription struct {
 	// Its jobs are audit scans.
 	Audit bool `protobuf:"varint,13,opt,name=audit,proto3" json:"audit,omitempty"`
 	// As in CreateQueueRequest.
-	Brokered      *bool `protobuf:"varint,14,opt,name=brokered,proto3,oneof" json:"brokered,omitempty"`
+	Brokered    *bool  `protobuf:"varint,14,opt,name=brokered,proto3,oneof" json:"brokered,omitempty"`
+	CountCores  string `protobuf:"bytes,15,opt,name=count_cores,json=countCores,proto3" json:"count_cores,omitempty"`
+	CountMemory string `protobuf:"bytes,16,opt,name=count_memory,json=countMemory,proto3" json:"count_memory,omitempty"`
+	CountGpus   string `protobuf:"bytes,17,opt,name=count_gpus,json=countGpus,proto3" json:"count_gpus,omitempty"`
+	CountJobs   string `protobuf:"bytes,18,opt,name=count_jobs,json=countJobs,proto3" json:"count_jobs,omitempty"`
+	// How many of the ready jobs would wait for a quota even with enough workers. Requires Read on the queue.
+	OverQuota     uint64 `protobuf:"varint,19,opt,name=over_quota,json=overQuota,proto3" json:"over_quota,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2691,6 +2764,41 @@ func (x *QueueDescription) GetBrokered() bool {
 		return *x.Brokered
 	}
 	return false
+}
+
+func (x *QueueDescription) GetCountCores() string {
+	if x != nil {
+		return x.CountCores
+	}
+	return ""
+}
+
+func (x *QueueDescription) GetCountMemory() string {
+	if x != nil {
+		return x.CountMemory
+	}
+	return ""
+}
+
+func (x *QueueDescription) GetCountGpus() string {
+	if x != nil {
+		return x.CountGpus
+	}
+	return ""
+}
+
+func (x *QueueDescription) GetCountJobs() string {
+	if x != nil {
+		return x.CountJobs
+	}
+	return ""
+}
+
+func (x *QueueDescription) GetOverQuota() uint64 {
+	if x != nil {
+		return x.OverQuota
+	}
+	return 0
 }
 
 type FollowJobRequest struct {
@@ -3094,7 +3202,7 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\rJobDependency\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12 \n" +
 	"\bposition\x18\x02 \x01(\rB\x04\x80\xa6&\x01R\bposition\x12\x12\n" +
-	"\x04when\x18\x03 \x01(\tR\x04when\"\x8e\x02\n" +
+	"\x04when\x18\x03 \x01(\tR\x04when\"\x90\x03\n" +
 	"\x12CreateQueueRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
@@ -3103,10 +3211,18 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\rfree_failures\x18\x05 \x01(\bR\ffreeFailures\x12!\n" +
 	"\fkeep_seconds\x18\x06 \x01(\x04R\vkeepSeconds\x12\x14\n" +
 	"\x05audit\x18\a \x01(\bR\x05audit\x12\x1f\n" +
-	"\bbrokered\x18\b \x01(\bH\x00R\bbrokered\x88\x01\x01B\v\n" +
+	"\bbrokered\x18\b \x01(\bH\x00R\bbrokered\x88\x01\x01\x12\x1f\n" +
+	"\vcount_cores\x18\t \x01(\tR\n" +
+	"countCores\x12!\n" +
+	"\fcount_memory\x18\n" +
+	" \x01(\tR\vcountMemory\x12\x1d\n" +
+	"\n" +
+	"count_gpus\x18\v \x01(\tR\tcountGpus\x12\x1d\n" +
+	"\n" +
+	"count_jobs\x18\f \x01(\tR\tcountJobsB\v\n" +
 	"\t_brokered\"+\n" +
 	"\x13CreateQueueResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"\x87\x03\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"\xdc\x04\n" +
 	"\x12ChangeQueueRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1f\n" +
 	"\bresource\x18\x02 \x01(\tH\x00R\bresource\x88\x01\x01\x12\x17\n" +
@@ -3115,14 +3231,27 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\rfree_failures\x18\x05 \x01(\bH\x03R\ffreeFailures\x88\x01\x01\x12&\n" +
 	"\fkeep_seconds\x18\x06 \x01(\x04H\x04R\vkeepSeconds\x88\x01\x01\x12\x1b\n" +
 	"\x06paused\x18\a \x01(\bH\x05R\x06paused\x88\x01\x01\x12\x1f\n" +
-	"\bbrokered\x18\b \x01(\bH\x06R\bbrokered\x88\x01\x01B\v\n" +
+	"\bbrokered\x18\b \x01(\bH\x06R\bbrokered\x88\x01\x01\x12$\n" +
+	"\vcount_cores\x18\t \x01(\tH\aR\n" +
+	"countCores\x88\x01\x01\x12&\n" +
+	"\fcount_memory\x18\n" +
+	" \x01(\tH\bR\vcountMemory\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"count_gpus\x18\v \x01(\tH\tR\tcountGpus\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"count_jobs\x18\f \x01(\tH\n" +
+	"R\tcountJobs\x88\x01\x01B\v\n" +
 	"\t_resourceB\a\n" +
 	"\x05_planB\x13\n" +
 	"\x11_max_time_secondsB\x10\n" +
 	"\x0e_free_failuresB\x0f\n" +
 	"\r_keep_secondsB\t\n" +
 	"\a_pausedB\v\n" +
-	"\t_brokered\"+\n" +
+	"\t_brokeredB\x0e\n" +
+	"\f_count_coresB\x0f\n" +
+	"\r_count_memoryB\r\n" +
+	"\v_count_gpusB\r\n" +
+	"\v_count_jobs\"+\n" +
 	"\x13ChangeQueueResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"(\n" +
 	"\x12RemoveQueueRequest\x12\x12\n" +
@@ -3253,7 +3382,7 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\x06cursor\x18\x03 \x01(\tR\x06cursor\"_\n" +
 	"\x0eQueuesResponse\x125\n" +
 	"\x06queues\x18\x01 \x03(\v2\x1d.acquired.v1.QueueDescriptionR\x06queues\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xb5\x03\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xf4\x04\n" +
 	"\x10QueueDescription\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
@@ -3269,7 +3398,16 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\x05ended\x18\v \x01(\x04R\x05ended\x12)\n" +
 	"\rcounts_hidden\x18\f \x01(\bB\x04\x80\xa6&\x01R\fcountsHidden\x12\x1a\n" +
 	"\x05audit\x18\r \x01(\bB\x04\x80\xa6&\x01R\x05audit\x12\x1f\n" +
-	"\bbrokered\x18\x0e \x01(\bH\x00R\bbrokered\x88\x01\x01B\v\n" +
+	"\bbrokered\x18\x0e \x01(\bH\x00R\bbrokered\x88\x01\x01\x12%\n" +
+	"\vcount_cores\x18\x0f \x01(\tB\x04\x80\xa6&\x01R\n" +
+	"countCores\x12'\n" +
+	"\fcount_memory\x18\x10 \x01(\tB\x04\x80\xa6&\x01R\vcountMemory\x12#\n" +
+	"\n" +
+	"count_gpus\x18\x11 \x01(\tB\x04\x80\xa6&\x01R\tcountGpus\x12#\n" +
+	"\n" +
+	"count_jobs\x18\x12 \x01(\tB\x04\x80\xa6&\x01R\tcountJobs\x12#\n" +
+	"\n" +
+	"over_quota\x18\x13 \x01(\x04B\x04\x80\xa6&\x01R\toverQuotaB\v\n" +
 	"\t_brokered\"\"\n" +
 	"\x10FollowJobRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\")\n" +

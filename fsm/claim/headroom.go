@@ -1,0 +1,118 @@
+package claim
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"strconv"
+
+	"acquired/fsm/kv"
+	"acquired/proto/fault"
+)
+
+// Headroom is what the quotas leave for a Holding in one state. It compares amounts with them
+// without reading the state again. The zero value has no limits.
+type Headroom struct {
+	limits []limit
+	// perUnit has what one unit of each of the holding's resources counts as.
+	perUnit [][]amount
+}
+
+// Headroom reads the quotas that apply to the holding, and their use.
+func (h *Holding) Headroom(r kv.Reader) Headroom {
+	var room Headroom
+	var all claim
+	for _, resource := range h.Resources {
+		one := claim{items: []item{itemOf(r, resource, 1)}}
+		room.perUnit = append(room.perUnit, one.counted(r))
+		all.items = append(all.items, one.items...)
+	}
+	room.limits = slices.Collect(limitsOn(r, above(r, h.Project), h.Principal.Born, all.counted(r)))
+	return room
+}
+
+// limitsFor returns the limits that a claim of the amounts adds to. Their use includes planned.
+func (h *Headroom) limitsFor(amounts []uint64, planned map[place]uint64) iter.Seq[limit] {
+	return func(yield func(limit) bool) {
+		for _, l := range h.limits {
+			l.each = h.countedAs(l.at.resource, amounts)
+			l.used += planned[l.at]
+			if l.each > 0 && !yield(l) {
+				return
+			}
+		}
+	}
+}
+
+func (h *Headroom) countedAs(resource uint64, amounts []uint64) (sum uint64) {
+	for i, counted := range h.perUnit {
+		for _, a := range counted {
+			if a.resource == resource {
+				sum = min(sum+times(amounts[i], a.n), MaxAmount+1)
+			}
+		}
+	}
+	return sum
+}
+
+// Count returns how many claims of the amounts fit.
+func (h *Headroom) Count(amounts []uint64) uint64 {
+	room, _ := roomFor(h.limitsFor(amounts, nil))
+	return uint64(max(room, 0))
+}
+
+// HasQuota reports whether a quota applies to the holding's resource at a position.
+func (h *Headroom) HasQuota(position int) bool {
+	resource := h.perUnit[position][0].resource
+	return slices.ContainsFunc(h.limits, func(l limit) bool { return l.at.resource == resource && l.max < MaxAmount })
+}
+
+// Obstacle returns the quota that keeps out a claim of the amounts, or nil. Its message begins with
+// "needs", for the caller to add a subject. isTooLarge reports that the claim exceeds the whole quota.
+func (h *Headroom) Obstacle(r kv.Reader, amounts []uint64) (obstacle *fault.Fault, isTooLarge bool) {
+	for l := range h.limitsFor(amounts, nil) {
+		if l.each > l.max {
+			return l.obstacle(r), true
+		}
+	}
+	if room, tightest := roomFor(h.limitsFor(amounts, nil)); room < 1 {
+		return tightest.obstacle(r), false
+	}
+	return nil, false
+}
+
+func (l *limit) obstacle(r kv.Reader) *fault.Fault {
+	resource := resources.Ref(r, number(l.at.resource)).path
+	in := UnitOf(r, resource)
+	quota := "the quota of"
+	switch l.name {
+	case limitEachPrincipal, limitPrincipal:
+		quota = "the member's quota in"
+	case limitLargest:
+		quota = "the quota for a single job or claim in"
+	}
+	f := l.refusal(r, l.each).With("needed", strconv.FormatUint(l.each, 10))
+	f.Message = fmt.Sprintf("needs %s of %s, and %s %s is %s", in.Format(l.each), resource, quota, l.project, in.Format(l.max))
+	if l.each <= l.max {
+		f.Message += fmt.Sprintf(", with %s in use", in.Format(l.used))
+	}
+	return f
+}
+
+// A Forecast adds up claims that are not placed yet, and may share quotas. The zero value has none.
+type Forecast struct{ planned map[place]uint64 }
+
+// Add adds up to wanted claims of the amounts, and returns how many fit beside the earlier ones.
+func (f *Forecast) Add(h *Headroom, amounts []uint64, wanted uint64) uint64 {
+	if f.planned == nil {
+		f.planned = make(map[place]uint64)
+	}
+	room, _ := roomFor(h.limitsFor(amounts, f.planned))
+	fitting := min(wanted, uint64(max(room, 0)))
+	for l := range h.limitsFor(amounts, nil) {
+		if l.name != limitLargest {
+			f.planned[l.at] += fitting * l.each
+		}
+	}
+	return fitting
+}

@@ -1,0 +1,151 @@
+package job
+
+import (
+	"acquired/fsm/acl"
+	"acquired/fsm/claim"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/proto/fault"
+)
+
+// In a queue that counts its jobs, a run holds a claim for its submitter until it ends or only has
+// its results left to store. A job that finds no room stays ready, and workers pass over its lane.
+// Nothing has to wake it, so freeing a quota costs the same however many jobs wait.
+
+// reasonQuota is worked out by queries, and never stored.
+const reasonQuota = "quota"
+
+func runClaimID(job command.ID) string { return "run#" + job.String() }
+
+// jobQuotas are the quotas for one submitter's jobs in one project and queue, in one state.
+type jobQuotas struct {
+	holding     claim.Holding
+	conversions []conversion
+	headroom    claim.Headroom
+}
+
+// quotasFor returns no limits for jobs without a project, which are from before the queue counted.
+func (q *queue) quotasFor(r kv.Reader, who *person, project path.Path) *jobQuotas {
+	quotas := &jobQuotas{holding: claim.Holding{Project: project, Principal: who.ref()}}
+	if !q.countsJobs() || project == "" || tree.Find(r, project) == nil {
+		return quotas
+	}
+	for d, resource := range q.counting {
+		if resource != "" {
+			quotas.holding.Resources = append(quotas.holding.Resources, resource)
+			quotas.conversions = append(quotas.conversions, conversionTo(claim.UnitOf(r, resource), dimension(d)))
+		}
+	}
+	quotas.headroom = quotas.holding.Headroom(r)
+	return quotas
+}
+
+func (jq *jobQuotas) amountsOf(s size) []uint64 {
+	amounts := make([]uint64, len(jq.conversions))
+	for i, c := range jq.conversions {
+		amounts[i] = c.amountOf(s)
+	}
+	return amounts
+}
+
+// roomFor returns how many more jobs of a size can run.
+func (jq *jobQuotas) roomFor(s size) uint64 { return jq.headroom.Count(jq.amountsOf(s)) }
+
+func (q *queue) holdQuota(tx *command.Tx, o *order) {
+	if q.countsJobs() && o.hasProject(tx) {
+		quotas := q.quotasFor(tx, &o.who, o.project)
+		quotas.holding.Place(tx, runClaimID(o.id), quotas.amountsOf(o.size))
+	}
+}
+
+func (q *queue) releaseQuota(tx *command.Tx, job command.ID) {
+	if q.countsJobs() {
+		claim.DropHolding(tx, runClaimID(job))
+	}
+}
+
+// checkQuotas refuses a job that exceeds a quota on its own, or would escape one.
+func (q *queue) checkQuotas(r kv.Reader, o *order) error {
+	if !q.countsJobs() {
+		return nil
+	}
+	if o.project == "" {
+		return fault.Conflict.New("%s counts jobs against the quotas of projects, so the job needs a project (--project), even if another account pays", q.path).
+			With("path", string(q.path)).With("field", "project")
+	}
+	quotas := q.quotasFor(r, &o.who, o.project)
+	if obstacle, isTooLarge := quotas.headroom.Obstacle(r, quotas.amountsOf(o.size)); isTooLarge {
+		obstacle.Message = "the job can never start: it " + obstacle.Message
+		return obstacle.With("reason", reasonQuota)
+	}
+	for i, c := range quotas.conversions {
+		if c.dimension == dimensionMemory && o.memory == 0 && quotas.headroom.HasQuota(i) {
+			return fault.Conflict.New("%s counts memory against a quota, so the job must say how much it needs (--memory)", q.path).
+				With("path", string(q.path)).With("field", "memory_mib")
+		}
+	}
+	return nil
+}
+
+// explainQuota returns why a quota keeps a ready job from starting, or "".
+func (j *record) explainQuota(v *command.Reading, o *order) string {
+	q := mustQueue(v, j.queue)
+	quotas := q.quotasFor(v, &o.who, o.project)
+	obstacle, isTooLarge := quotas.headroom.Obstacle(v, quotas.amountsOf(o.size))
+	if obstacle == nil {
+		return ""
+	}
+	if !o.who.is(v, &v.Caller) && !acl.MayOne(v, &v.Caller, v.Time, command.Read)(o.project) {
+		return "it does not fit a quota of its project"
+	}
+	text := "it " + acl.NamesFor(v, &v.Caller, v.Time).In(obstacle.Message)
+	if isTooLarge {
+		text += ": raise the quota, or cancel the job"
+	}
+	return text
+}
+
+// quotaCache reads the quotas once for all lanes that share them. It is valid until a job starts.
+type quotaCache map[benchInProject]*jobQuotas
+
+type benchInProject struct {
+	bench   uint64
+	project path.Path
+}
+
+func (c quotaCache) ofLane(r kv.Reader, q *queue, b *bench, l *lane) *jobQuotas {
+	key := benchInProject{b.number, l.project}
+	if c[key] == nil {
+		c[key] = q.quotasFor(r, &b.who, l.project)
+	}
+	return c[key]
+}
+
+// withinQuota returns how many jobs of a lane the quotas have room for.
+func (c *chooser) withinQuota(q *queue, b *bench, l *lane) uint64 {
+	if !q.countsJobs() {
+		return l.jobs
+	}
+	return min(l.jobs, c.quotas.ofLane(c.r, q, b, l).roomFor(l.size))
+}
+
+// countOverQuota returns how many ready jobs would still wait if the queue had enough workers.
+func (q *queue) countOverQuota(r kv.Reader) (over uint64) {
+	if !q.countsJobs() {
+		return 0
+	}
+	var forecast claim.Forecast
+	for b := range benches.From(r, benchKey{queue: q.number}) {
+		if b.queue != q.number {
+			break
+		}
+		cache := make(quotaCache)
+		for l := range lanes.Between(r, laneKey{bench: b.number}, laneKey{bench: b.number + 1}) {
+			quotas := cache.ofLane(r, q, &b, &l)
+			over += l.jobs - forecast.Add(&quotas.headroom, quotas.amountsOf(l.size), l.jobs)
+		}
+	}
+	return over
+}

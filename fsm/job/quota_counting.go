@@ -1,0 +1,156 @@
+package job
+
+import (
+	"slices"
+	"strings"
+
+	"acquired/fsm/claim"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/fsm/unit"
+	"acquired/proto/fault"
+)
+
+// dimension is something of a running job that a queue can count against a quota.
+type dimension int
+
+// The order is stored.
+const (
+	dimensionCores dimension = iota
+	dimensionMemory
+	dimensionGPUs
+	dimensionJobs
+	dimensions
+)
+
+var dimensionNames = [dimensions]string{"cores", "memory", "GPUs", "jobs"}
+
+// counting has the resource against which a queue counts each dimension, or "". Only a request of
+// format 6 can set one, so the code that depends on it needs no format check.
+type counting [dimensions]path.Path
+
+func (c *counting) fields(f kv.Fields) kv.Fields {
+	return f.Path(&c[dimensionCores], &c[dimensionMemory], &c[dimensionGPUs], &c[dimensionJobs])
+}
+
+func (q *queue) countsJobs() bool { return q.counting != counting{} }
+
+// overlaps reports whether a resource is at, above or below one that is counted.
+func (c *counting) overlaps(resource path.Path) bool {
+	return slices.ContainsFunc(c[:], func(p path.Path) bool {
+		return p != "" && (p.Covers(resource) || resource.Covers(p))
+	})
+}
+
+// countingChange is what a request says of a queue's counting; nil leaves a dimension as it is.
+type countingChange [dimensions]*string
+
+// needs returns the permissions that the rule checks. The body also requires Meter or Admin.
+func (c *countingChange) needs() (needs []command.Need, err error) {
+	for _, name := range c {
+		if name == nil || *name == "" {
+			continue
+		}
+		resource, err := path.ParseBelow(tree.Resources, "resource", *name)
+		if err != nil {
+			return nil, err
+		}
+		needs = append(needs, command.Need{Operation: command.View, Path: resource})
+	}
+	return needs, nil
+}
+
+func (c *countingChange) apply(tx *command.Tx, q *queue) error {
+	before := q.counting
+	for d, name := range c {
+		if name != nil {
+			q.counting[d] = ""
+		}
+	}
+	for d, name := range c {
+		if name == nil || *name == "" {
+			continue
+		}
+		resource := checked(*name)
+		if err := q.checkCountable(tx, dimension(d), resource); err != nil {
+			return err
+		}
+		q.counting[d] = resource
+	}
+	if q.counting != before {
+		q.recountRuns(tx)
+		q.dropBrokerClaims(tx)
+	}
+	return nil
+}
+
+func (q *queue) checkCountable(tx *command.Tx, d dimension, resource path.Path) error {
+	if err := checkProvides(tx, resource); err != nil {
+		return err
+	}
+	if err := claim.CheckHoldable(tx, resource); err != nil {
+		return err
+	}
+	in := claim.UnitOf(tx, resource)
+	isSize := in.Ratio(unit.Bytes) != nil
+	var refusal *fault.Fault
+	switch {
+	case in != "" && isSize != (d == dimensionMemory):
+		refusal = fault.Conflict.New("%s has the unit %s, so it cannot count %s", resource, in, dimensionNames[d])
+	case q.counting.overlaps(resource):
+		refusal = fault.Conflict.New("%s already counts something else at, above or below %s, and the two would be added up: use a separate resource for %s",
+			q.path, resource, dimensionNames[d])
+	default:
+		return nil
+	}
+	return refusal.With("resource", string(resource))
+}
+
+// recountRuns replaces the claims of the queue's running jobs, which may then exceed a quota.
+func (q *queue) recountRuns(tx *command.Tx) {
+	for r := range runs.All(tx) {
+		if r.queue != q.number || r.storing {
+			continue
+		}
+		o := mustOrder(tx, r.job)
+		claim.DropHolding(tx, runClaimID(r.job))
+		q.holdQuota(tx, &o)
+	}
+}
+
+// dropBrokerClaims deletes the claims that the queue's brokered jobs no longer place. Otherwise the
+// waiting jobs could fill the quota that they wait for.
+func (q *queue) dropBrokerClaims(tx *command.Tx) {
+	if q.resource == "" || !q.counting.overlaps(q.resource) {
+		return
+	}
+	for _, name := range claim.IDsWithPrefix(tx, q.resource, brokerClaimPrefix) {
+		id, _ := command.ParseID(strings.TrimPrefix(name, brokerClaimPrefix))
+		if j, _ := jobs.Get(tx, id); j.queue == q.number {
+			claim.Drop(tx, name)
+		}
+	}
+}
+
+// conversion turns one dimension of a job's size into whole units of a resource, rounding up.
+type conversion struct {
+	dimension       dimension
+	factor, divisor uint64
+}
+
+func conversionTo(in unit.Unit, d dimension) conversion {
+	if perMiB := in.Ratio("MiB"); d == dimensionMemory && perMiB != nil {
+		return conversion{d, perMiB.Num().Uint64(), perMiB.Denom().Uint64()}
+	}
+	if d == dimensionCores && in.Ratio("millicores") == nil {
+		return conversion{d, 1, 1000}
+	}
+	return conversion{d, 1, 1}
+}
+
+func (c conversion) amountOf(s size) uint64 {
+	measured := [dimensions]uint64{s.cores, s.memory, s.gpus, 1}[c.dimension]
+	return (measured*c.factor + c.divisor - 1) / c.divisor
+}
