@@ -53,13 +53,27 @@ func (p *Person) May(r kv.Reader, name string, owner path.Path) bool {
 		return true
 	}
 	a, ok := actions.Get(r, kv.StringKey(name))
-	for _, g := range a.guards {
-		hit := slices.ContainsFunc(g.names, func(name string) bool { return p.is(name, owner) })
-		if hit == g.deny {
-			return false
+	return ok && len(a.guards) > 0 && p.failedGuard(&a, owner) == nil
+}
+
+// failedGuard returns the first guard of an action that the principal does not pass, or nil.
+func (p *Person) failedGuard(a *action, owner path.Path) *guard {
+	for i, g := range a.guards {
+		if _, matches := p.matchingName(&g, owner); matches == g.deny {
+			return &a.guards[i]
 		}
 	}
-	return ok && len(a.guards) > 0
+	return nil
+}
+
+// matchingName returns the first name of a guard that applies to the principal.
+func (p *Person) matchingName(g *guard, owner path.Path) (string, bool) {
+	for _, name := range g.names {
+		if p.is(name, owner) {
+			return name, true
+		}
+	}
+	return "", false
 }
 
 // HasActions reports whether a table of actions has been loaded for a service.
@@ -217,11 +231,22 @@ func may(v *command.Reading, req *pb.MayRequest) (*pb.MayResponse, error) {
 	}
 	isEnabled := !identity.Disabled(v, one.principal)
 	res := &pb.MayResponse{Enters: isEnabled && one.Enters(), Archived: IsArchived(v, p)}
+	switch {
+	case !isEnabled:
+		res.Reason = reasonDisabled
+	case !res.Enters:
+		res.Reason = reasonNoMember
+	}
 	for _, name := range req.Actions {
 		if err := parseAction(name); err != nil {
 			return nil, err
 		}
-		res.Actions = append(res.Actions, &pb.ActionAnswer{Action: name, Allowed: isEnabled && one.May(v, name, owner)})
+		answer := &pb.ActionAnswer{Action: name, Reason: reasonDisabled}
+		if isEnabled {
+			answer.Allowed = one.May(v, name, owner)
+			answer.Reason = one.explainAction(v, name, owner)
+		}
+		res.Actions = append(res.Actions, answer)
 	}
 	return res, nil
 }
@@ -247,5 +272,14 @@ func askedAbout(v *command.Reading, req *pb.MayRequest, project path.Path) (Pers
 		}
 		needs = []command.Need{{Operation: command.Meter, Path: resource}}
 	}
-	return PersonIn(v, principal, project, v.Time), acl.Allow(v, &v.Caller, v.Time, needs)
+	one := PersonIn(v, principal, project, v.Time)
+	refusal := acl.Allow(v, &v.Caller, v.Time, needs)
+	if refusal != nil && req.Resource == "" && one.holds(role(project, member)) {
+		// A manager can list the member's roles, from which the answers follow.
+		asManager := []command.Need{{Operation: command.Admin, Path: project}, {Operation: command.View, Path: principal}}
+		if acl.Allow(v, &v.Caller, v.Time, asManager) == nil {
+			return one, nil
+		}
+	}
+	return one, refusal
 }

@@ -3281,6 +3281,10 @@ class JobService(Service):
         keep_seconds: int = 0,
         audit: bool = False,
         brokered: t.Optional[bool] = None,
+        count_cores: str = "",
+        count_memory: str = "",
+        count_gpus: str = "",
+        count_jobs: str = "",
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CreateQueueResponse:
@@ -3300,6 +3304,10 @@ class JobService(Service):
 
         brokered: Whether the queue is offered to jobs with a max_cost. If unset, it is while its workers
         forward.
+
+        count_cores: The resources against whose quotas running jobs count their cores, memory, GPUs and
+        number. Each requires Meter or Admin on the resource, and format 6. With any of them, a job needs a
+        project.
         """
         return self._call(m.CreateQueueResponse, "job/create-queue", {
             "path": path,
@@ -3310,6 +3318,10 @@ class JobService(Service):
             "keep_seconds": keep_seconds,
             "audit": audit,
             "brokered": brokered,
+            "count_cores": count_cores,
+            "count_memory": count_memory,
+            "count_gpus": count_gpus,
+            "count_jobs": count_jobs,
         }, timeout, idempotency_key)
 
     def change_queue(
@@ -3323,6 +3335,10 @@ class JobService(Service):
         keep_seconds: t.Optional[int] = None,
         paused: t.Optional[bool] = None,
         brokered: t.Optional[bool] = None,
+        count_cores: t.Optional[str] = None,
+        count_memory: t.Optional[str] = None,
+        count_gpus: t.Optional[str] = None,
+        count_jobs: t.Optional[str] = None,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.ChangeQueueResponse:
@@ -3334,6 +3350,9 @@ class JobService(Service):
         paused: A paused queue starts no jobs.
 
         brokered: As in CreateQueueRequest.
+
+        count_cores: As in CreateQueueRequest; an empty string stops counting. Running jobs are recounted,
+        and keep running.
         """
         return self._call(m.ChangeQueueResponse, "job/change-queue", {
             "path": path,
@@ -3344,6 +3363,10 @@ class JobService(Service):
             "keep_seconds": keep_seconds,
             "paused": paused,
             "brokered": brokered,
+            "count_cores": count_cores,
+            "count_memory": count_memory,
+            "count_gpus": count_gpus,
+            "count_jobs": count_jobs,
         }, timeout, idempotency_key)
 
     def remove_queue(
@@ -5783,7 +5806,8 @@ class ProjectService(Service):
     ) -> m.MayResponse:
         """May reports whether a principal has access to a project, and which actions it may perform there. A
         service must check both. Requires View on the project, and Read on the principal if it is not the
-        caller; Meter on a resource replaces both.
+        caller; Meter on a resource replaces both. Admin on the project is enough for a member whom the
+        caller may View.
 
         principal: Empty means the caller, who must be able to View the project.
 
@@ -5792,7 +5816,8 @@ class ProjectService(Service):
         owner: The owner of the object acted on, if any.
 
         resource: To ask about another principal, a service names a resource on which it has Meter. Otherwise
-        it needs Read on the principal and View on the project.
+        it needs Read on the principal and View on the project; for a member, View on it and Admin on the
+        project suffice.
         """
         return self._call(m.MayResponse, "project/may", {
             "project": project,

@@ -3440,6 +3440,13 @@ class CreateQueueRequest:
     """
     brokered: t.Optional[bool] = None
     """Whether the queue is offered to jobs with a max_cost. If unset, it is while its workers forward."""
+    count_cores: str = ""
+    """The resources against whose quotas running jobs count their cores, memory, GPUs and number. Each
+    requires Meter or Admin on the resource, and format 6. With any of them, a job needs a project.
+    """
+    count_memory: str = ""
+    count_gpus: str = ""
+    count_jobs: str = ""
 
 
 @dc.dataclass
@@ -3460,6 +3467,13 @@ class ChangeQueueRequest:
     """A paused queue starts no jobs."""
     brokered: t.Optional[bool] = None
     """As in CreateQueueRequest."""
+    count_cores: t.Optional[str] = None
+    """As in CreateQueueRequest; an empty string stops counting. Running jobs are recounted, and keep
+    running.
+    """
+    count_memory: t.Optional[str] = None
+    count_gpus: t.Optional[str] = None
+    count_jobs: t.Optional[str] = None
 
 
 @dc.dataclass
@@ -3654,7 +3668,9 @@ class JobDescription:
     refunded: t.Optional[Decimal] = None
     """How much of its cost was refunded."""
     waits_for: str = ""
-    """With the reason "files" or "storing": what keeps it from starting, or its results from being stored."""
+    """With the reason "quota", "files" or "storing": what keeps it from starting, or its results from being
+    stored.
+    """
     submitter_now: str = ""
     """Set if the submitter was removed: the path followed by " (removed)". Its present holder is somebody
     else.
@@ -3749,6 +3765,14 @@ class QueueDescription:
     """Its jobs are audit scans."""
     brokered: t.Optional[bool] = None
     """As in CreateQueueRequest."""
+    count_cores: str = ""
+    count_memory: str = ""
+    count_gpus: str = ""
+    count_jobs: str = ""
+    over_quota: int = 0
+    """How many of the ready jobs would wait for a quota even with enough workers. Requires Read on the
+    queue.
+    """
 
 
 @dc.dataclass
@@ -6263,7 +6287,8 @@ class MayRequest:
     """The owner of the object acted on, if any."""
     resource: str = ""
     """To ask about another principal, a service names a resource on which it has Meter. Otherwise it needs
-    Read on the principal and View on the project.
+    Read on the principal and View on the project; for a member, View on it and Admin on the project
+    suffice.
     """
 
 
@@ -6277,12 +6302,16 @@ class MayResponse:
     """The project is archived. The answers above ignore that, so that members can still read and clean up:
     a service that neither claims nor reserves must itself refuse to start anything.
     """
+    reason: str = ""
+    """Why enters is false, for people to read."""
 
 
 @dc.dataclass
 class ActionAnswer:
     action: str = ""
     allowed: bool = False
+    reason: str = ""
+    """Why it is allowed or denied, for people to read."""
 
 
 @dc.dataclass

@@ -1904,7 +1904,7 @@ type MayRequest struct {
 	// The owner of the object acted on, if any.
 	Owner string `protobuf:"bytes,4,opt,name=owner,proto3" json:"owner,omitempty"`
 	// To ask about another principal, a service names a resource on which it has Meter. Otherwise it
-	// needs Read on the principal and View on the project.
+	// needs Read on the principal and View on the project; for a member, View on it and Admin on the project suffice.
 	Resource      string `protobuf:"bytes,5,opt,name=resource,proto3" json:"resource,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1983,7 +1983,9 @@ type MayResponse struct {
 	Enters bool `protobuf:"varint,2,opt,name=enters,proto3" json:"enters,omitempty"`
 	// The project is archived. The answers above ignore that, so that members can still read and clean up:
 	// a service that neither claims nor reserves must itself refuse to start anything.
-	Archived      bool `protobuf:"varint,3,opt,name=archived,proto3" json:"archived,omitempty"`
+	Archived bool `protobuf:"varint,3,opt,name=archived,proto3" json:"archived,omitempty"`
+	// Why enters is false, for people to read.
+	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2039,10 +2041,19 @@ func (x *MayResponse) GetArchived() bool {
 	return false
 }
 
+func (x *MayResponse) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 type ActionAnswer struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Action        string                 `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
-	Allowed       bool                   `protobuf:"varint,2,opt,name=allowed,proto3" json:"allowed,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Action  string                 `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
+	Allowed bool                   `protobuf:"varint,2,opt,name=allowed,proto3" json:"allowed,omitempty"`
+	// Why it is allowed or denied, for people to read.
+	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2089,6 +2100,13 @@ func (x *ActionAnswer) GetAllowed() bool {
 		return x.Allowed
 	}
 	return false
+}
+
+func (x *ActionAnswer) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
 }
 
 type SetPayerRequest struct {
@@ -2615,14 +2633,16 @@ const file_acquired_v1_project_proto_rawDesc = "" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x18\n" +
 	"\aactions\x18\x03 \x03(\tR\aactions\x12\x14\n" +
 	"\x05owner\x18\x04 \x01(\tR\x05owner\x12\x1a\n" +
-	"\bresource\x18\x05 \x01(\tR\bresource\"|\n" +
+	"\bresource\x18\x05 \x01(\tR\bresource\"\x9a\x01\n" +
 	"\vMayResponse\x123\n" +
 	"\aactions\x18\x01 \x03(\v2\x19.acquired.v1.ActionAnswerR\aactions\x12\x16\n" +
 	"\x06enters\x18\x02 \x01(\bR\x06enters\x12 \n" +
-	"\barchived\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\barchived\"@\n" +
+	"\barchived\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\barchived\x12\x1c\n" +
+	"\x06reason\x18\x04 \x01(\tB\x04\x80\xa6&\x01R\x06reason\"^\n" +
 	"\fActionAnswer\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x18\n" +
-	"\aallowed\x18\x02 \x01(\bR\aallowed\"\x82\x02\n" +
+	"\aallowed\x18\x02 \x01(\bR\aallowed\x12\x1c\n" +
+	"\x06reason\x18\x03 \x01(\tB\x04\x80\xa6&\x01R\x06reason\"\x82\x02\n" +
 	"\x0fSetPayerRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\baccounts\x18\x02 \x03(\tR\baccounts\x12\x1c\n" +

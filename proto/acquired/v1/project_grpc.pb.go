@@ -106,7 +106,8 @@ type ProjectClient interface {
 	Actions(ctx context.Context, in *ActionsRequest, opts ...grpc.CallOption) (*ActionsResponse, error)
 	// May reports whether a principal has access to a project, and which actions it may perform
 	// there. A service must check both. Requires View on the project, and Read on the principal if it
-	// is not the caller; Meter on a resource replaces both.
+	// is not the caller; Meter on a resource replaces both. Admin on the project is enough for a
+	// member whom the caller may View.
 	May(ctx context.Context, in *MayRequest, opts ...grpc.CallOption) (*MayResponse, error)
 	// SetPayer sets the accounts that pay for a project and its subprojects, and their monthly budget.
 	// It pays for the usage in its period. Requires Admin on the project, Spend on each account and View on each
@@ -505,7 +506,8 @@ type ProjectServer interface {
 	Actions(context.Context, *ActionsRequest) (*ActionsResponse, error)
 	// May reports whether a principal has access to a project, and which actions it may perform
 	// there. A service must check both. Requires View on the project, and Read on the principal if it
-	// is not the caller; Meter on a resource replaces both.
+	// is not the caller; Meter on a resource replaces both. Admin on the project is enough for a
+	// member whom the caller may View.
 	May(context.Context, *MayRequest) (*MayResponse, error)
 	// SetPayer sets the accounts that pay for a project and its subprojects, and their monthly budget.
 	// It pays for the usage in its period. Requires Admin on the project, Spend on each account and View on each
