@@ -34,7 +34,7 @@ var userActions = map[string]action{
 			}
 			return nil
 		},
-		done: "Created {principal}.", next: toUser,
+		done: "Created {principal}.", next: toUser, answer: warnOfIneffectiveRole,
 	},
 	"grant-role": {
 		title: "Grant a role to {principal}", call: pb.Acl_Change_FullMethodName, allowed: requires("Admin", "principal"), prepare: tagged(roleTag),
@@ -42,7 +42,7 @@ var userActions = map[string]action{
 			{field: "changes.0.annotate.path", as: "principal", fixed: true, kind: personKind},
 			{field: "changes.0.annotate.annotation.role.path", as: "role", label: "Role", under: "/role", suggest: suggestRoles},
 		},
-		done: "Granted {role} to {principal}.", next: toUser,
+		done: "Granted {role} to {principal}.", next: toUser, answer: warnOfIneffectiveRole,
 	},
 	"revoke-role": {
 		title: "Revoke a role of {principal}", call: pb.Acl_Change_FullMethodName, allowed: requires("Admin", "principal"), button: "Revoke role",

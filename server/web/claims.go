@@ -46,7 +46,7 @@ func fetchQuotas(v *visit, req *pb.LimitsRequest) (list[quota], error) {
 	})
 }
 
-// fetchProjectQuotas lists a project's own quotas, and its defaults that have a reported size.
+// fetchProjectQuotas lists a project's own quotas, and the defaults that apply to it.
 func fetchProjectQuotas(v *visit, project string) (list[quota], error) {
 	quotas, err := fetchQuotas(v, &pb.LimitsRequest{Project: project})
 	// Only the whole list tells a default from the project's own total.
@@ -59,9 +59,6 @@ func fetchProjectQuotas(v *visit, project string) (list[quota], error) {
 		return quotas, nil
 	}
 	for _, q := range export.Projects[0].Quotas {
-		if q.Reported == nil {
-			continue
-		}
 		i := slices.IndexFunc(quotas.Items, func(own quota) bool { return own.Resource == q.Resource })
 		switch {
 		case i < 0:

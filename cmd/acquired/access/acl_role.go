@@ -12,6 +12,7 @@ import (
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/advice"
 )
 
 func aclGrantCommand(g *cli.Globals) *cobra.Command {
@@ -42,8 +43,14 @@ func grantCommand(g *cli.Globals) *cobra.Command {
 			}
 			applied := roleAnnotation(args[0])
 			applied.StartUnixNanos, applied.EndUnixNanos = start, end
-			return changeTree(g, cmd, &request, changesOf(annotateChange(args[1], applied, 0)), func(answer *pb.ChangeResponse) cli.Shape {
-				return cli.Say(annotatedBy(answer), "Granted %s to %s%s", args[0], args[1], cli.Expand("[ from {start}][ until {end}]", applied.ProtoReflect()))
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				answer, err := sendChange(&request, ctx, c, changesOf(annotateChange(args[1], applied, 0)))
+				if err != nil {
+					return nil, err
+				}
+				printWarnings(cmd, answer)
+				cli.Warn(cmd, advice.GlobalRole(ctx, c.Project, args[0], args[1]))
+				return cli.Say(annotatedBy(answer), "Granted %s to %s%s", args[0], args[1], cli.Expand("[ from {start}][ until {end}]", applied.ProtoReflect())), nil
 			})
 		},
 	}

@@ -16,6 +16,7 @@ import (
 	"acquired/cmd/acquired/internal/emptyflag"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/advice"
 )
 
 // IdentityCommand is the noun "identity".
@@ -85,6 +86,9 @@ func identityCreateCommand(g *cli.Globals) *cobra.Command {
 			}
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				answer, err := sendChange(&request, ctx, c, change)
+				if err == nil {
+					cli.Warn(cmd, advice.GlobalRoles(ctx, c.Project, change))
+				}
 				if err != nil || !withProject {
 					return cli.Say(cli.Written{Index: answer.GetIndex()}, "Created %s", p), err
 				}

@@ -7,13 +7,16 @@ import (
 	"strconv"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
+	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/fsm/bucket"
 	"acquired/fsm/path"
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/advice"
 )
 
 // QuotaCommand is "quota".
@@ -108,6 +111,11 @@ func quotaWarning(ctx context.Context, g *cli.Globals, name string, small []stri
 		return fmt.Sprintf("%s has no unit, so it means bytes: for more, write a size such as %[1]sGiB", small[0]), nil
 	}
 	return "", nil
+}
+
+func warnOfUncountedJobs(ctx context.Context, c *client.Client, request, _ proto.Message) string {
+	clients := advice.QuotaClients{Claim: c.Claim, Job: c.Job, Usage: c.Usage}
+	return advice.Quota(ctx, clients, request.(*pb.SetLimitRequest))
 }
 
 func removeQuotaCommand(g *cli.Globals) *cobra.Command {

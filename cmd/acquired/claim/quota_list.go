@@ -39,7 +39,7 @@ func listQuotasCommand(g *cli.Globals) *cobra.Command {
 		rows := cli.Described(list.Limits, func(l *pb.ClaimLimit) quotaRow { return quotaRow{ClaimLimit: l} })
 		// Only the whole list tells a default from a project's own total.
 		if list.Cursor == "" && !u.cmd.Flags().Changed("cursor") {
-			rows = addDefaults(rows, measuredQuotas(u.cmd.Context(), g, req))
+			rows = addDefaults(rows, exportedQuotas(u.cmd.Context(), g, req))
 		}
 		printQuotas(w, rows)
 		cli.RowCursor(w, list.Cursor)
@@ -47,9 +47,9 @@ func listQuotasCommand(g *cli.Globals) *cobra.Command {
 	return cmd
 }
 
-// measuredQuotas returns the totals and defaults that have a reported size. It returns none if the export
-// fails, because the list must also work for callers who may not export, and with older nodes.
-func measuredQuotas(ctx context.Context, g *cli.Globals, req *pb.LimitsRequest) (measured []*pb.ClaimLimit) {
+// exportedQuotas returns the totals and defaults of the named project, or else those that are in use. It returns none
+// if the export fails, because the list must also work for callers who may not export, and with older nodes.
+func exportedQuotas(ctx context.Context, g *cli.Globals, req *pb.LimitsRequest) (exported []*pb.ClaimLimit) {
 	c, err := g.Connect(ctx)
 	if err != nil {
 		return nil
@@ -59,21 +59,22 @@ func measuredQuotas(ctx context.Context, g *cli.Globals, req *pb.LimitsRequest) 
 	matches := func(wanted, p string) bool { return wanted == "" || wanted == p }
 	for _, p := range export.GetProjects() {
 		for _, q := range p.Quotas {
-			if q.Reported != nil && matches(req.Project, p.Path) && matches(req.Resource, q.Resource) {
-				measured = append(measured, &pb.ClaimLimit{Project: p.Path, Resource: q.Resource, Unit: q.Unit, Total: q.Total, Used: q.Used, Reported: q.Reported})
+			isWanted := req.Project != "" || q.Used > 0 || q.Reported != nil
+			if isWanted && matches(req.Project, p.Path) && matches(req.Resource, q.Resource) {
+				exported = append(exported, &pb.ClaimLimit{Project: p.Path, Resource: q.Resource, Unit: q.Unit, Total: q.Total, Used: q.Used, Reported: q.Reported})
 			}
 		}
 	}
-	return measured
+	return exported
 }
 
-// addDefaults adds the measured quotas for which the rows have no total.
-func addDefaults(rows []quotaRow, measured []*pb.ClaimLimit) []quotaRow {
+// addDefaults adds the exported quotas for which the rows have no total.
+func addDefaults(rows []quotaRow, exported []*pb.ClaimLimit) []quotaRow {
 	positions := make(map[[2]string]int)
 	for i, row := range rows {
 		positions[[2]string{row.Project, row.Resource}] = i
 	}
-	for _, l := range measured {
+	for _, l := range exported {
 		i, listed := positions[[2]string{l.Project, l.Resource}]
 		switch {
 		case !listed:

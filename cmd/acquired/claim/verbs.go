@@ -114,7 +114,8 @@ var limit = cli.Verb{
 quota covers subprojects and subresources too, and /project means all projects together. A missing
 resource is created, unless the quota has a unit.
 
-Lowering a quota below current use keeps existing claims, and refuses new ones.`,
+Lowering a quota below current use keeps existing claims, and refuses new ones. Jobs count only if
+their queue says so: see the --count flags of job change-queue.`,
 	Example: `  acquired claim limit /project/physics /resource/cores --total 64 --each-principal 16
   acquired claim limit /project/physics /resource/cores --for /user/u2 --total 32`,
 	Flags: map[string]string{
@@ -124,7 +125,8 @@ Lowering a quota below current use keeps existing claims, and refuses new ones.`
 		"largest":        "maximum size of one claim",
 		"for=principal":  "set --total for this member only",
 	},
-	Hint: cli.HintVisible,
+	Warning: warnOfUncountedJobs,
+	Hint:    cli.HintVisible,
 }
 
 var list = cli.Verb{

@@ -16,6 +16,8 @@ func directoryOf(word string) string {
 	switch word {
 	case "PROJECT", "RESOURCE", "QUEUE":
 		return "/" + strings.ToLower(word)
+	case "COUNT-CORES", "COUNT-MEMORY", "COUNT-GPUS", "COUNT-JOBS":
+		return "/resource"
 	}
 	return ""
 }

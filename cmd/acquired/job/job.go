@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,6 +21,7 @@ import (
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/billchange"
+	"acquired/cmd/acquired/internal/emptyflag"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
@@ -87,44 +89,47 @@ func createQueueCommand(g *cli.Globals) *cobra.Command {
 
 func changeQueueCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.ChangeQueueRequest{}
-	return termFlags(changeQueue.With(g, req), func(maxTime, keep *uint64) { req.MaxTimeSeconds, req.KeepSeconds = maxTime, keep })
+	cmd := emptyflag.Allow(changeQueue.With(g, req), "count-cores", "count-memory", "count-gpus", "count-jobs")
+	return termFlags(cmd, func(maxTime, keep *uint64) { req.MaxTimeSeconds, req.KeepSeconds = maxTime, keep })
 }
 
 const brokeredHelp = "offer the queue to jobs that are submitted with --max-cost; --brokered=false never offers it (default for a new queue: only while it has a forwarder)"
 
 var (
 	createQueue = cli.Verb{
-		Method: pb.Job_CreateQueue_FullMethodName,
-		Use:    "create-queue PATH",
-		Short:  "Create a queue",
-		Says:   "Created queue {path}",
+		Method:   pb.Job_CreateQueue_FullMethodName,
+		Use:      "create-queue PATH",
+		Short:    "Create a queue",
+		Everyday: true,
+		Says:     "Created queue {path}",
 		Long: `create-queue creates a queue. Users submit jobs to it, and workers take them from it. If the path
 already exists, it becomes a queue and keeps its access rules.
 
 With --resource and --plan, jobs are charged at the prices of that plan. The plan can price start
 (1 per run), core (thousandths of a core × ms), memory (MiB × ms) and gpu (GPUs × ms). Jobs pay for
-the size that they request.`,
+the size that they request.` + countingHelp,
 		Example: "  acquired job create-queue /queue/short --resource /resource/cluster --plan basic --max-time 4h",
-		Flags: map[string]string{
+		Flags: withCountingFlags(map[string]string{
 			"resource": "the resource whose plan has the prices (default: jobs are free)", "plan": "the price plan of --resource",
 			"free-failures": "do not charge for runs that exit with an error",
 			"audit":         "its jobs are audit scans, for \"audit ask\"",
 			"brokered":      brokeredHelp,
-		},
+		}),
 		Hint: cli.HintVisible,
 	}
 	changeQueue = cli.Verb{
-		Method:  pb.Job_ChangeQueue_FullMethodName,
-		Use:     "change-queue PATH",
-		Short:   "Change the settings of a queue, or pause it",
-		Says:    "Updated queue {path}",
-		Long:    "change-queue changes only the settings that you give. New prices and limits apply to jobs submitted later.",
-		Example: "  acquired job change-queue /queue/short --paused",
-		Flags: map[string]string{
+		Method:   pb.Job_ChangeQueue_FullMethodName,
+		Use:      "change-queue PATH",
+		Short:    "Change the settings of a queue, or pause it",
+		Everyday: true,
+		Says:     "Updated queue {path}",
+		Long:     "change-queue changes only the settings that you give. New prices and limits apply to jobs submitted later." + countingHelp,
+		Example:  "  acquired job change-queue /queue/short --paused",
+		Flags: withCountingFlags(map[string]string{
 			"resource": "the resource whose plan has the prices", "plan": "the price plan of --resource",
 			"free-failures": "do not charge for runs that exit with an error", "paused": "start no jobs; --paused=false resumes the queue",
 			"brokered": brokeredHelp,
-		},
+		}),
 		Hint: cli.HintVisible,
 	}
 	requeueVerb = cli.Verb{
@@ -254,7 +259,12 @@ const jobColumns = "id name queue state outcome submitter cost asset task"
 
 func printQueues(w io.Writer, answer proto.Message) {
 	list := answer.(*pb.QueuesResponse)
-	cli.Row(w, "PATH", "WAITING", "READY", "RUNNING", "ENDED", "PLAN", "PAUSED")
+	header := []string{"PATH", "WAITING", "READY", "RUNNING", "ENDED", "PLAN", "PAUSED"}
+	if slices.ContainsFunc(list.Queues, func(q *pb.QueueDescription) bool { return describeCounting(q) != "" }) {
+		header = append(header, "OVER QUOTA", "COUNTS")
+	}
+	row := func(cells ...string) { cli.Row(w, cells[:len(header)]...) }
+	row(header...)
 	for _, q := range list.Queues {
 		count := func(n uint64) string {
 			if q.CountsHidden {
@@ -262,7 +272,8 @@ func printQueues(w io.Writer, answer proto.Message) {
 			}
 			return cli.Number(n)
 		}
-		cli.Row(w, cli.Printable(q.Path), count(q.Waiting), count(q.Ready), count(q.Running), count(q.Ended), cli.OrDash(cli.Printable(q.Plan)), cli.YesNo(q.Paused))
+		row(cli.Printable(q.Path), count(q.Waiting), count(q.Ready), count(q.Running), count(q.Ended), cli.OrDash(cli.Printable(q.Plan)), cli.YesNo(q.Paused),
+			count(q.OverQuota), cli.OrDash(describeCounting(q)))
 	}
 	cli.RowCursor(w, list.Cursor)
 }
@@ -345,8 +356,11 @@ It covers every account that paid. "acquired ledger document verify FILE --key K
 	}))
 }
 
-// hintPayer says what to do when nobody pays.
+// hintPayer says what to do when nobody pays, or a quota is too small.
 func hintPayer(err error) error {
+	if f, ok := errors.AsType[*fault.Fault](err); ok && f.Details["reason"] == "quota" {
+		return cli.WithHint(err, "submit a smaller job, or ask for a larger quota: acquired request make -- quota set ...")
+	}
 	if errors.Is(err, fault.Insufficient) {
 		return cli.WithHint(err, "acquired job quote says what it may cost")
 	}

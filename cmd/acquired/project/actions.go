@@ -13,6 +13,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -26,19 +27,21 @@ var tables embed.FS
 
 func actionsCommand(g *cli.Globals) *cobra.Command {
 	return cli.Noun("actions", "Control who may perform a service's actions in projects", loadCommand(g), cli.Verb{
-		Method:  pb.Project_Actions_FullMethodName,
-		Use:     "list [SERVICE]",
-		Short:   "List the rules for actions, in the format of load",
-		Example: "  acquired project actions list ec2",
-		Print:   printActions,
+		Method:   pb.Project_Actions_FullMethodName,
+		Use:      "list [SERVICE]",
+		Short:    "List the rules for actions, in the format of load",
+		Everyday: true,
+		Example:  "  acquired project actions list ec2",
+		Print:    printActions,
 	}.Command(g))
 }
 
 func loadCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	cmd := &cobra.Command{
-		Use:   "load FILE",
-		Short: "Load the rules for a service's actions",
+		Use:         "load FILE",
+		Short:       "Load the rules for a service's actions",
+		Annotations: help.Everyday(),
 		Long: `load replaces all rules for a service. FILE is a file, "-" for standard input, or a built-in table:
 ec2-2011 has the rules of OpenStack Nova in 2011, and ec2-roles lets users manage their own
 machines. The file has one line per action:
@@ -131,28 +134,53 @@ func printActions(w io.Writer, answer proto.Message) {
 func mayCommand(g *cli.Globals) *cobra.Command {
 	request := &pb.MayRequest{}
 	cmd := &cobra.Command{
-		Use:   "may PROJECT [ACTION...]",
-		Short: "Check whether a principal may access a project and perform actions in it",
+		Use:         "may PROJECT [ACTION...]",
+		Short:       "Check whether a principal may access a project and perform actions in it",
+		Annotations: help.Everyday(),
 		Long: `may shows whether a principal has access to a project ("enters"), and which actions it may perform
-there. A service should allow an action only if both are yes.`,
+there. A service should allow an action only if both are yes. The reasons are printed on standard
+error, and are fields in JSON. The exit status is 0 for both yes and no.`,
 		Example: `  acquired project may /project/physics ec2/RunInstances
   acquired project may /project/physics ec2/DeleteVolume --principal /user/bo --owner /user/ada`,
 		Args: cli.Arguments(1, math.MaxInt, "PROJECT and actions"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request.Project, request.Actions = args[0], args[1:]
-			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				answer, err := c.Project.May(ctx, request)
+			var answer *pb.MayResponse
+			err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (_ cli.Shape, err error) {
+				for _, name := range []*string{&request.Principal, &request.Owner} {
+					if *name, err = cli.FindPerson(ctx, c, *name); err != nil {
+						return nil, err
+					}
+				}
+				answer, err = c.Project.May(ctx, request)
 				if err != nil {
 					return nil, cli.HintRead(cli.HintVisible(err))
 				}
 				return cli.Answer{Message: answer.ProtoReflect(), Print: printMay}, nil
 			})
+			if err == nil && g.Output == cli.FormatTable {
+				printReasons(cmd.ErrOrStderr(), answer)
+			}
+			return err
 		},
 	}
 	cmd.Flags().StringVar(&request.Principal, "principal", "", "the principal to check (default: you)")
 	cmd.Flags().StringVar(&request.Owner, "owner", "", "the owner of the object acted on (default: none)")
 	cmd.Flags().StringVar(&request.Resource, "resource", "", "a resource on which you have Meter, which lets you check other principals")
 	return cmd
+}
+
+// printReasons is apart from the table, whose last column scripts read. An older node gives no reasons.
+func printReasons(w io.Writer, res *pb.MayResponse) {
+	note := func(subject, reason string) {
+		if reason != "" {
+			fmt.Fprintf(w, "note: %s: %s\n", subject, cli.Printable(reason))
+		}
+	}
+	note("enters", res.Reason)
+	for _, action := range res.Actions {
+		note(action.Action, action.Reason)
+	}
 }
 
 func printMay(w io.Writer, answer proto.Message) {

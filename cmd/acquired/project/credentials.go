@@ -16,6 +16,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -50,8 +51,9 @@ func credentialsCommand(g *cli.Globals) *cobra.Command {
 	var principal, ec2, s3 string
 	var days uint32
 	cmd := &cobra.Command{
-		Use:   "credentials PROJECT DIR",
-		Short: "Create a certificate and an access key for a project, in a new directory",
+		Use:         "credentials PROJECT DIR",
+		Short:       "Create a certificate and an access key for a project, in a new directory",
+		Annotations: help.Everyday(),
 		Long: `credentials creates a private key, a certificate and an access key, and writes them to DIR:
 
   ` + shellFile + `    sets the environment variables for AWS and EC2 tools

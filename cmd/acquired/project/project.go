@@ -12,6 +12,7 @@ import (
 	"acquired/cmd/acquired/claim"
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/advice"
 )
 
 // Command has the verbs of projects.
@@ -145,25 +146,31 @@ For a service's actions (project may), it takes effect only while the principal 
 global role of that name below /role. Access rules do not require the global role.`
 
 var roleVerbs = []cli.Verb{{
-	Method:  pb.Project_GiveRole_FullMethodName,
-	Use:     "give PROJECT PRINCIPAL ROLE",
-	Short:   "Grant a principal a role in a project",
-	Says:    "Granted {principal} the role {role} in {project}",
-	Long:    "give grants a principal a role in a project. " + roleHelp,
-	Example: "  acquired project role give /project/physics /user/bo sysadmin",
-	Hint:    cli.HintVisible,
+	Method:   pb.Project_GiveRole_FullMethodName,
+	Use:      "give PROJECT PRINCIPAL ROLE",
+	Short:    "Grant a principal a role in a project",
+	Everyday: true,
+	Says:     "Granted {principal} the role {role} in {project}",
+	Long:     "give grants a principal a role in a project. " + roleHelp,
+	Example:  "  acquired project role give /project/physics /user/bo sysadmin",
+	Warning: func(ctx context.Context, c *client.Client, request, _ proto.Message) string {
+		return advice.ProjectRole(ctx, c.Project, request.(*pb.GiveRoleRequest))
+	},
+	Hint: cli.HintVisible,
 }, {
-	Method:  pb.Project_TakeRole_FullMethodName,
-	Use:     "take PROJECT PRINCIPAL ROLE",
-	Short:   "Revoke a principal's role in a project",
-	Says:    "Revoked the role {role} of {principal} in {project}",
-	Example: "  acquired project role take /project/physics /user/bo sysadmin",
-	Hint:    cli.HintVisible,
+	Method:   pb.Project_TakeRole_FullMethodName,
+	Use:      "take PROJECT PRINCIPAL ROLE",
+	Short:    "Revoke a principal's role in a project",
+	Everyday: true,
+	Says:     "Revoked the role {role} of {principal} in {project}",
+	Example:  "  acquired project role take /project/physics /user/bo sysadmin",
+	Hint:     cli.HintVisible,
 }, {
-	Method:  pb.Project_RolesOf_FullMethodName,
-	Use:     "list PROJECT [PRINCIPAL]",
-	Short:   "List a principal's roles in a project (default: yours)",
-	Long:    "list shows the principal's project and global roles, and which are in effect.\n" + roleHelp,
-	Example: "  acquired project role list /project/physics /user/bo",
-	Hint:    cli.HintVisible,
+	Method:   pb.Project_RolesOf_FullMethodName,
+	Use:      "list PROJECT [PRINCIPAL]",
+	Short:    "List a principal's roles in a project (default: yours)",
+	Everyday: true,
+	Long:     "list shows the principal's project and global roles, and which are in effect.\n" + roleHelp,
+	Example:  "  acquired project role list /project/physics /user/bo",
+	Hint:     cli.HintVisible,
 }}

@@ -30,7 +30,7 @@ func (h *history) setUp() {
 		planOf(cloud, "jobs",
 			&pb.UsageMetric{Name: "start", Unit: "run", Function: "sum", Prices: priceOf("1")},
 			&pb.UsageMetric{Name: "core", Unit: "core-hour", Function: "sum", Per: 3_600_000_000, Prices: priceOf("1")}))
-	do(h.log, by, job.CreateQueue, &pb.CreateQueueRequest{Path: queue, Resource: cloud, Plan: "jobs"})
+	do(h.log, by, job.CreateQueue, &pb.CreateQueueRequest{Path: queue, Resource: cloud, Plan: "jobs", CountCores: cloud})
 	do(h.log, by, acl.Change, &pb.ChangeRequest{Changes: []*pb.Change{
 		allow(hpc, "Meter", "/role/meter"), allow(cloud, "Meter", "/role/meter"),
 		allow(hpc, "Read", "/role/admin"), allow(cloud, "Read", "/role/admin"),

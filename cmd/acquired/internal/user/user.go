@@ -18,6 +18,7 @@ import (
 	"acquired/fsm/notify"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/advice"
 )
 
 // Command has the verbs of users.
@@ -180,6 +181,7 @@ run identity password set or identity ssh-key add.`,
 				res, err := c.Acl.Change(client.WithRequestID(ctx, request.Resolve()), change)
 				if err == nil {
 					cli.Warn(cmd, person.AddressWarning(ctx, c.People, p, u.email))
+					cli.Warn(cmd, advice.GlobalRoles(ctx, c.Project, change))
 				}
 				return cli.Say(cli.Written{Index: res.GetIndex()}, "Added %s", p), request.Explain(err)
 			})

@@ -8,21 +8,22 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// backlog describes the jobs that are ready: their number, and the id of the newest.
+// backlog describes the jobs that are ready: how many their quotas have room for, and the id of the newest.
 type backlog struct {
 	jobs   int
 	newest string
 }
 
 func readBacklog(ctx context.Context, c *client.Client, queue *pb.QueueDescription) (b backlog, err error) {
-	if queue.Paused || queue.Ready == 0 {
+	startable := queue.Ready - queue.OverQuota
+	if queue.Paused || startable == 0 {
 		return b, nil
 	}
 	listed, err := c.Job.List(ctx, &pb.JobsRequest{Queue: queue.Path, State: "ready", Limit: 1})
 	if err != nil || len(listed.Jobs) == 0 {
 		return b, err
 	}
-	return backlog{int(min(queue.Ready, maxMachines*1000)), listed.Jobs[0].Id}, nil
+	return backlog{int(min(startable, maxMachines*1000)), listed.Jobs[0].Id}, nil
 }
 
 // stuckJobs is a backlog that an idle machine did not take, for example because the jobs are too

@@ -1,0 +1,17 @@
+package web
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/advice"
+)
+
+func warnOfUncountedJobs(v *visit, vs values, _ proto.Message) (done string, warnings []string) {
+	clients := advice.QuotaClients{Claim: v.claim, Job: v.job, Usage: v.usage}
+	return "", unlessEmpty(advice.Quota(v.Context(), clients, &pb.SetLimitRequest{Resource: vs["resource"], Total: vs["total"]}))
+}
+
+func warnOfIneffectiveRole(v *visit, vs values, _ proto.Message) (done string, warnings []string) {
+	return "", unlessEmpty(advice.GlobalRole(v.Context(), v.project, vs["role"], vs["principal"]))
+}
