@@ -33,5 +33,5 @@ func resourceNode(r kv.Reader, born uint64) facts.Node {
 
 var (
 	_ = facts.Ignore(facts.Traffic, claims, endings)
-	_ = facts.Ignore(facts.Derived, keptCounts, lapses, counters, freeUnits, restingUnits)
+	_ = facts.Ignore(facts.Derived, keptCounts, lapses, counters, holdingCounters, freeUnits, restingUnits)
 )

@@ -13,7 +13,8 @@ import (
 // Headroom is what the quotas leave for a Holding in one state. It compares amounts with them
 // without reading the state again. The zero value has no limits.
 type Headroom struct {
-	limits []limit
+	project uint64
+	limits  []limit
 	// perUnit has what one unit of each of the holding's resources counts as.
 	perUnit [][]amount
 }
@@ -27,7 +28,9 @@ func (h *Holding) Headroom(r kv.Reader) Headroom {
 		room.perUnit = append(room.perUnit, one.counted(r))
 		all.items = append(all.items, one.items...)
 	}
-	room.limits = slices.Collect(limitsOn(r, above(r, h.Project), h.Principal.Born, all.counted(r)))
+	projects := above(r, h.Project)
+	room.project = projects[0].born
+	room.limits = slices.Collect(limitsOn(r, projects, h.Principal.Born, all.counted(r)))
 	return room
 }
 
@@ -59,6 +62,46 @@ func (h *Headroom) countedAs(resource uint64, amounts []uint64) (sum uint64) {
 func (h *Headroom) Count(amounts []uint64) uint64 {
 	room, _ := roomFor(h.limitsFor(amounts, nil))
 	return uint64(max(room, 0))
+}
+
+// CountBeside is like Count, but leaves room for a waiting claim in the quotas of which that needs more.
+func (h *Headroom) CountBeside(r kv.Reader, amounts []uint64, waiting *Headroom, waitingAmounts []uint64) uint64 {
+	reserved := make(map[place]uint64)
+	for _, l := range waiting.worthReserving(r, waitingAmounts) {
+		if l.each > h.countedAs(l.at.resource, amounts) {
+			reserved[l.at] = l.each
+		}
+	}
+	room, _ := roomFor(h.limitsFor(amounts, reserved))
+	return uint64(max(room, 0))
+}
+
+// worthReserving returns the limits in which to leave room for a claim. There are none if it would not fit
+// after all holdings of its project have ended. While its member's quota is full, other members leave none.
+func (h *Headroom) worthReserving(r kv.Reader, amounts []uint64) []limit {
+	var all, fullForMember []limit
+	for l := range h.limitsFor(amounts, nil) {
+		all = append(all, l)
+		if l.room() > 0 {
+			continue
+		}
+		ending, _ := holdingCounters.Get(r, place{h.project, l.at.resource, l.at.principal})
+		if l.each > l.max || l.used+l.each > l.max+ending.n {
+			return nil
+		}
+		if l.at.principal != 0 {
+			fullForMember = append(fullForMember, l)
+		}
+	}
+	if len(fullForMember) > 0 {
+		return fullForMember
+	}
+	return all
+}
+
+// IsLimited reports whether any quota applies.
+func (h *Headroom) IsLimited() bool {
+	return slices.ContainsFunc(h.limits, func(l limit) bool { return l.max < MaxAmount })
 }
 
 // HasQuota reports whether a quota applies to the holding's resource at a position.

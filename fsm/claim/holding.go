@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	units "acquired/fsm/unit"
 	"acquired/proto/fault"
 )
 
@@ -17,6 +18,43 @@ type Holding struct {
 	Project   path.Path
 	Principal tree.Ref
 	Resources []path.Path
+}
+
+// holdingCounters sum the claims of holdings in each project, without its subprojects. It is empty below format 6.
+var holdingCounters = kv.NewTable(&Schema, "claim/holding", (*counter).fields, func(c counter) place { return c.at }, kv.Resident)
+
+// countHolding adds the claim to holdingCounters, or subtracts it if sign is -1.
+func (c *claim) countHolding(tx *command.Tx, sign int64) {
+	for _, of := range c.counted(tx) {
+		for _, principal := range slices.Compact([]uint64{0, c.principal}) {
+			at := place{c.born, of.resource, principal}
+			before, _ := holdingCounters.Get(tx, at)
+			if n := int64(before.n) + sign*int64(of.n); n > 0 {
+				holdingCounters.Put(tx.Tx, counter{at, uint64(n)})
+			} else {
+				holdingCounters.Delete(tx.Tx, at)
+			}
+		}
+	}
+}
+
+// checkKeepsScale refuses a unit in which the amounts of existing holdings would be wrong.
+func (r *resource) checkKeepsScale(tx *command.Tx, to units.Unit) error {
+	if tx.Format < 6 {
+		return nil
+	}
+	from := UnitOf(tx, r.path)
+	isScaled := func(u units.Unit) bool { return u.Ratio(units.Bytes) != nil || u.Ratio("millicores") != nil }
+	if from == to || !isScaled(from) && !isScaled(to) {
+		return nil
+	}
+	for c := range holdingCounters.All(tx) {
+		if c.at.resource == r.born {
+			return fault.Conflict.New("running jobs are counted in the present unit of %s: stop the counting in their queues first (job change-queue)", r.path).
+				With("resource", string(r.path))
+		}
+	}
+	return nil
 }
 
 // CheckHoldable refuses a resource that a Holding cannot have.
@@ -58,6 +96,7 @@ func (h *Holding) Place(tx *command.Tx, id string, amounts []uint64) {
 			add(tx, p.born, c.principal, of, 1)
 		}
 	}
+	c.countHolding(tx, 1)
 	claims.Insert(tx.Tx, c)
 }
 
@@ -70,6 +109,7 @@ func itemOf(r kv.Reader, resource path.Path, n uint64) item {
 func DropHolding(tx *command.Tx, id string) {
 	if c, ok := claims.Get(tx, kv.StringKey(id)); ok {
 		c.uncount(tx)
+		c.countHolding(tx, -1)
 		claims.Delete(tx.Tx, kv.StringKey(id))
 	}
 }

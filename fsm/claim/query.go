@@ -205,7 +205,8 @@ func mayReadClaims(_ kv.Reader, req *pb.ClaimsRequest) ([]command.Need, error) {
 	if _, err := command.Lines(req.Limit); err != nil {
 		return nil, err
 	}
-	for _, id := range [...]string{req.Id, req.Within} {
+	domain, ownID, _ := strings.Cut(req.Id, "#") // as in the ids of claims that other domains manage
+	for _, id := range [...]string{domain, ownID, req.Within} {
 		if id != "" {
 			if err := ledger.CheckID(id); err != nil {
 				return nil, err

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	units "acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -92,6 +93,9 @@ func putResource(tx *command.Tx, req *pb.PutResourceRequest) (*pb.PutResourceRes
 		of.rest = int64(*req.RestSeconds) * 1_000_000_000
 	}
 	if req.Unit != nil {
+		if err := of.checkKeepsScale(tx, units.Unit(*req.Unit)); err != nil {
+			return nil, err
+		}
 		of.unit = *req.Unit
 	}
 	if req.SelfService != nil {

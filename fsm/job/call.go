@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"acquired/fsm/claim"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
@@ -130,8 +131,9 @@ func (u *uncalled) take(w *worker, free size) bool {
 func (u *uncalled) count(w *worker, free size, p path.Path) (n uint64) {
 	// With the limits of a take, or the worker would be called again and again for a job that it cannot find.
 	from, q := chooserFor(u.v.CountingWork(), u.v.Time, w, free), u.queues[p]
+	var forecast claim.Forecast
 	for f := range from.lanes(q) {
-		if n += from.withinQuota(q, &f.bench, &f.lane); n >= u.enough {
+		if n += from.plan(&forecast, q, &f.bench, &f.lane); n >= u.enough {
 			break
 		}
 	}

@@ -55,7 +55,7 @@ func (c *chooser) promiseTo(id command.ID) *promise {
 		return nil
 	}
 	o := mustOrder(c.r, id)
-	if !o.endsBy(p.room, c.w.deadlineIn(c.r, &p.queue)) || !c.w.understands(&o) || c.withinQuota(&p.queue, &p.bench, &l) == 0 {
+	if !o.endsBy(p.room, c.w.deadlineIn(c.r, &p.queue)) || !c.w.understands(&o) || c.startable(&p.queue, &p.bench, &l) == 0 {
 		return nil
 	}
 	return p

@@ -62,9 +62,7 @@ func show(v *command.Reading, req *pb.ShowJobRequest) (*pb.JobDescription, error
 		described.Output, described.WaitsFor = j.output, j.waitsFor(v)
 	}
 	if as.listed && j.shownState(v) == ready {
-		if quota := j.explainQuota(v, &o); quota != "" {
-			described.Reason, described.WaitsFor = reasonQuota, quota
-		}
+		j.describeQuotaWait(v, described)
 	}
 	return described, nil
 }

@@ -7,6 +7,7 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
@@ -66,23 +67,36 @@ func (q *queue) releaseQuota(tx *command.Tx, job command.ID) {
 	}
 }
 
-// checkQuotas refuses a job that exceeds a quota on its own, or would escape one.
-func (q *queue) checkQuotas(r kv.Reader, o *order) error {
-	if !q.countsJobs() {
-		return nil
+func (d *draft) checkQuotas(r kv.Reader, q *queue) error {
+	if d.isProbe {
+		return q.checkNamesProject(&d.order)
 	}
-	if o.project == "" {
+	return q.checkQuotas(r, &d.order)
+}
+
+func (q *queue) checkNamesProject(o *order) error {
+	if q.countsJobs() && o.project == "" {
 		return fault.Conflict.New("%s counts jobs against the quotas of projects, so the job needs a project (--project), even if another account pays", q.path).
 			With("path", string(q.path)).With("field", "project")
 	}
+	return nil
+}
+
+// checkQuotas refuses a job that exceeds a quota on its own, or would escape one. A wrong size is
+// Invalid, so that a forwarder neither waits for funds nor goes out of service.
+func (q *queue) checkQuotas(r kv.Reader, o *order) error {
+	if err := q.checkNamesProject(o); err != nil || !q.countsJobs() {
+		return err
+	}
 	quotas := q.quotasFor(r, &o.who, o.project)
 	if obstacle, isTooLarge := quotas.headroom.Obstacle(r, quotas.amountsOf(o.size)); isTooLarge {
+		obstacle.Kind = fault.Invalid
 		obstacle.Message = "the job can never start: it " + obstacle.Message
 		return obstacle.With("reason", reasonQuota)
 	}
 	for i, c := range quotas.conversions {
 		if c.dimension == dimensionMemory && o.memory == 0 && quotas.headroom.HasQuota(i) {
-			return fault.Conflict.New("%s counts memory against a quota, so the job must say how much it needs (--memory)", q.path).
+			return fault.Invalid.New("%s counts memory against a quota, so the job must say how much it needs (--memory)", q.path).
 				With("path", string(q.path)).With("field", "memory_mib")
 		}
 	}
@@ -92,10 +106,13 @@ func (q *queue) checkQuotas(r kv.Reader, o *order) error {
 // explainQuota returns why a quota keeps a ready job from starting, or "".
 func (j *record) explainQuota(v *command.Reading, o *order) string {
 	q := mustQueue(v, j.queue)
+	if !q.countsJobs() || j.partner != "" {
+		return ""
+	}
 	quotas := q.quotasFor(v, &o.who, o.project)
 	obstacle, isTooLarge := quotas.headroom.Obstacle(v, quotas.amountsOf(o.size))
 	if obstacle == nil {
-		return ""
+		return j.explainYielding(v, &q)
 	}
 	if !o.who.is(v, &v.Caller) && !acl.MayOne(v, &v.Caller, v.Time, command.Read)(o.project) {
 		return "it does not fit a quota of its project"
@@ -105,6 +122,29 @@ func (j *record) explainQuota(v *command.Reading, o *order) string {
 		text += ": raise the quota, or cancel the job"
 	}
 	return text
+}
+
+func (j *record) explainYielding(v *command.Reading, q *queue) string {
+	l, inLane := lanesByNumber.Find(v, number(j.lane))
+	if !inLane {
+		return ""
+	}
+	b := mustBench(v, l.bench)
+	if quotaChooser(v).startable(q, &b, &l) > 0 {
+		return ""
+	}
+	return "the room in its quota is reserved for a larger job of its project, which is ahead of it"
+}
+
+// describeQuotaWait adds the answer of Why to a description, if that is a quota.
+func (j *record) describeQuotaWait(v *command.Reading, described *pb.JobDescription) {
+	if q := mustQueue(v, j.queue); !q.countsJobs() {
+		return
+	}
+	o := mustOrder(v, j.id)
+	if reason, text := j.why(v, &o); reason == reasonQuota {
+		described.Reason, described.WaitsFor = reason, text
+	}
 }
 
 // quotaCache reads the quotas once for all lanes that share them. It is valid until a job starts.
@@ -123,28 +163,39 @@ func (c quotaCache) ofLane(r kv.Reader, q *queue, b *bench, l *lane) *jobQuotas 
 	return c[key]
 }
 
+// limits reports whether a lane's jobs wait for quotas. Those bound to a partner may be running there already.
+func (q *queue) limits(l *lane) bool { return q.countsJobs() && l.partner == "" }
+
 // withinQuota returns how many jobs of a lane the quotas have room for.
 func (c *chooser) withinQuota(q *queue, b *bench, l *lane) uint64 {
-	if !q.countsJobs() {
+	if !q.limits(l) {
 		return l.jobs
 	}
 	return min(l.jobs, c.quotas.ofLane(c.r, q, b, l).roomFor(l.size))
 }
 
+// plan adds a lane to a forecast, and returns how many of its jobs can start beside the earlier ones.
+func (c *chooser) plan(forecast *claim.Forecast, q *queue, b *bench, l *lane) uint64 {
+	if !q.limits(l) {
+		return l.jobs
+	}
+	quotas := c.quotas.ofLane(c.r, q, b, l)
+	return forecast.Add(&quotas.headroom, quotas.amountsOf(l.size), c.startable(q, b, l))
+}
+
 // countOverQuota returns how many ready jobs would still wait if the queue had enough workers.
-func (q *queue) countOverQuota(r kv.Reader) (over uint64) {
+func (q *queue) countOverQuota(v *command.Reading) (over uint64) {
 	if !q.countsJobs() {
 		return 0
 	}
 	var forecast claim.Forecast
-	for b := range benches.From(r, benchKey{queue: q.number}) {
+	c := quotaChooser(v)
+	for b := range benches.From(v, benchKey{queue: q.number}) {
 		if b.queue != q.number {
 			break
 		}
-		cache := make(quotaCache)
-		for l := range lanes.Between(r, laneKey{bench: b.number}, laneKey{bench: b.number + 1}) {
-			quotas := cache.ofLane(r, q, &b, &l)
-			over += l.jobs - forecast.Add(&quotas.headroom, quotas.amountsOf(l.size), l.jobs)
+		for l := range lanes.Between(v, laneKey{bench: b.number}, laneKey{bench: b.number + 1}) {
+			over += l.jobs - c.plan(&forecast, q, &b, &l)
 		}
 	}
 	return over

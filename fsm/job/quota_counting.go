@@ -102,10 +102,25 @@ func (q *queue) checkCountable(tx *command.Tx, d dimension, resource path.Path) 
 	case q.counting.overlaps(resource):
 		refusal = fault.Conflict.New("%s already counts something else at, above or below %s, and the two would be added up: use a separate resource for %s",
 			q.path, resource, dimensionNames[d])
+	case q.conflictsWithOthers(tx, d, resource):
+		refusal = fault.Conflict.New("another queue counts something else at, above or below %s, and the two would be added up: use a separate resource for %s",
+			resource, dimensionNames[d])
 	default:
 		return nil
 	}
 	return refusal.With("resource", string(resource))
+}
+
+// conflictsWithOthers reports whether another queue counts another dimension against a resource.
+func (q *queue) conflictsWithOthers(r kv.Reader, d dimension, resource path.Path) bool {
+	for other := range queues.All(r) {
+		rest := other.counting
+		rest[d] = ""
+		if other.number != q.number && rest.overlaps(resource) {
+			return true
+		}
+	}
+	return false
 }
 
 // recountRuns replaces the claims of the queue's running jobs, which may then exceed a quota.

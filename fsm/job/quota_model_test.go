@@ -50,13 +50,15 @@ type quotaSettings struct {
 func pickOne[T any](m *quotaModel, all []T) T { return all[m.random.IntN(len(all))] }
 
 // TestJobsStayWithinQuotas draws histories of jobs, claims and quotas. Nothing starts that exceeds a
-// quota, nothing waits that fits, and the listed use is always that of the running jobs and the claims.
+// quota, a job that fits waits only for a larger one of its project, and the listed use is
+// always that of the running jobs and the claims.
 func TestJobsStayWithinQuotas(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(25) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := &quotaModel{centre: newQuotaCentre(t), random: rand.New(rand.NewPCG(seed, 0))}
 			m.quotaSettings = quotaSettings{map[quotaKey]uint64{}, map[string]bool{short: true, free: true}, map[string]holder{}}
+			m.joinLargeWorker()
 			steps := []func(){
 				m.setQuota, m.setQuota, m.submitJob, m.submitJob, m.submitJob, m.takeAll, m.takeAll, m.takeAll,
 				m.actOnRun, m.actOnRun, m.actOnRun, m.actOnRun, m.placeClaim, m.releaseClaims, m.switchCounting, m.loseWorker, m.saveOrRestore,
@@ -166,11 +168,30 @@ func (m *quotaModel) takeAll() {
 	}
 	held := m.holders()
 	for id, h := range m.jobsIn("ready") {
-		if m.fits(h, held) {
+		if m.fits(h, held) && !m.mayYield(h) {
 			m.t.Fatalf("job %s waits with %v beside %v, and fits %v", id, h, held, m.quotas)
 		}
 		m.expectQuotaWait(id, "quota")
 	}
+}
+
+// mayYield reports whether a larger job of the same project waits, which fits once the project's runs end.
+func (m *quotaModel) mayYield(h holder) bool {
+	lasting := m.jobsIn("running")
+	maps.DeleteFunc(lasting, func(_ string, run holder) bool { return run.project == h.project })
+	maps.Copy(lasting, m.claims)
+	for _, other := range m.jobsIn("ready") {
+		isLarger := slices.ContainsFunc(quotaResources, func(r string) bool { return h.amounts[r] > 0 && other.amounts[r] > h.amounts[r] })
+		if other.project == h.project && isLarger && m.fits(other, lasting) {
+			return true
+		}
+	}
+	return false
+}
+
+func (m *quotaModel) joinLargeWorker() {
+	req := &pb.JoinWorkersRequest{Queues: quotaQueues, Size: plentyOfRoom, Host: m.host()}
+	m.one = &worker{m.one.Client, m.centre, fsmtest.Must(m.one.Client, job.Join, req).Worker}
 }
 
 // actOnRun sends a request about any run. Many come late or twice, and are refused.
@@ -180,22 +201,20 @@ func (m *quotaModel) actOnRun() {
 	}
 	run := pickOne(m, m.runs[max(0, len(m.runs)-8):])
 	ids := []string{run.Id}
-	m.expectStartsFit(func() {
-		switch m.random.IntN(8) {
-		case 0, 1:
-			_, _ = m.one.complete(run, 0, m.random.Int32N(2))
-		case 2:
-			_, _ = fsmtest.Do(m.Operator, job.Cancel, &pb.CancelJobsRequest{Ids: ids})
-		case 3:
-			_, _ = fsmtest.Do(m.Operator, job.Retry, &pb.RetryJobsRequest{Ids: ids})
-		case 4:
-			_, _ = fsmtest.Do(m.Operator, job.Requeue, &pb.RequeueJobsRequest{Ids: ids})
-		case 5:
-			_, _ = fsmtest.Do(m.one.Client, job.GiveBack, &pb.GiveBackJobRequest{Id: run.Id, Token: run.Token})
-		default:
-			_, _ = fsmtest.Do(m.one.Client, job.Reclaim, &pb.ReclaimJobRequest{Id: run.Id, Token: run.Token, Worker: m.one.number})
-		}
-	})
+	switch m.random.IntN(8) {
+	case 0, 1:
+		_, _ = m.one.complete(run, 0, m.random.Int32N(2))
+	case 2:
+		_, _ = fsmtest.Do(m.Operator, job.Cancel, &pb.CancelJobsRequest{Ids: ids})
+	case 3:
+		_, _ = fsmtest.Do(m.Operator, job.Retry, &pb.RetryJobsRequest{Ids: ids})
+	case 4:
+		_, _ = fsmtest.Do(m.Operator, job.Requeue, &pb.RequeueJobsRequest{Ids: ids})
+	case 5:
+		_, _ = fsmtest.Do(m.one.Client, job.GiveBack, &pb.GiveBackJobRequest{Id: run.Id, Token: run.Token})
+	default: // the run never stopped, so it goes on even over a quota
+		_, _ = fsmtest.Do(m.one.Client, job.Reclaim, &pb.ReclaimJobRequest{Id: run.Id, Token: run.Token, Worker: m.one.number})
+	}
 }
 
 func (m *quotaModel) placeClaim() {
@@ -228,7 +247,7 @@ func (m *quotaModel) switchCounting() {
 
 func (m *quotaModel) loseWorker() {
 	m.silence(6 * minute)
-	m.one = m.join(m.one.Client, 8)
+	m.joinLargeWorker()
 }
 
 func (m *quotaModel) saveOrRestore() {
@@ -244,7 +263,7 @@ func (m *quotaModel) saveOrRestore() {
 		m.quotaSettings = settings
 		m.compareUse()
 		fsmtest.Must(m.Operator, system.Resume, &pb.ResumeRequest{})
-		m.one = m.join(m.one.Client, 8)
+		m.joinLargeWorker()
 	}
 }
 

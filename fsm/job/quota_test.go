@@ -143,7 +143,7 @@ func TestQuotaKeepsNoWorkerReserved(t *testing.T) {
 	}
 	fsmtest.Must(c.paul, job.Cancel, &pb.CancelJobsRequest{Ids: []string{large}})
 	_, err := fsmtest.Do(c.paul, job.Retry, &pb.RetryJobsRequest{Ids: []string{large}})
-	expectRefusal(t, err, fault.Insufficient, "needs 8")
+	expectRefusal(t, err, fault.Invalid, "needs 8")
 }
 
 func TestQuotaInMillicores(t *testing.T) {
@@ -173,7 +173,7 @@ func TestQuotaCountsABrokeredJobOnce(t *testing.T) {
 	}
 	s.Size.CoreThousandths = 3000
 	_, err := submit(c.paul, s)
-	expectRefusal(t, err, fault.Insufficient, "needs 3")
+	expectRefusal(t, err, fault.Invalid, "needs 3")
 }
 
 func TestQuotaRefusals(t *testing.T) {
@@ -183,7 +183,12 @@ func TestQuotaRefusals(t *testing.T) {
 	expectRefusal(t, err, fault.Conflict, "needs a project")
 	c.setLabQuota(ramResource, "4")
 	_, err = submit(c.paul, jobOf(labProject, 1000))
-	expectRefusal(t, err, fault.Conflict, "--memory")
+	expectRefusal(t, err, fault.Invalid, "--memory")
+	healthCheck := &pb.JobSpec{Queue: free, Project: labProject} // as a forwarder sends it
+	mustAsk(c, job.Quote, &pb.QuoteJobsRequest{Jobs: []*pb.JobSpec{healthCheck}})
+	healthCheck.Command = []string{"true"}
+	_, err = submit(c.paul, healthCheck)
+	expectRefusal(t, err, fault.Invalid, "--memory")
 
 	fsmtest.Must(c.Operator, claim.PutResource, &pb.PutResourceRequest{Path: "/resource/port", Ranges: []string{"1-9"}})
 	fsmtest.Must(c.Operator, claim.PutResource, &pb.PutResourceRequest{Path: coresResource + "/gpus"})
@@ -232,4 +237,64 @@ func TestQuotaIsFreeWhileResultsAreStored(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.one.run(next)
+}
+
+func TestQuotaAddsUpOnlyOneThing(t *testing.T) {
+	t.Parallel()
+	c := newQuotaCentre(t)
+	_, err := fsmtest.Do(c.Operator, job.CreateQueue, &pb.CreateQueueRequest{Path: "/queue/gpu", CountGpus: coresResource})
+	expectRefusal(t, err, fault.Conflict, "added up")
+}
+
+func TestQuotaKeepsItsScaleWhileJobsRun(t *testing.T) {
+	t.Parallel()
+	c := newQuotaCentre(t)
+	run := c.one.run(c.submit(c.paul, jobOf(labProject, 1000)))
+	fsmtest.Must(c.Operator, claim.PutResource, &pb.PutResourceRequest{Path: coresResource, Unit: new("cores")})
+	rescale := &pb.PutResourceRequest{Path: coresResource, Unit: new("millicores")}
+	_, err := fsmtest.Do(c.Operator, claim.PutResource, rescale)
+	expectRefusal(t, err, fault.Conflict, "running jobs")
+	c.one.mustComplete(run, 0, 0)
+	fsmtest.Must(c.Operator, claim.PutResource, rescale)
+}
+
+func TestLostRunGoesOnOverQuota(t *testing.T) {
+	t.Parallel()
+	c := newQuotaCentre(t)
+	run := c.one.run(c.submit(c.paul, jobOf(labProject, 4000)))
+	c.setLabQuota(coresResource, "2")
+	c.silence(6 * minute)
+	c.one = c.join(c.one.Client, 8)
+	fsmtest.Must(c.one.Client, job.Reclaim, &pb.ReclaimJobRequest{Id: run.Id, Token: run.Token, Worker: c.one.number})
+	if got := mustAsk(c, claim.Claims, &pb.ClaimsRequest{Id: "run#" + run.Id}).Claims; len(got) != 1 {
+		t.Errorf("the run has the claims %v, want one", got)
+	}
+}
+
+func TestForwardedJobIsCollectedOverQuota(t *testing.T) {
+	t.Parallel()
+	c := newQuotaCentre(t)
+	startForwarder := func() *worker {
+		req := &pb.JoinWorkersRequest{Queues: []string{free}, Size: plentyOfRoom, Host: "f", Forwards: true}
+		return &worker{c.one.Client, c, fsmtest.Must(c.one.Client, job.Join, req).Worker}
+	}
+	id := c.submit(c.paul, jobOf(labProject, 4000))
+	startForwarder().expectToTake(1)
+	c.setLabQuota(coresResource, "2")
+	c.silence(6 * minute)
+	if got := c.show(id); got.Reason == "quota" || c.startable(free) != 1 {
+		t.Errorf("%v waits for a quota, want it to wait for its forwarder", got)
+	}
+	startForwarder().expectToTake(1)
+}
+
+func TestPauseIsNotBlamedOnAQuota(t *testing.T) {
+	t.Parallel()
+	c := newQuotaCentre(t)
+	id := c.submit(c.paul, jobOf(labProject, 4000))
+	c.setLabQuota(coresResource, "2")
+	fsmtest.Must(c.Operator, job.ChangeQueue, &pb.ChangeQueueRequest{Path: free, Paused: new(true)})
+	if got := c.show(id); got.Reason == "quota" {
+		t.Errorf("%v names the quota, and job why the pause", got)
+	}
 }

@@ -55,8 +55,6 @@ func reclaim(tx *command.Tx, req *pb.ReclaimJobRequest) (*pb.ReclaimJobResponse,
 		return nil, fault.Conflict.New("the submitter of job %s was removed", req.Id).With("job", req.Id)
 	case left <= 0:
 		return nil, fault.Conflict.New("the run of job %s is past its time limit", req.Id).With("job", req.Id)
-	case req.Storing == nil && q.quotasFor(tx, &o.who, o.project).roomFor(o.size) == 0:
-		return nil, fault.Conflict.New("the run of job %s was lost, and no longer fits the quotas of its project", req.Id).With("job", req.Id)
 	case c.runs >= MaxRuns:
 		return nil, fault.Exhausted.New("%d jobs are running, which is the limit", c.runs)
 	}

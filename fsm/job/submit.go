@@ -208,14 +208,16 @@ func checkWorkerPath(what, p string) error {
 type draft struct {
 	order order
 	job   record
+	// isProbe marks a quote without a size, which is how a forwarder checks its partner.
+	isProbe bool
 }
 
 // prepare makes drafts of the specs, and bills for who pays. One that was submitted before under
 // its name has an id.
-func prepare(r kv.Reader, now int64, hooks []command.Hooks, caller *command.Caller, specs []*pb.JobSpec) (drafts []*draft, bills []*bill, err error) {
+func prepare(r kv.Reader, now int64, hooks []command.Hooks, caller *command.Caller, specs []*pb.JobSpec, isQuote bool) (drafts []*draft, bills []*bill, err error) {
 	who := personOf(r, caller)
 	for i, spec := range specs {
-		d := &draft{}
+		d := &draft{isProbe: isQuote && spec.GetSize() == nil}
 		if d.order, err = parseOrder(spec); err == nil {
 			d.order.who = who
 			d.order.after, err = resolveDependencies(r, caller, now, spec.After, drafts)
@@ -284,7 +286,7 @@ func (d *draft) prepare(r kv.Reader, now int64, spec *pb.JobSpec, bills []*bill)
 	if err := o.mayWorkFor(r, now); err != nil {
 		return nil, err
 	}
-	if err := q.checkQuotas(r, o); err != nil {
+	if err := d.checkQuotas(r, &q); err != nil {
 		return nil, err
 	}
 	return charge(r, now, &q, o, j, bills)
@@ -330,7 +332,7 @@ func submit(tx *command.Tx, req *pb.SubmitJobsRequest) (*pb.SubmitJobsResponse, 
 	if err := checkLines(tx); err != nil {
 		return nil, err
 	}
-	drafts, bills, err := prepare(tx, tx.Time, tx.Hooks, &tx.Caller, req.Jobs)
+	drafts, bills, err := prepare(tx, tx.Time, tx.Hooks, &tx.Caller, req.Jobs, false)
 	if err != nil {
 		return nil, err
 	}
@@ -398,7 +400,7 @@ func (d *draft) enter(tx *command.Tx) error {
 }
 
 func quote(v *command.Reading, req *pb.QuoteJobsRequest) (*pb.QuoteJobsResponse, error) {
-	_, bills, err := prepare(v, v.Time, v.Hooks, &v.Caller, req.Jobs)
+	_, bills, err := prepare(v, v.Time, v.Hooks, &v.Caller, req.Jobs, true)
 	res := &pb.QuoteJobsResponse{Held: describeBills(bills)}
 	if format := system.CurrentFormat(v); format >= 4 {
 		trial, told := v.Trial(format), acl.NamesFor(v, &v.Caller, v.Time)

@@ -37,7 +37,7 @@ type chooser struct {
 	levels project.Levels
 	// barred are lanes whose jobs must not start, or not here, whatever is free.
 	barred map[uint64]bool
-	quotas quotaCache
+	quotaSearch
 	// promise is nil unless the worker keeps room for a job. With mayPromise, lanes can make one.
 	promise    *promise
 	mayPromise bool
@@ -97,7 +97,7 @@ func (c *chooser) examine(spent *int64, step func()) bool {
 }
 
 func chooserFor(r kv.Reader, now int64, w *worker, free size) *chooser {
-	c := &chooser{r: r, now: now, w: w, free: free, levels: w.certified(r, now), barred: make(map[uint64]bool), quotas: make(quotaCache)}
+	c := &chooser{r: r, now: now, w: w, free: free, levels: w.certified(r, now), barred: make(map[uint64]bool), quotaSearch: newQuotaSearch()}
 	if system.CurrentFormat(r) >= 4 {
 		c.meter = kv.MeterOf(r)
 		c.usedBefore = c.meter.Used()
@@ -151,6 +151,9 @@ func (c *chooser) lanes(q *queue) iter.Seq[found] {
 
 // atBench gives the lanes of a bench, and says whether more are wanted.
 func (c *chooser) atBench(q *queue, b *bench, endBy int64, spent *effort, yield func(found) bool) bool {
+	if c.fullBenches[b.number] {
+		return true
+	}
 	var mayRunMore bool
 	c.examine(&spent.fitting, func() {
 		c.meter.Charge(costOfBench)
@@ -159,6 +162,7 @@ func (c *chooser) atBench(q *queue, b *bench, endBy int64, spent *effort, yield 
 	if !mayRunMore {
 		return true
 	}
+	var fullLanes uint64
 	for l := range lanes.From(c.r, laneKey{bench: b.number}) {
 		if l.bench != b.number || c.mustGiveUp() {
 			break
@@ -168,6 +172,7 @@ func (c *chooser) atBench(q *queue, b *bench, endBy int64, spent *effort, yield 
 			break
 		}
 		if !hasRoom {
+			fullLanes++
 			continue
 		}
 		if !l.size.fits(c.free) {
@@ -179,6 +184,7 @@ func (c *chooser) atBench(q *queue, b *bench, endBy int64, spent *effort, yield 
 		examined := c.examine(&spent.fitting, func() {
 			if c.maySend(q, b, &l) {
 				id, hasJob = c.firstEndingBy(&l, c.deadline(q, endBy))
+				hasJob = hasJob && c.startable(q, b, &l) > 0
 			}
 		})
 		if !examined {
@@ -187,6 +193,9 @@ func (c *chooser) atBench(q *queue, b *bench, endBy int64, spent *effort, yield 
 		if hasJob && !yield(found{*b, l, id}) {
 			return false
 		}
+	}
+	if fullLanes == b.lanes {
+		c.fullBenches[b.number] = true
 	}
 	return true
 }
@@ -275,7 +284,7 @@ func take(tx *command.Tx, req *pb.TakeJobsRequest) (*pb.TakeJobsResponse, error)
 func (c *chooser) noteStart(started *found) {
 	c.free = c.free.minus(started.lane.size)
 	clear(c.quotas)
-	if p := c.promise; p != nil && (p.job == started.job || c.withinQuota(&p.queue, &p.bench, &p.lane) == 0) {
+	if p := c.promise; p != nil && (p.job == started.job || c.startable(&p.queue, &p.bench, &p.lane) == 0) {
 		c.promise = nil
 	}
 }

@@ -1,0 +1,132 @@
+package job
+
+import (
+	"iter"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+)
+
+// Small jobs could keep a quota from ever having room for a large one. So a job must leave room for
+// each larger job of its project that is ahead of it in any queue, and has waited for promiseAfter.
+// Turns order the benches of all queues, so two jobs never wait for each other.
+
+// costOfComparison is about what it costs to compare two lanes with their quotas.
+const costOfComparison = 10
+
+// quotaSearch is what a chooser remembers about quotas.
+type quotaSearch struct {
+	// quotas is valid until a job starts.
+	quotas quotaCache
+	// fullBenches have no lane with room. They stay so, because a search frees nothing.
+	fullBenches map[uint64]bool
+	// overdue has the results of isOverdue, by lane and first job.
+	overdue map[place]bool
+	// countingQueues is nil until it is needed.
+	countingQueues []queue
+}
+
+func newQuotaSearch() quotaSearch {
+	return quotaSearch{quotas: make(quotaCache), fullBenches: make(map[uint64]bool), overdue: make(map[place]bool)}
+}
+
+// quotaChooser returns a chooser without a worker, which can only answer questions about quotas.
+func quotaChooser(v *command.Reading) *chooser {
+	r := v.CountingWork()
+	return &chooser{r: r, now: v.Time, meter: kv.MeterOf(r), quotaSearch: newQuotaSearch()}
+}
+
+// startable returns how many jobs of a lane fit the quotas, and leave room for the larger jobs ahead.
+func (c *chooser) startable(q *queue, b *bench, l *lane) uint64 {
+	n := c.withinQuota(q, b, l)
+	if n == 0 || !q.limits(l) {
+		return n
+	}
+	own := c.quotas.ofLane(c.r, q, b, l)
+	if !own.headroom.IsLimited() {
+		return n
+	}
+	for in, ahead := range c.lanesAhead(b, l) {
+		if ahead.lane.project != l.project || ahead.lane.size.fits(l.size) || !in.limits(&ahead.lane) {
+			continue
+		}
+		c.meter.Charge(costOfComparison)
+		larger := c.quotas.ofLane(c.r, in, &ahead.bench, &ahead.lane)
+		beside := own.headroom.CountBeside(c.r, own.amountsOf(l.size), &larger.headroom, larger.amountsOf(ahead.lane.size))
+		if beside < n && c.isOverdue(in, &ahead) {
+			n = beside
+		}
+		if n == 0 {
+			break
+		}
+	}
+	return n
+}
+
+// lanesAhead returns the lanes of the same share that are served before a lane, in all queues that
+// count. It stops when the search must hurry.
+func (c *chooser) lanesAhead(b *bench, l *lane) iter.Seq2[*queue, found] {
+	return func(yield func(*queue, found) bool) {
+		for _, q := range c.activeCountingQueues() {
+			if c.mustHurry() {
+				return
+			}
+			for other := range benches.From(c.r, benchKey{queue: q.number, share: b.share}) {
+				if other.queue != q.number || other.share != b.share || other.turn > b.turn {
+					break
+				}
+				end := laneKey{bench: other.number + 1}
+				if other.number == b.number {
+					end = l.key()
+				}
+				for ahead := range lanes.Between(c.r, laneKey{bench: other.number}, end) {
+					if c.mustHurry() || !yield(&q, found{other, ahead, ahead.first}) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+func (c *chooser) activeCountingQueues() []queue {
+	if c.countingQueues != nil {
+		return c.countingQueues
+	}
+	c.countingQueues = []queue{}
+	for q := range queues.All(c.r) {
+		if q.countsJobs() && !q.paused && q.jobs[ready] > 0 {
+			c.countingQueues = append(c.countingQueues, q)
+		}
+	}
+	return c.countingQueues
+}
+
+// isOverdue reports whether a job has waited for promiseAfter, and lacks nothing but room.
+func (c *chooser) isOverdue(q *queue, f *found) bool {
+	key := place{f.lane.number, f.job}
+	if overdue, known := c.overdue[key]; known {
+		return overdue
+	}
+	j, _ := jobs.Get(c.r, f.job)
+	who := &f.bench.who
+	c.overdue[key] = c.now-j.submitted >= promiseAfter && !runningLimit.Reached(c.r, who.user()) &&
+		who.maySubmit(c.r, c.now, q, &f.lane.shape) && c.hasWorkerFor(q, f.job)
+	return c.overdue[key]
+}
+
+// hasWorkerFor reports whether one of a queue's workers could run a job if it were idle.
+func (c *chooser) hasWorkerFor(q *queue, id command.ID) bool {
+	o := mustOrder(c.r, id)
+	required := o.required(c.r, q)
+	for w := range workersByQueue.Scan(c.r, q.path, nil, false) {
+		if c.mustHurry() {
+			break
+		}
+		suits := w.fault == "" && o.size.fits(w.size) && w.understands(&o)
+		if suits && o.endsBy(c.now, w.deadlineIn(c.r, q)) && w.certified(c.r, c.now).Reaches(required) {
+			return true
+		}
+	}
+	return false
+}
