@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -16,6 +17,9 @@ import (
 
 // maxNamedQueues is how many queues a warning names.
 const maxNamedQueues = 5
+
+// maxResources is how many resources are searched for a Slurm cluster.
+const maxResources = 200
 
 // QuotaClients are the services that Quota asks.
 type QuotaClients struct {
@@ -32,20 +36,27 @@ func Quota(ctx context.Context, c QuotaClients, set *pb.SetLimitRequest) string 
 		return ""
 	}
 	var warnings []string
-	if hasSlurm(ctx, c.Usage, resource) {
-		warnings = append(warnings, "Slurm jobs do not count against this quota: limit them with an allocation, or with GrpTRES in sacctmgr")
-	}
 	dimension := dimensionOf(ctx, c.Claim, resource)
-	if queues := uncountedQueues(ctx, c.Job, resource, dimension); len(queues) > 0 {
-		warnings = append(warnings, describeUncounted(queues, resource, cmp.Or(dimension, "cores")))
+	uncounted := uncountedQueues(ctx, c.Job, resource, dimension)
+	for _, explanation := range slices.Sorted(maps.Keys(uncounted)) {
+		warnings = append(warnings, describeUncounted(uncounted[explanation], explanation))
+	}
+	warnings = warnings[:min(len(warnings), maxNamedQueues)]
+	if hasSlurm(ctx, c.Usage, string(resource)) || dimension != "" && hasAnySlurm(ctx, c) {
+		warnings = append(warnings, "Slurm jobs do not count against this quota: limit them with an allocation, or with GrpTRES in sacctmgr")
 	}
 	return strings.Join(warnings, "; ")
 }
 
 func isRestrictive(limit string) bool { return limit != "" && limit != "none" && limit != "unlimited" }
 
-func hasSlurm(ctx context.Context, c pb.UsageClient, resource path.Path) bool {
-	res, _ := c.Plans(ctx, &pb.PlansRequest{Resource: string(resource)})
+func hasAnySlurm(ctx context.Context, c QuotaClients) bool {
+	res, _ := c.Claim.Resources(ctx, &pb.ResourcesRequest{Limit: maxResources})
+	return slices.ContainsFunc(res.GetResources(), func(r *pb.ClaimResource) bool { return hasSlurm(ctx, c.Usage, r.Path) })
+}
+
+func hasSlurm(ctx context.Context, c pb.UsageClient, resource string) bool {
+	res, _ := c.Plans(ctx, &pb.PlansRequest{Resource: resource})
 	isOfSlurm := func(m *pb.UsageMetric) bool { return m.Name == provision.SlurmMeasure }
 	return slices.ContainsFunc(res.GetPlans(), func(p *pb.UsagePlan) bool { return slices.ContainsFunc(p.Metrics, isOfSlurm) })
 }
@@ -68,13 +79,15 @@ func dimensionOf(ctx context.Context, c pb.ClaimClient, resource path.Path) stri
 	return cmp.Or(lookUp(string(in)), lookUp(resource.Base()))
 }
 
-func uncountedQueues(ctx context.Context, c pb.JobClient, resource path.Path, dimension string) (queues []string) {
+// uncountedQueues returns the queues that ignore a quota, by explanation.
+func uncountedQueues(ctx context.Context, c pb.JobClient, resource path.Path, dimension string) map[string][]string {
+	queues := make(map[string][]string)
 	req := &pb.QueuesRequest{Limit: 1000}
 	for {
 		res, _ := c.Queues(ctx, req)
 		for _, q := range res.GetQueues() {
-			if isUncounted(q, resource, dimension) {
-				queues = append(queues, q.Path)
+			if explanation := explainUncounted(q, resource, dimension); explanation != "" {
+				queues[explanation] = append(queues[explanation], q.Path)
 			}
 		}
 		req.Cursor = res.GetCursor()
@@ -84,28 +97,35 @@ func uncountedQueues(ctx context.Context, c pb.JobClient, resource path.Path, di
 	}
 }
 
-// isUncounted reports whether a queue ignores a resource, although it has its prices from it, or
-// counts the resource's dimension nowhere.
-func isUncounted(q *pb.QueueDescription, resource path.Path, dimension string) bool {
+// explainUncounted returns what to say of a queue that ignores a quota that seems meant for it, or "".
+// It suggests a command only if that neither replaces a counted resource nor guesses what quotas mean.
+func explainUncounted(q *pb.QueueDescription, resource path.Path, dimension string) string {
 	counted := map[string]string{"cores": q.CountCores, "memory": q.CountMemory, "gpus": q.CountGpus, "jobs": q.CountJobs}
 	for _, against := range counted {
 		if resource.Covers(path.Path(against)) {
-			return false
+			return ""
 		}
 	}
 	pricesQueue := resource.Covers(path.Path(q.Resource))
-	return !q.Audit && (pricesQueue || dimension != "" && counted[dimension] == "")
+	likely := cmp.Or(dimension, "cores")
+	switch {
+	case q.Audit || !pricesQueue && dimension == "":
+		return ""
+	case counted[likely] != "":
+		return fmt.Sprintf("the quotas for %s limit their %s", counted[likely], likely)
+	case pricesQueue && (dimension == "" || q.GetBrokered()):
+		return `only brokered jobs do, as one each (see "acquired job change-queue --help")`
+	}
+	return fmt.Sprintf(`to count them in all projects, and refuse jobs without a project, run "acquired job change-queue QUEUE --count-%s %s"`, dimension, resource)
 }
 
-func describeUncounted(queues []string, resource path.Path, dimension string) string {
+func describeUncounted(queues []string, explanation string) string {
 	named := strings.Join(queues[:min(len(queues), maxNamedQueues)], ", ")
 	if len(queues) > maxNamedQueues {
 		named += fmt.Sprintf(" and %d more", len(queues)-maxNamedQueues)
 	}
-	queue := "QUEUE"
 	if len(queues) == 1 {
-		queue = queues[0]
+		explanation = strings.Replace(explanation, " QUEUE ", " "+named+" ", 1)
 	}
-	return fmt.Sprintf("jobs submitted to %s do not count against this quota: to count them, run \"acquired job change-queue %s --count-%s %s\"",
-		named, queue, dimension, resource)
+	return fmt.Sprintf("jobs submitted to %s do not count against this quota: %s", named, explanation)
 }
