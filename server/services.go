@@ -130,6 +130,7 @@ func (n *Node) beginLeading() (tick func(context.Context)) {
 }
 
 func (n *Node) applied(results []fsm.Result) {
+	results = append(slices.Clip(results), rpc.StepResults(results)...)
 	for i := range n.services {
 		if applied := n.services[i].Applied; applied != nil {
 			for _, result := range results {

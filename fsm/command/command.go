@@ -101,6 +101,8 @@ type Definition struct {
 	DescribedSince uint32
 	// Routine is set by the function of that name.
 	Routine bool
+	// AuditedRead is set by the function of that name.
+	AuditedRead bool
 	// Essential reports whether a request is served while the cluster is low on disk space. Nil
 	// refuses all. It is checked before a command enters the log, so it can change between releases.
 	Essential func(req proto.Message) bool

@@ -22,7 +22,7 @@ var (
 	Append = command.Since(3, command.Essential(command.Routine(command.Define(&Commands, "job.append", mayAppend, appendPart))))
 	Output = command.DefineQuery(&Commands, "job.output", mayNameJob[*pb.JobOutputRequest], readOutput)
 	// Answers is a command only because it writes an audit line.
-	Answers = command.Since(3, command.WhenRefused(command.Essential(command.Routine(command.Define(&Commands, "job.answers", mayNameJob[*pb.JobAnswersRequest], readAnswers))), noteRefusedRead))
+	Answers = command.Since(3, command.AuditedRead(command.WhenRefused(command.Essential(command.Routine(command.Define(&Commands, "job.answers", mayNameJob[*pb.JobAnswersRequest], readAnswers))), noteRefusedRead)))
 )
 
 const (

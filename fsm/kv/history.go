@@ -208,7 +208,7 @@ func (tx *Tx) HasUnsavedHistory() bool {
 func (tx *Tx) DiscardHistory() { tx.saved = len(tx.changes) }
 
 // SaveHistory adds the unsaved changes to the history, at the log time and after the moment last. It
-// returns the new last moment. Call it between commands: the changes must not be undone afterwards.
+// returns the new last moment. Call it between commands: only whole commands may be undone afterwards.
 func (tx *Tx) SaveHistory(last Moment, now int64, command Cause) Moment {
 	for tx.HasUnsavedHistory() {
 		cause := command

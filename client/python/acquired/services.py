@@ -612,8 +612,8 @@ class AllocationService(Service):
 
 
 class BatchService(Service):
-    """Batch carries many independent calls in one. Each succeeds or fails on its own, and requires its
-    usual permissions.
+    """Batch carries many calls in one. Each requires its usual permissions. In Execute and Read, each
+    succeeds or fails on its own.
     """
 
     def execute(
@@ -645,6 +645,30 @@ class BatchService(Service):
         return self._call(m.BatchResponse, "batch/read", {
             "calls": calls,
         }, timeout)
+
+    def transact(
+        self,
+        *,
+        steps: t.Sequence[t.Dict[str, object]] = (),
+        dry_run: bool = False,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.TransactResponse:
+        """Transact runs commands in order, all or nothing. Each step sees the changes of those before it, and
+        has its usual permissions and audit line. They share one request id and one budget of work. If a step
+        is refused, even in part, the call fails with that step's fault. Its details "step" (from 0) and
+        "command" name the step. Requires format 6.
+
+        steps: The request messages of 1 to 100 calls, 1 MiB in all. In JSON, a step is the call's request
+        with its type: {"@type": "acquired.v1.OpenAccountRequest", "path": "/account/a", "asset": "EUR"}.
+        Reads, calls marked "alone" and a few others are refused by name: see docs/reference/transactions.md.
+
+        dry_run: Return the responses or the refusal, and keep nothing. The request id stays unused.
+        """
+        return self._call(m.TransactResponse, "batch/transact", {
+            "steps": steps,
+            "dry_run": dry_run,
+        }, timeout, idempotency_key)
 
 
 class BucketService(Service):

@@ -613,6 +613,27 @@ class Fault:
 
 
 @dc.dataclass
+class TransactRequest:
+    steps: t.List[t.Dict[str, object]] = dc.field(default_factory=builtins.list)
+    """The request messages of 1 to 100 calls, 1 MiB in all. In JSON, a step is the call's request with its
+    type: {"@type": "acquired.v1.OpenAccountRequest", "path": "/account/a", "asset": "EUR"}. Reads, calls
+    marked "alone" and a few others are refused by name: see docs/reference/transactions.md.
+    """
+    dry_run: bool = False
+    """Return the responses or the refusal, and keep nothing. The request id stays unused."""
+
+
+@dc.dataclass
+class TransactResponse:
+    index: int = 0
+    """The index at which the steps took effect, or were tried."""
+    responses: t.List[t.Dict[str, object]] = dc.field(default_factory=builtins.list)
+    """The response message of each step, in order. 4 MiB in all at most."""
+    dry_run: bool = False
+    """Nothing was kept, so the ids that the cluster chose in the responses must not be used."""
+
+
+@dc.dataclass
 class StoreSettings:
     """StoreSettings say where a store is and how it is used. Set either folder or endpoint."""
     name: str = ""

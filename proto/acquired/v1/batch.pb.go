@@ -9,6 +9,7 @@ package acquiredv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	anypb "google.golang.org/protobuf/types/known/anypb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -301,11 +302,130 @@ func (x *Fault) GetDetails() map[string]string {
 	return nil
 }
 
+type TransactRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The request messages of 1 to 100 calls, 1 MiB in all. In JSON, a step is the call's request with
+	// its type: {"@type": "acquired.v1.OpenAccountRequest", "path": "/account/a", "asset": "EUR"}.
+	// Reads, calls marked "alone" and a few others are refused by name: see docs/reference/transactions.md.
+	Steps []*anypb.Any `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
+	// Return the responses or the refusal, and keep nothing. The request id stays unused.
+	DryRun        bool `protobuf:"varint,2,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransactRequest) Reset() {
+	*x = TransactRequest{}
+	mi := &file_acquired_v1_batch_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransactRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransactRequest) ProtoMessage() {}
+
+func (x *TransactRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_batch_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
+func (*TransactRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_batch_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *TransactRequest) GetSteps() []*anypb.Any {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
+func (x *TransactRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+type TransactResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The index at which the steps took effect, or were tried.
+	Index uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// The response message of each step, in order. 4 MiB in all at most.
+	Responses []*anypb.Any `protobuf:"bytes,2,rep,name=responses,proto3" json:"responses,omitempty"`
+	// Nothing was kept, so the ids that the cluster chose in the responses must not be used.
+	DryRun        bool `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransactResponse) Reset() {
+	*x = TransactResponse{}
+	mi := &file_acquired_v1_batch_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransactResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransactResponse) ProtoMessage() {}
+
+func (x *TransactResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_batch_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
+func (*TransactResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_batch_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *TransactResponse) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *TransactResponse) GetResponses() []*anypb.Any {
+	if x != nil {
+		return x.Responses
+	}
+	return nil
+}
+
+func (x *TransactResponse) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
 var File_acquired_v1_batch_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_batch_proto_rawDesc = "" +
 	"\n" +
-	"\x17acquired/v1/batch.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"<\n" +
+	"\x17acquired/v1/batch.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\x19google/protobuf/any.proto\"<\n" +
 	"\fBatchRequest\x12,\n" +
 	"\x05calls\x18\x01 \x03(\v2\x16.acquired.v1.BatchCallR\x05calls\"X\n" +
 	"\tBatchCall\x12\x18\n" +
@@ -325,10 +445,18 @@ const file_acquired_v1_batch_proto_rawDesc = "" +
 	"\adetails\x18\x03 \x03(\v2\x1f.acquired.v1.Fault.DetailsEntryR\adetails\x1a:\n" +
 	"\fDetailsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x012\x9b\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"V\n" +
+	"\x0fTransactRequest\x12*\n" +
+	"\x05steps\x18\x01 \x03(\v2\x14.google.protobuf.AnyR\x05steps\x12\x17\n" +
+	"\adry_run\x18\x02 \x01(\bR\x06dryRun\"u\n" +
+	"\x10TransactResponse\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x122\n" +
+	"\tresponses\x18\x02 \x03(\v2\x14.google.protobuf.AnyR\tresponses\x12\x17\n" +
+	"\adry_run\x18\x03 \x01(\bR\x06dryRun2\xec\x01\n" +
 	"\x05Batch\x12H\n" +
 	"\aExecute\x12\x19.acquired.v1.BatchRequest\x1a\x1a.acquired.v1.BatchResponse\"\x06\xfa\xa5&\x02\b\x01\x12H\n" +
-	"\x04Read\x12\x19.acquired.v1.BatchRequest\x1a\x1a.acquired.v1.BatchResponse\"\t\xfa\xa5&\x02\b\x01\x90\x02\x01B'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
+	"\x04Read\x12\x19.acquired.v1.BatchRequest\x1a\x1a.acquired.v1.BatchResponse\"\t\xfa\xa5&\x02\b\x01\x90\x02\x01\x12O\n" +
+	"\bTransact\x12\x1c.acquired.v1.TransactRequest\x1a\x1d.acquired.v1.TransactResponse\"\x06\xfa\xa5&\x02\b\x01B'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
 	file_acquired_v1_batch_proto_rawDescOnce sync.Once
@@ -342,29 +470,36 @@ func file_acquired_v1_batch_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_batch_proto_rawDescData
 }
 
-var file_acquired_v1_batch_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_acquired_v1_batch_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_acquired_v1_batch_proto_goTypes = []any{
-	(*BatchRequest)(nil),  // 0: acquired.v1.BatchRequest
-	(*BatchCall)(nil),     // 1: acquired.v1.BatchCall
-	(*BatchResponse)(nil), // 2: acquired.v1.BatchResponse
-	(*BatchAnswer)(nil),   // 3: acquired.v1.BatchAnswer
-	(*Fault)(nil),         // 4: acquired.v1.Fault
-	nil,                   // 5: acquired.v1.Fault.DetailsEntry
+	(*BatchRequest)(nil),     // 0: acquired.v1.BatchRequest
+	(*BatchCall)(nil),        // 1: acquired.v1.BatchCall
+	(*BatchResponse)(nil),    // 2: acquired.v1.BatchResponse
+	(*BatchAnswer)(nil),      // 3: acquired.v1.BatchAnswer
+	(*Fault)(nil),            // 4: acquired.v1.Fault
+	(*TransactRequest)(nil),  // 5: acquired.v1.TransactRequest
+	(*TransactResponse)(nil), // 6: acquired.v1.TransactResponse
+	nil,                      // 7: acquired.v1.Fault.DetailsEntry
+	(*anypb.Any)(nil),        // 8: google.protobuf.Any
 }
 var file_acquired_v1_batch_proto_depIdxs = []int32{
 	1, // 0: acquired.v1.BatchRequest.calls:type_name -> acquired.v1.BatchCall
 	3, // 1: acquired.v1.BatchResponse.answers:type_name -> acquired.v1.BatchAnswer
 	4, // 2: acquired.v1.BatchAnswer.fault:type_name -> acquired.v1.Fault
-	5, // 3: acquired.v1.Fault.details:type_name -> acquired.v1.Fault.DetailsEntry
-	0, // 4: acquired.v1.Batch.Execute:input_type -> acquired.v1.BatchRequest
-	0, // 5: acquired.v1.Batch.Read:input_type -> acquired.v1.BatchRequest
-	2, // 6: acquired.v1.Batch.Execute:output_type -> acquired.v1.BatchResponse
-	2, // 7: acquired.v1.Batch.Read:output_type -> acquired.v1.BatchResponse
-	6, // [6:8] is the sub-list for method output_type
-	4, // [4:6] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	7, // 3: acquired.v1.Fault.details:type_name -> acquired.v1.Fault.DetailsEntry
+	8, // 4: acquired.v1.TransactRequest.steps:type_name -> google.protobuf.Any
+	8, // 5: acquired.v1.TransactResponse.responses:type_name -> google.protobuf.Any
+	0, // 6: acquired.v1.Batch.Execute:input_type -> acquired.v1.BatchRequest
+	0, // 7: acquired.v1.Batch.Read:input_type -> acquired.v1.BatchRequest
+	5, // 8: acquired.v1.Batch.Transact:input_type -> acquired.v1.TransactRequest
+	2, // 9: acquired.v1.Batch.Execute:output_type -> acquired.v1.BatchResponse
+	2, // 10: acquired.v1.Batch.Read:output_type -> acquired.v1.BatchResponse
+	6, // 11: acquired.v1.Batch.Transact:output_type -> acquired.v1.TransactResponse
+	9, // [9:12] is the sub-list for method output_type
+	6, // [6:9] is the sub-list for method input_type
+	6, // [6:6] is the sub-list for extension type_name
+	6, // [6:6] is the sub-list for extension extendee
+	0, // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_batch_proto_init() }
@@ -379,7 +514,7 @@ func file_acquired_v1_batch_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_batch_proto_rawDesc), len(file_acquired_v1_batch_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

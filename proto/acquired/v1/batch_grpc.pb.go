@@ -19,16 +19,17 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Batch_Execute_FullMethodName = "/acquired.v1.Batch/Execute"
-	Batch_Read_FullMethodName    = "/acquired.v1.Batch/Read"
+	Batch_Execute_FullMethodName  = "/acquired.v1.Batch/Execute"
+	Batch_Read_FullMethodName     = "/acquired.v1.Batch/Read"
+	Batch_Transact_FullMethodName = "/acquired.v1.Batch/Transact"
 )
 
 // BatchClient is the client API for Batch service.
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Batch carries many independent calls in one. Each succeeds or fails on its own, and requires its
-// usual permissions.
+// Batch carries many calls in one. Each requires its usual permissions. In Execute and Read, each
+// succeeds or fails on its own.
 type BatchClient interface {
 	// Execute runs commands, each atomically, in no guaranteed order. Calls marked "alone" cannot be
 	// batched.
@@ -36,6 +37,11 @@ type BatchClient interface {
 	// Read answers queries that are marked "brief". The headers set the required freshness for all of
 	// them.
 	Read(ctx context.Context, in *BatchRequest, opts ...grpc.CallOption) (*BatchResponse, error)
+	// Transact runs commands in order, all or nothing. Each step sees the changes of those before it,
+	// and has its usual permissions and audit line. They share one request id and one budget of work.
+	// If a step is refused, even in part, the call fails with that step's fault. Its details "step"
+	// (from 0) and "command" name the step. Requires format 6.
+	Transact(ctx context.Context, in *TransactRequest, opts ...grpc.CallOption) (*TransactResponse, error)
 }
 
 type batchClient struct {
@@ -66,12 +72,22 @@ func (c *batchClient) Read(ctx context.Context, in *BatchRequest, opts ...grpc.C
 	return out, nil
 }
 
+func (c *batchClient) Transact(ctx context.Context, in *TransactRequest, opts ...grpc.CallOption) (*TransactResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(TransactResponse)
+	err := c.cc.Invoke(ctx, Batch_Transact_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // BatchServer is the server API for Batch service.
 // All implementations must embed UnimplementedBatchServer
 // for forward compatibility.
 //
-// Batch carries many independent calls in one. Each succeeds or fails on its own, and requires its
-// usual permissions.
+// Batch carries many calls in one. Each requires its usual permissions. In Execute and Read, each
+// succeeds or fails on its own.
 type BatchServer interface {
 	// Execute runs commands, each atomically, in no guaranteed order. Calls marked "alone" cannot be
 	// batched.
@@ -79,6 +95,11 @@ type BatchServer interface {
 	// Read answers queries that are marked "brief". The headers set the required freshness for all of
 	// them.
 	Read(context.Context, *BatchRequest) (*BatchResponse, error)
+	// Transact runs commands in order, all or nothing. Each step sees the changes of those before it,
+	// and has its usual permissions and audit line. They share one request id and one budget of work.
+	// If a step is refused, even in part, the call fails with that step's fault. Its details "step"
+	// (from 0) and "command" name the step. Requires format 6.
+	Transact(context.Context, *TransactRequest) (*TransactResponse, error)
 	mustEmbedUnimplementedBatchServer()
 }
 
@@ -94,6 +115,9 @@ func (UnimplementedBatchServer) Execute(context.Context, *BatchRequest) (*BatchR
 }
 func (UnimplementedBatchServer) Read(context.Context, *BatchRequest) (*BatchResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Read not implemented")
+}
+func (UnimplementedBatchServer) Transact(context.Context, *TransactRequest) (*TransactResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Transact not implemented")
 }
 func (UnimplementedBatchServer) mustEmbedUnimplementedBatchServer() {}
 func (UnimplementedBatchServer) testEmbeddedByValue()               {}
@@ -152,6 +176,24 @@ func _Batch_Read_Handler(srv interface{}, ctx context.Context, dec func(interfac
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Batch_Transact_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TransactRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BatchServer).Transact(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Batch_Transact_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BatchServer).Transact(ctx, req.(*TransactRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Batch_ServiceDesc is the grpc.ServiceDesc for Batch service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -166,6 +208,10 @@ var Batch_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Read",
 			Handler:    _Batch_Read_Handler,
+		},
+		{
+			MethodName: "Transact",
+			Handler:    _Batch_Transact_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

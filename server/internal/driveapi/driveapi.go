@@ -66,6 +66,7 @@ func (a *API) Service() rpc.Service {
 	}
 	if a.config.DemoProject {
 		s.Guards = map[string]rpc.Guard{drive.Create.Name: a.createDemoProject}
+		s.OptionalGuards = []string{drive.Create.Name}
 	}
 	return s
 }

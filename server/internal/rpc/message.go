@@ -144,7 +144,8 @@ func (f *frame) decode(into proto.Message, maxLength int) error {
 	if elements > call.MaxElements {
 		return errTooManyElements(string(of.Name()))
 	}
-	if _, ok := into.(*pb.BatchRequest); ok { // its calls are opaque bytes that are decoded later
+	switch into.(type) {
+	case *pb.BatchRequest, *pb.TransactRequest: // their calls are opaque bytes that are decoded later
 		if f.releaseElements != nil {
 			f.releaseElements()
 			f.releaseElements = nil

@@ -65,6 +65,8 @@ type Server struct {
 	commands map[string]*command.Definition // by the full name of the call that is only this command
 	guards   map[string]Guard
 
+	optionalGuards []string
+
 	calls, peerCalls chan struct{} // hold a token for each call in progress
 	openCalls        *limit.Budget
 	principals       *principalLimiter
@@ -115,13 +117,14 @@ func (s *Server) Register(services []Service) {
 	reflection.Register(to)
 	grpc_health_v1.RegisterHealthServer(to, s.health)
 	pb.RegisterBatchServer(to, &batchService{server: s})
-	inside := []string{pb.Batch_Execute_FullMethodName, pb.Batch_Read_FullMethodName}
+	inside := []string{pb.Batch_Execute_FullMethodName, pb.Batch_Read_FullMethodName, pb.Batch_Transact_FullMethodName}
 	for _, service := range services {
 		inside = append(inside, service.InsideCalls...)
 		if service.Register != nil {
 			service.Register(to)
 		}
 		maps.Copy(s.guards, service.Guards)
+		s.optionalGuards = append(s.optionalGuards, service.OptionalGuards...)
 	}
 	to.registerRemaining()
 	s.methods = methodsOf(s.grpc, s.config.AuthenticateHealth, inside)

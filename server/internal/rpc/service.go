@@ -42,8 +42,10 @@ type Service struct {
 	Routes func(*http.ServeMux)
 	// SystemCommands names the commands that a follower may send with ForwardSystem.
 	SystemCommands []string
-	// Guards are keyed by the name of a command or query.
+	// Guards are keyed by the name of a command or query. Transactions refuse a command that has one.
 	Guards map[string]Guard
+	// OptionalGuards are the keys of the Guards that check nothing. Transactions run those commands without them.
+	OptionalGuards []string
 	// Lead is called when the node becomes the leader, and its result twice a second until that ends.
 	// The tick must be quick: slow work belongs in Tasks.
 	Lead func() (tick func(context.Context))
@@ -58,7 +60,7 @@ type Service struct {
 	// TakeOver claims what belongs to the cluster that saved a backup. It returns the names of what
 	// it claimed, and what Paused would list afterwards.
 	TakeOver func(context.Context) (taken []string, paused []*pb.PausedPart)
-	// Applied gets the result of every command, on every node. It delays the log, so it must be quick.
+	// Applied gets the result of every command and committed step, on every node. It delays the log, so it must be quick.
 	Applied    func(fsm.Result)
 	Collectors []prometheus.Collector
 }

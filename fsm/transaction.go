@@ -1,0 +1,133 @@
+package fsm
+
+import (
+	"errors"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/audit"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/internal/budget"
+	"acquired/fsm/internal/history"
+	"acquired/fsm/kv"
+	"acquired/fsm/system"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Transact runs the commands of any domains in order, all or nothing. It is routine because its steps
+// write the audit lines. See docs/adr/0055-transactions.md.
+var Transact = command.Since(6, command.EssentialIf(
+	command.Routine(command.Define(&system.Commands, "batch.transact", mayTransact, transact)), hasOnlyEssentialSteps))
+
+// The limits of a transaction.
+const (
+	maxSteps         = 100
+	maxRequestBytes  = 1 << 20
+	maxResponseBytes = 4 << 20
+)
+
+// mayTransact admits every caller, because each step is authorized when it runs.
+func mayTransact(r kv.Reader, req *pb.TransactRequest) ([]command.Need, error) {
+	if count := len(req.Steps); count < 1 || count > maxSteps {
+		return nil, fault.Invalid.New("%d steps: a transaction has 1 to %d", count, maxSteps)
+	}
+	size := 0
+	for _, step := range req.Steps {
+		size += proto.Size(step)
+	}
+	if size > maxRequestBytes {
+		return nil, fault.Invalid.New("the steps have %d bytes: a transaction may have %d", size, maxRequestBytes)
+	}
+	return command.Public(r, req)
+}
+
+func hasOnlyEssentialSteps(req *pb.TransactRequest) bool {
+	for _, packed := range req.Steps {
+		d, step, err := decodeStep(packed)
+		if err != nil || d.Essential == nil || !d.Essential(step) {
+			return false
+		}
+	}
+	return true
+}
+
+func transact(tx *command.Tx, req *pb.TransactRequest) (*pb.TransactResponse, error) {
+	name := tx.Command
+	defer func() { tx.Command, tx.Configuring = name, false }() // also when the budget interrupts a step
+
+	res := &pb.TransactResponse{Index: tx.Index, DryRun: req.DryRun}
+	responseBytes, grownBefore := 0, tx.Entry.Grown()
+	for i, packed := range req.Steps {
+		d, step, err := decodeStep(packed)
+		if err != nil {
+			return nil, StepFault(i, packed, err)
+		}
+		kv.MeterOf(tx).Charge(costOfFields(step.ProtoReflect().Descriptor(), packed.Value))
+		response, err := runStep(tx, d, step)
+		if errors.Is(err, fault.Unavailable) && tx.Entry.Grown()-grownBefore >= command.MaxGrowth {
+			// Other commands are not the cause, so a retry would fail again.
+			err = fault.Exhausted.New("the earlier steps wrote over %d bytes of lists: split the transaction", command.MaxGrowth)
+		}
+		if err != nil {
+			return nil, refuseStep(tx, i, packed, d, step, mustBeFault(d.Name, err))
+		}
+		body := encode(response)
+		responseBytes += len(body)
+		if responseBytes > maxResponseBytes {
+			tooLarge := fault.Exhausted.New("the responses have %d bytes: a transaction may return %d", responseBytes, maxResponseBytes)
+			return nil, StepFault(i, packed, tooLarge.With("limit", "response"))
+		}
+		res.Responses = append(res.Responses, &anypb.Any{TypeUrl: "type.googleapis.com/" + string(proto.MessageName(response)), Value: body})
+	}
+	return res, nil
+}
+
+// runStep does for a step what the machine does for a command, except that it stores no response.
+func runStep(tx *command.Tx, d *command.Definition, req proto.Message) (response proto.Message, err error) {
+	tx.Command, tx.Disclosed = d.Name, nil
+	tx.Configuring, tx.ChangesFrom = !d.Routine, tx.Changes()
+	if err := identity.Standing(tx, &tx.Caller, tx.Time); err != nil {
+		// It is not Unauthenticated, because the credential is valid again once the steps are undone.
+		return nil, fault.Denied.New("an earlier step invalidates your own credential, so it must come last: %v", err)
+	}
+	// Work that stops at StepDone gets as far as it would alone. The transaction's limit still applies.
+	tx.Within(budget.Unlimited, func() {
+		err = tx.Step(func() (err error) {
+			response, err = acl.Perform(tx, d, req)
+			if err != nil {
+				return err
+			}
+			return partialRefusal(response)
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	describe(tx, d, req)
+	audit.End(tx, nil)
+	if !d.Routine {
+		identity.NoteOperator(tx)
+	}
+	kv.MeterOf(tx).Uncounted(func() { history.Save(tx) })
+	return response, nil
+}
+
+func isDryRun(req proto.Message) bool {
+	transaction, ok := req.(*pb.TransactRequest)
+	return ok && transaction.DryRun
+}
+
+var errDryRun = errors.New("dry run")
+
+// dryRun decides a command, and then undoes everything, including the audit line of a refusal.
+func dryRun(tx *command.Tx, d *command.Definition, req proto.Message, body []byte) (result Result) {
+	_ = tx.Step(func() error {
+		result = decideWithinBudget(tx, d, req, body)
+		return errDryRun
+	})
+	return result
+}

@@ -1,0 +1,78 @@
+package fsm
+
+import (
+	"fmt"
+	"sync"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/known/anypb"
+
+	"acquired/fsm/command"
+	"acquired/proto/api"
+	"acquired/proto/fault"
+)
+
+// A stepCall is the call of the API that a type of request stands for.
+type stepCall struct {
+	api.Call
+	// title is the name in the API reference, such as "Ledger.Transfer".
+	title string
+}
+
+// stepCalls has the calls by the type of their request. A write wins over a read of the same type, such as
+// its preview. The cluster's own commands have no call, and so cannot be steps.
+var stepCalls = sync.OnceValue(func() map[protoreflect.FullName]stepCall {
+	calls := make(map[protoreflect.FullName]stepCall)
+	for _, service := range api.Services() {
+		for i := range service.Methods().Len() {
+			method := service.Methods().Get(i)
+			call, _ := api.Find(fmt.Sprintf("/%s/%s", service.FullName(), method.Name()))
+			request := method.Input().FullName()
+			if _, taken := calls[request]; !taken || !call.Read {
+				calls[request] = stepCall{call, fmt.Sprintf("%s.%s", service.Name(), method.Name())}
+			}
+		}
+	}
+	return calls
+})
+
+// CommandOfStep returns the command that a step of Transact runs. Only a call that consists of nothing but
+// its command can be a step. Any other gets an Invalid fault.
+func CommandOfStep(step *anypb.Any) (*command.Definition, error) {
+	call, ok := stepCalls()[step.MessageName()]
+	if !ok {
+		return nil, fault.Invalid.New("%s is not the request of any call", fault.Quote(step.GetTypeUrl()))
+	}
+	d := findCommand(call.Command)
+	switch {
+	case call.Read, d != nil && d.AuditedRead:
+		return nil, fault.Invalid.New("%s cannot be in a transaction: it is a read", call.title)
+	case call.Alone, d == nil:
+		return nil, fault.Invalid.New("%s cannot be in a transaction: the node does more for it than run one command", call.title)
+	}
+	return d, nil
+}
+
+func findCommand(name string) *command.Definition {
+	for _, domain := range Domains {
+		for _, d := range domain.Commands.Commands {
+			if d.Name == name {
+				return d
+			}
+		}
+	}
+	return nil
+}
+
+func decodeStep(step *anypb.Any) (*command.Definition, proto.Message, error) {
+	d, err := CommandOfStep(step)
+	if err != nil {
+		return nil, nil, err
+	}
+	req, err := d.Decode(step.Value)
+	if err != nil {
+		return nil, nil, fault.Invalid.New("the request is malformed") // the library's wording differs between builds
+	}
+	return d, req, nil
+}

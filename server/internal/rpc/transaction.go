@@ -1,0 +1,82 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
+
+	"acquired/fsm"
+	"acquired/fsm/command"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Transact proposes the steps as one command.
+func (s *batchService) Transact(ctx context.Context, req *pb.TransactRequest) (*pb.TransactResponse, error) {
+	if err := s.server.checkStateless(fsm.Transact.Definition, req); err != nil {
+		return nil, err
+	}
+	for i, step := range req.Steps {
+		if err := s.server.prepareStep(step); err != nil {
+			return nil, fsm.StepFault(i, step, err)
+		}
+	}
+	return Propose(ctx, s.server, fsm.Transact, req)
+}
+
+// prepareStep checks and translates a step like a single command. It runs before anything is proposed,
+// so a step with a secret never reaches the log.
+func (s *Server) prepareStep(step *anypb.Any) error {
+	d, err := fsm.CommandOfStep(step)
+	if err != nil {
+		return err
+	}
+	// A guard cannot see the earlier steps, and nothing could undo what it does.
+	if s.guards[d.Name] != nil && !slices.Contains(s.optionalGuards, d.Name) {
+		return fault.Invalid.New("%s cannot be in a transaction: the node checks it outside the log", d.Name)
+	}
+	req, err := decode(d, step.Value)
+	if err != nil {
+		return err
+	}
+	req, err = s.translateRequest(req)
+	if err != nil {
+		return err
+	}
+	if err := s.checkStateless(d, req); err != nil {
+		return err
+	}
+	step.Value, err = proto.MarshalOptions{Deterministic: true}.Marshal(req)
+	return err
+}
+
+// checkStateless refuses a request that is newer than the cluster's format, or invalid in any state.
+func (s *Server) checkStateless(d *command.Definition, req proto.Message) error {
+	view := s.View(command.Caller{})
+	defer view.Close()
+	if err := s.CheckFormat(view, d, req); err != nil {
+		return err
+	}
+	if _, err := d.Needs(view, req); errors.Is(err, fault.Invalid) {
+		return err
+	}
+	return nil
+}
+
+// StepResults returns a result with the response of each step of the transactions that took effect.
+func StepResults(results []fsm.Result) (steps []fsm.Result) {
+	for _, result := range results {
+		transaction, ok := result.Response.(*pb.TransactResponse)
+		if !ok || transaction.DryRun {
+			continue
+		}
+		for _, packed := range transaction.Responses {
+			response, err := packed.UnmarshalNew()
+			steps = append(steps, fsm.Result{Command: result.Command, Index: result.Index, Response: response, Body: packed.Value, Err: err})
+		}
+	}
+	return steps
+}
