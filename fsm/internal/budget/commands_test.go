@@ -35,6 +35,7 @@ var scenarios = []struct {
 	{"source", sourceRequests},
 	{"notify", notifyRequests},
 	{"request", approvalRequests},
+	{"transaction", transactionRequests},
 	{"ledger", ledgerRequests},
 	{"project", projectRequests},
 	{"claim", claimRequests},
