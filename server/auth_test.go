@@ -187,6 +187,16 @@ func ledgerAccess() map[string]access {
 			},
 			operation: "Spend", path: "/account/bank",
 		},
+		pb.Batch_Transact_FullMethodName: {
+			request: func(n int) proto.Message {
+				step, err := anypb.New(pay(n))
+				if err != nil {
+					panic(err)
+				}
+				return &pb.TransactRequest{Steps: []*anypb.Any{step}}
+			},
+			operation: "Spend", path: "/account/bank",
+		},
 		pb.Batch_Read_FullMethodName: ofA(&pb.BatchRequest{Calls: []*pb.BatchCall{{Command: "ledger.balance", Body: []byte("\x0a\x0a/account/a")}}}),
 	}
 }

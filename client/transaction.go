@@ -1,0 +1,141 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// A Transaction collects writes, and runs them in order, all or nothing:
+//
+//	tx := client.NewTransaction(c)
+//	tx.Project.AddMember(ctx, member)
+//	granted, _ := tx.Allocation.Grant(ctx, grant)
+//	if err := tx.Commit(ctx); err != nil {
+//		return err
+//	}
+//	fmt.Println(granted.Allocation.Id)
+//
+// Its calls send nothing, and do not use their context. Each returns an empty response, which Commit or
+// DryRun fills in. You can ignore their errors, because those two return the first one.
+//
+// It is a grpc.ClientConnInterface, for the services that have no field. It is not safe for concurrent use.
+type Transaction struct {
+	Acl        pb.AclClient
+	Allocation pb.AllocationClient
+	Claim      pb.ClaimClient
+	Drive      pb.DriveClient
+	Identity   pb.IdentityClient
+	Job        pb.JobClient
+	Ledger     pb.LedgerClient
+	Notify     pb.NotifyClient
+	Project    pb.ProjectClient
+	Request    pb.RequestClient
+	Usage      pb.UsageClient
+
+	batch     pb.BatchClient
+	steps     []*anypb.Any
+	responses []proto.Message
+	err       error
+}
+
+// NewTransaction returns an empty transaction that will run on conn, which is usually a Client.
+func NewTransaction(conn grpc.ClientConnInterface) *Transaction {
+	tx := &Transaction{batch: pb.NewBatchClient(conn)}
+	tx.Acl = pb.NewAclClient(tx)
+	tx.Allocation = pb.NewAllocationClient(tx)
+	tx.Claim = pb.NewClaimClient(tx)
+	tx.Drive = pb.NewDriveClient(tx)
+	tx.Identity = pb.NewIdentityClient(tx)
+	tx.Job = pb.NewJobClient(tx)
+	tx.Ledger = pb.NewLedgerClient(tx)
+	tx.Notify = pb.NewNotifyClient(tx)
+	tx.Project = pb.NewProjectClient(tx)
+	tx.Request = pb.NewRequestClient(tx)
+	tx.Usage = pb.NewUsageClient(tx)
+	return tx
+}
+
+// Commit runs the steps and fills in their responses. If one is refused, nothing changes, and the fault's
+// details "step" and "command" name it. As with any write, a second call runs the steps again, unless both
+// have the same WithRequestID.
+func (tx *Transaction) Commit(ctx context.Context, options ...grpc.CallOption) error {
+	return tx.send(ctx, &pb.TransactRequest{Steps: tx.steps}, options)
+}
+
+// DryRun is like Commit, but the cluster keeps nothing. You can call Commit afterwards.
+func (tx *Transaction) DryRun(ctx context.Context, options ...grpc.CallOption) error {
+	return tx.send(ctx, &pb.TransactRequest{Steps: tx.steps, DryRun: true}, options)
+}
+
+func (tx *Transaction) send(ctx context.Context, req *pb.TransactRequest, options []grpc.CallOption) error {
+	for _, response := range tx.responses {
+		proto.Reset(response) // a refusal must not leave the results of an earlier dry run
+	}
+	if tx.err != nil {
+		return tx.err
+	}
+	res, err := tx.batch.Transact(ctx, req, options...)
+	if err != nil {
+		return err
+	}
+	if len(res.Responses) != len(tx.responses) {
+		return fault.Internal.New("got %d responses to a transaction of %d steps", len(res.Responses), len(tx.responses))
+	}
+	for i, packed := range res.Responses {
+		if err := packed.UnmarshalTo(tx.responses[i]); err != nil {
+			return fault.Internal.New("the transaction succeeded, but the response of step %d cannot be read: %v", i, err)
+		}
+	}
+	return nil
+}
+
+// Invoke adds a step, with a copy of the request. The generated clients call it.
+func (tx *Transaction) Invoke(_ context.Context, name string, request, response any, options ...grpc.CallOption) error {
+	m, err := methodOf(name)
+	if err != nil {
+		return tx.refuse("%v", err)
+	}
+	// The cluster could not tell a preview from its write, because they have one type of request.
+	if m.Read {
+		return tx.refuse("%s cannot be in a transaction: it is a read", m.Command)
+	}
+	for _, option := range options {
+		if _, generated := option.(grpc.StaticMethodCallOption); !generated {
+			return tx.refuse("a step cannot have call options: pass them to Commit")
+		}
+	}
+	req, isRequest := request.(proto.Message)
+	res, isResponse := response.(proto.Message)
+	if !isRequest || !isResponse {
+		return tx.refuse("%s requires protobuf messages, not %T and %T", m.Command, request, response)
+	}
+	step, err := anypb.New(req)
+	if err != nil {
+		return tx.refuse("request of %s: %v", m.Command, err)
+	}
+	tx.steps = append(tx.steps, step)
+	tx.responses = append(tx.responses, res)
+	return nil
+}
+
+// NewStream always fails, because a stream cannot be a step.
+func (tx *Transaction) NewStream(_ context.Context, _ *grpc.StreamDesc, name string, _ ...grpc.CallOption) (grpc.ClientStream, error) {
+	return nil, tx.refuse("%s cannot be in a transaction: it is a stream", name)
+}
+
+// refuse returns the fault of a step that cannot be added, and remembers the first one.
+func (tx *Transaction) refuse(format string, args ...any) error {
+	position := strconv.Itoa(len(tx.steps))
+	var err error = fault.Invalid.New("step %s: %s", position, fmt.Sprintf(format, args...)).With("step", position)
+	tx.err = cmp.Or(tx.err, err)
+	return err
+}
