@@ -1,8 +1,11 @@
 package web
 
 import (
+	"errors"
+
 	"google.golang.org/protobuf/proto"
 
+	"acquired/client"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -27,19 +30,29 @@ var newAccount = action{
 	done:    "Opened {account}.", next: to("/accounts/"),
 }
 
-// openAccount opens the account, and then gives it its cost code and permissions.
+// openAccount opens the account together with its cost code and permissions.
 func openAccount(v *visit, vs values, req proto.Message) (warnings []string, _ error) {
-	changes := accountAnnotations(vs)
-	if len(changes) > 0 {
-		if err := v.checkAccountAnnotations(vs); err != nil {
-			return nil, err
-		}
-	}
-	if _, err := v.ledger.OpenAccount(v.onceFor("open"), req.(*pb.OpenAccountRequest)); err != nil {
+	account, changes := req.(*pb.OpenAccountRequest), accountAnnotations(vs)
+	if len(changes) == 0 {
+		_, err := v.ledger.OpenAccount(v.onceFor("open"), account)
 		return nil, err
 	}
-	if len(changes) == 0 {
-		return nil, nil
+	if err := v.checkAccountAnnotations(vs); err != nil {
+		return nil, err
+	}
+	tx := client.NewTransaction(v.Caller)
+	_, _ = tx.Ledger.OpenAccount(v.Context(), account)
+	_, _ = tx.Acl.Change(v.Context(), &pb.ChangeRequest{Changes: changes})
+	err := v.commit(tx)
+	if errors.Is(err, errNoTransactions) {
+		return v.openAccountFormat5(account, changes)
+	}
+	return nil, err
+}
+
+func (v *visit) openAccountFormat5(account *pb.OpenAccountRequest, changes []*pb.Change) (warnings []string, _ error) {
+	if _, err := v.ledger.OpenAccount(v.onceFor("open"), account); err != nil {
+		return nil, err
 	}
 	_, err := v.acl.Change(v.onceFor("annotate"), &pb.ChangeRequest{Changes: changes})
 	if err != nil && fault.KindOf(err) != fault.Unavailable { // after which submitting again finishes the work
@@ -48,7 +61,7 @@ func openAccount(v *visit, vs values, req proto.Message) (warnings []string, _ e
 	return nil, err
 }
 
-// checkAccountAnnotations finds the refusals that would otherwise come after the account is opened.
+// checkAccountAnnotations finds refusals early, so that they appear beside their field.
 func (v *visit) checkAccountAnnotations(vs values) error {
 	if len(vs["cost-code"]) > maxCostCode {
 		return fault.Invalid.New("a cost code has at most %d bytes", maxCostCode).With("field", "cost-code")

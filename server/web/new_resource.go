@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"errors"
 	"path"
 	"regexp"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"acquired/client"
 	"acquired/fsm/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -38,7 +40,7 @@ var newResource = action{
 	done:    "Created {resource}.", next: toResource,
 }
 
-// createResource checks all that it can first, because its calls are not one transaction.
+// createResource checks all that it can first, so that a refusal appears beside its field.
 func createResource(v *visit, vs values, req proto.Message) (warnings []string, err error) {
 	if vs["kind"] == "free" {
 		_, err := v.claim.PutResource(v.once(), req.(*pb.PutResourceRequest))
@@ -60,7 +62,7 @@ func createResource(v *visit, vs values, req proto.Message) (warnings []string, 
 	if err := v.checkNewResource(r, policy); err != nil {
 		return nil, err
 	}
-	if err := r.Create(v.Context(), provision.API{ACL: v.acl, Ledger: v.ledger, Claim: v.claim, Usage: v.usage}); err != nil {
+	if err := v.provisionResource(r); err != nil {
 		return nil, err
 	}
 	if offeredPool(policy, policy.Pools) != nil {
@@ -108,7 +110,20 @@ func typedMetrics(vs values) (metrics []*pb.UsageMetric, _ error) {
 	return metrics, nil
 }
 
-// checkNewResource accepts a resource that exists without a price, such as one whose creation was interrupted.
+func (v *visit) provisionResource(r *provision.Resource) error {
+	services := provision.API{ACL: v.acl, Ledger: v.ledger, Claim: v.claim, Usage: v.usage}
+	tx := client.NewTransaction(v.Caller)
+	if err := r.AddSteps(v.Context(), services, tx); err != nil {
+		return err
+	}
+	err := v.commit(tx)
+	if errors.Is(err, errNoTransactions) {
+		return r.Create(v.Context(), services)
+	}
+	return err
+}
+
+// checkNewResource accepts a resource that exists without a price, such as one that had only quotas.
 func (v *visit) checkNewResource(r *provision.Resource, policy *pb.RequestPolicy) error {
 	hasPrices, err := hasItems(v.plansOf(r.Path, ""))
 	if err != nil {
