@@ -227,7 +227,7 @@ func allocationSteps() []step {
 
 func TestModels(t *testing.T) {
 	histories := map[string][]step{
-		"ledger": ledgerSteps(), "access": accessSteps(), "identity": identitySteps(), "projects": projectSteps(),
+		"ledger": ledgerSteps(), "access": accessSteps(), "identity": identitySteps(), "projects": projectSteps(), "transactions": transactionSteps(),
 		"claims": claimSteps(), "usage": usageSteps(), "jobs": jobSteps(), "requests": requestSteps(),
 		"notifications": notificationSteps(), "allocations": allocationSteps(), "drives": driveSteps(), "sales": salesSteps(),
 	}
