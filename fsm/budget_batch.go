@@ -26,8 +26,21 @@ func ordinaryBudget(format uint32, req proto.Message) int64 {
 		return budgetOfRecords(req.Records)
 	case *pb.ImportUsageRequest:
 		return budgetOfRecords(req.Records)
+	case *pb.TransactRequest:
+		return budgetOfSteps(format, req)
 	}
 	return budget.Command
+}
+
+// budgetOfSteps returns the largest budget that one of the steps would have alone.
+func budgetOfSteps(format uint32, req *pb.TransactRequest) int64 {
+	limit := int64(budget.Command)
+	for _, packed := range req.Steps {
+		if _, step, err := decodeStep(packed); err == nil {
+			limit = max(limit, ordinaryBudget(format, step))
+		}
+	}
+	return limit
 }
 
 // budgetOfRecords need not look at the caller: the rules require Meter or Admin on a record's resource.

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/identity"
 	"acquired/fsm/internal/budget"
 	"acquired/fsm/internal/history"
+	"acquired/fsm/internal/partial"
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
@@ -55,39 +56,89 @@ func hasOnlyEssentialSteps(req *pb.TransactRequest) bool {
 	return true
 }
 
+// A transaction is one run of Transact. It outlives the undo of its steps, to report what happened.
+type transaction struct {
+	// position is that of the step that is running, or ran last.
+	position int
+	done     []stepNote
+	access   accessTracker
+	refusal  *stepRefusal
+}
+
 func transact(tx *command.Tx, req *pb.TransactRequest) (*pb.TransactResponse, error) {
+	return new(transaction).run(tx, req)
+}
+
+var errUndo = errors.New("undo the transaction")
+
+// decideTransaction is decideWithinBudget for Transact. It undoes a dry run, names the step of a
+// refusal, and replaces the audit lines of both with at most one.
+func decideTransaction(tx *command.Tx, req *pb.TransactRequest, body []byte) (result Result) {
+	var t *transaction
+	observed := *Transact.Definition
+	observed.Run = func(tx *command.Tx, _ proto.Message) (proto.Message, error) {
+		t = new(transaction) // it starts again if the caller has a larger budget
+		return t.run(tx, req)
+	}
+	undone := tx.Step(func() error {
+		result = decideWithinBudget(tx, &observed, req, body)
+		if result.Err != nil || req.DryRun {
+			return errUndo
+		}
+		return nil
+	})
+	if undone == nil || t == nil {
+		return result
+	}
+	if result.Err != nil {
+		if t.refusal == nil {
+			t.refusal = interruptedStep(t.position, req.Steps[t.position], result.Err)
+		}
+		result.Err = t.refusal.visible
+	}
+	if t.needsAuditLine(req.DryRun) {
+		t.auditUndone(tx, req.DryRun)
+	}
+	return result
+}
+
+func (t *transaction) run(tx *command.Tx, req *pb.TransactRequest) (*pb.TransactResponse, error) {
 	name := tx.Command
 	defer func() { tx.Command, tx.Configuring = name, false }() // also when the budget interrupts a step
 
 	res := &pb.TransactResponse{Index: tx.Index, DryRun: req.DryRun}
 	responseBytes, grownBefore := 0, tx.Entry.Grown()
 	for i, packed := range req.Steps {
+		t.position = i
 		d, step, err := decodeStep(packed)
 		if err != nil {
-			return nil, StepFault(i, packed, err)
+			return nil, err
 		}
 		kv.MeterOf(tx).Charge(costOfFields(step.ProtoReflect().Descriptor(), packed.Value))
-		response, err := runStep(tx, d, step)
+		kv.MeterOf(tx).Uncounted(func() { t.access.update(tx) })
+		response, err := runStep(tx, d, step, i == len(req.Steps)-1)
 		if errors.Is(err, fault.Unavailable) && tx.Entry.Grown()-grownBefore >= command.MaxGrowth {
 			// Other commands are not the cause, so a retry would fail again.
 			err = fault.Exhausted.New("the earlier steps wrote over %d bytes of lists: split the transaction", command.MaxGrowth)
 		}
 		if err != nil {
-			return nil, refuseStep(tx, i, packed, d, step, mustBeFault(d.Name, err))
+			t.refusal = refuseStep(tx, i, packed, d, step, mustBeFault(d.Name, err))
+			return nil, t.refusal.visible
 		}
+		t.done = append(t.done, endStep(tx, d, step))
 		body := encode(response)
 		responseBytes += len(body)
 		if responseBytes > maxResponseBytes {
 			tooLarge := fault.Exhausted.New("the responses have %d bytes: a transaction may return %d", responseBytes, maxResponseBytes)
-			return nil, StepFault(i, packed, tooLarge.With("limit", "response"))
+			return nil, tooLarge.With("limit", "response")
 		}
 		res.Responses = append(res.Responses, &anypb.Any{TypeUrl: "type.googleapis.com/" + string(proto.MessageName(response)), Value: body})
 	}
 	return res, nil
 }
 
-// runStep does for a step what the machine does for a command, except that it stores no response.
-func runStep(tx *command.Tx, d *command.Definition, req proto.Message) (response proto.Message, err error) {
+// runStep checks the credential, and authorizes and executes a step.
+func runStep(tx *command.Tx, d *command.Definition, req proto.Message, isLast bool) (response proto.Message, err error) {
 	tx.Command, tx.Disclosed = d.Name, nil
 	tx.Configuring, tx.ChangesFrom = !d.Routine, tx.Changes()
 	if err := identity.Standing(tx, &tx.Caller, tx.Time); err != nil {
@@ -101,33 +152,29 @@ func runStep(tx *command.Tx, d *command.Definition, req proto.Message) (response
 			if err != nil {
 				return err
 			}
-			return partialRefusal(response)
+			outcome := partial.Of(tx.Format, response)
+			if outcome.Refusal == nil && outcome.Unfinished && !isLast {
+				return fault.Exhausted.New("it has more to do than one call can: make it the last step, or finish it before the transaction")
+			}
+			return outcome.Refusal
 		})
 	})
-	if err != nil {
-		return nil, err
-	}
+	return response, err
+}
+
+// endStep does for a step what the machine does after a command, except that it stores no response.
+func endStep(tx *command.Tx, d *command.Definition, req proto.Message) stepNote {
 	describe(tx, d, req)
+	note := tx.TakeNote()
+	if note != nil {
+		tx.Note(note)
+	} else if tx.Configuring {
+		note = &command.Note{What: d.Name}
+	}
 	audit.End(tx, nil)
 	if !d.Routine {
 		identity.NoteOperator(tx)
 	}
 	kv.MeterOf(tx).Uncounted(func() { history.Save(tx) })
-	return response, nil
-}
-
-func isDryRun(req proto.Message) bool {
-	transaction, ok := req.(*pb.TransactRequest)
-	return ok && transaction.DryRun
-}
-
-var errDryRun = errors.New("dry run")
-
-// dryRun decides a command, and then undoes everything, including the audit line of a refusal.
-func dryRun(tx *command.Tx, d *command.Definition, req proto.Message, body []byte) (result Result) {
-	_ = tx.Step(func() error {
-		result = decideWithinBudget(tx, d, req, body)
-		return errDryRun
-	})
-	return result
+	return stepNote{command: d.Name, note: note}
 }

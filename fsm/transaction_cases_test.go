@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -11,7 +12,7 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/acl"
-	"acquired/fsm/audit"
+	"acquired/fsm/claim"
 	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/internal/erasure"
@@ -26,14 +27,7 @@ import (
 
 func (c *txCentre) wantAuditLines(requestID string, want ...string) {
 	c.t.Helper()
-	var got []string
-	c.View(func(v *command.Reading) {
-		for line := range audit.Lines.All(v) {
-			if line.Request == requestID {
-				got = append(got, strings.TrimSpace(line.Command+" "+line.Kind))
-			}
-		}
-	})
+	got, _ := c.auditOf(requestID)
 	if !slices.Equal(got, want) {
 		c.t.Errorf("audit lines of %s: got %q, want %q", requestID, got, want)
 	}
@@ -101,8 +95,8 @@ func TestTransactionRefusesAStep(t *testing.T) {
 		{createStep("/user/ada"), chains, fault.Insufficient, "100.00"},
 		{fund, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{{Resource: "/resource/hpc"}}}, fault.Conflict, "record 0"},
 		{fund, &statev1.TickRequest{}, fault.Invalid, "TickRequest"},
-		{fund, c.transaction(fund), fault.Invalid, "Batch.Transact"},
-		{fund, &pb.JobAnswersRequest{Id: "1.1"}, fault.Invalid, "Job.Answers"},
+		{fund, c.transaction(fund), fault.Invalid, "batch.transact cannot"},
+		{fund, &pb.JobAnswersRequest{Id: "1.1"}, fault.Invalid, "job.answers cannot"},
 	} {
 		before := c.Hash()
 		_, err := fsmtest.Do(c.clerk, fsm.Transact, c.transaction(test.first, test.second))
@@ -145,11 +139,36 @@ func TestTransactionHasOneBudget(t *testing.T) {
 	}
 	before := c.Hash()
 	sent := fsmtest.Command(writer, fsm.Transact, c.transaction(steps...))
-	if err := c.Apply(sent)[0].Err; !errors.Is(err, fault.Exhausted) || c.Hash() != before {
-		t.Errorf("got %v, want it refused for its work, and no change", err)
+	refusal, _ := errors.AsType[*fault.Fault](c.Apply(sent)[0].Err)
+	if refusal == nil || c.Hash() != before {
+		t.Fatalf("got %v, want a refusal and no change", refusal)
 	}
-	c.wantAuditLines(sent.RequestId, "batch.transact exhausted")
-	fsmtest.Must(writer, fsm.Transact, c.transaction(steps[:2]...))
+	step, _ := strconv.Atoi(refusal.Details["step"])
+	c.wantRefusal(refusal, step, fault.Exhausted, "units of work")
+	c.wantAuditLines(sent.RequestId, "acl.change exhausted")
+	fsmtest.Must(writer, fsm.Transact, c.transaction(steps[:step]...))
+}
+
+func TestTransactionLimitsItsResponses(t *testing.T) {
+	t.Parallel()
+	c := newTxCentre(t)
+	// The response repeats the items for each id, which makes it about 1.2 MB.
+	place := &pb.PlaceClaimsRequest{Project: "/project/p0", Principal: "/user/clerk"}
+	for i := range claim.MaxItems {
+		resource := fmt.Sprintf("/resource/r%059d", i)
+		fsmtest.Must(c.Operator, claim.PutResource, &pb.PutResourceRequest{Path: resource})
+		place.Items = append(place.Items, &pb.ClaimItem{Resource: resource, Amount: 1})
+	}
+	for i := range claim.MaxIDs {
+		place.Ids = append(place.Ids, strconv.Itoa(i))
+	}
+	before := c.Hash()
+	_, err := fsmtest.Do(c.Operator, fsm.Transact, c.transaction(place, place, place, place))
+	c.wantRefusal(err, 3, fault.Exhausted, "may return 4194304")
+	if c.Hash() != before {
+		t.Error("the state changed")
+	}
+	fsmtest.Must(c.Operator, fsm.Transact, c.transaction(place, place, place))
 }
 
 func TestTransactionThatIsUndoneLeavesLaterHistoryWhole(t *testing.T) {

@@ -4,14 +4,24 @@ import (
 	"regexp"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/anypb"
+
+	"acquired/fsm/internal/partial"
+	"acquired/fsm/system"
+	pb "acquired/proto/acquired/v1"
 )
 
-// TestTransactionsKnowEveryListOfRefusals fails for a new list in a response that partialRefusal ignores.
-func TestTransactionsKnowEveryListOfRefusals(t *testing.T) {
+var (
+	refusalName      = regexp.MustCompile(`fail|refus|reject|denied|problem|obstacle|error|(^|_)fault`)
+	continuationName = regexp.MustCompile(`cursor|next|more|contin|resum|remain|page|unfinished|incomplete|truncated`)
+)
+
+// TestTransactionsKnowEveryPartialResponse fails for a new field of a response that package partial ignores.
+func TestTransactionsKnowEveryPartialResponse(t *testing.T) {
 	t.Parallel()
-	suspect := regexp.MustCompile(`fail|refus|reject|problem|obstacle|error|fault`)
+	const continuedByCluster = "acquired.v1.CorrectPriceResponse.continues"
 	for request := range stepCalls() {
 		d, err := CommandOfStep(&anypb.Any{TypeUrl: string(request)})
 		if err != nil {
@@ -21,19 +31,43 @@ func TestTransactionsKnowEveryListOfRefusals(t *testing.T) {
 		fields := empty.ProtoReflect().Descriptor().Fields()
 		for i := range fields.Len() {
 			field := fields.Get(i)
-			if !field.IsList() || !suspect.MatchString(string(field.Name())) {
-				continue
-			}
+			refuses := refusalName.MatchString(string(field.Name())) || hasStateAndReason(field)
+			continues := continuationName.MatchString(string(field.Name())) && field.FullName() != continuedByCluster
 			response := empty.ProtoReflect().New()
-			list := response.Mutable(field).List()
-			element := list.NewElement()
-			if field.Kind() == protoreflect.StringKind {
-				element = protoreflect.ValueOfString("no")
-			}
-			list.Append(element)
-			if partialRefusal(response.Interface()) == nil {
-				t.Errorf("a transaction commits despite %s: add it to partialRefusal", field.FullName())
+			setToRefused(response, field)
+			answer, _ := anypb.New(response.Interface())
+			for _, res := range []proto.Message{response.Interface(), &pb.ApproveRequestResponse{Answer: answer}} {
+				got := partial.Of(system.Format, res)
+				if (got.Refusal != nil) != refuses || got.Unfinished != continues {
+					t.Errorf("%s in %T: got %+v, want a refusal: %t, unfinished: %t", field.FullName(), res, got, refuses, continues)
+				}
 			}
 		}
 	}
+}
+
+func hasStateAndReason(field protoreflect.FieldDescriptor) bool {
+	element := field.Message()
+	return field.IsList() && element != nil && element.Fields().ByName("state") != nil && element.Fields().ByName("reason") != nil
+}
+
+// setToRefused gives a field a value. A list gets one element, and a text or a state is "refused".
+func setToRefused(message protoreflect.Message, field protoreflect.FieldDescriptor) {
+	value := message.NewField(field)
+	if field.IsList() {
+		value = value.List().NewElement()
+	}
+	switch {
+	case field.Kind() == protoreflect.StringKind:
+		value = protoreflect.ValueOfString("refused")
+	case field.Kind() == protoreflect.BoolKind:
+		value = protoreflect.ValueOfBool(true)
+	case hasStateAndReason(field):
+		setToRefused(value.Message(), field.Message().Fields().ByName("state"))
+	}
+	if field.IsList() {
+		message.Mutable(field).List().Append(value)
+		return
+	}
+	message.Set(field, value)
 }

@@ -13,24 +13,17 @@ import (
 	"acquired/proto/fault"
 )
 
-// A stepCall is the call of the API that a type of request stands for.
-type stepCall struct {
-	api.Call
-	// title is the name in the API reference, such as "Ledger.Transfer".
-	title string
-}
-
 // stepCalls has the calls by the type of their request. A write wins over a read of the same type, such as
 // its preview. The cluster's own commands have no call, and so cannot be steps.
-var stepCalls = sync.OnceValue(func() map[protoreflect.FullName]stepCall {
-	calls := make(map[protoreflect.FullName]stepCall)
+var stepCalls = sync.OnceValue(func() map[protoreflect.FullName]api.Call {
+	calls := make(map[protoreflect.FullName]api.Call)
 	for _, service := range api.Services() {
 		for i := range service.Methods().Len() {
 			method := service.Methods().Get(i)
 			call, _ := api.Find(fmt.Sprintf("/%s/%s", service.FullName(), method.Name()))
 			request := method.Input().FullName()
 			if _, taken := calls[request]; !taken || !call.Read {
-				calls[request] = stepCall{call, fmt.Sprintf("%s.%s", service.Name(), method.Name())}
+				calls[request] = call
 			}
 		}
 	}
@@ -47,9 +40,9 @@ func CommandOfStep(step *anypb.Any) (*command.Definition, error) {
 	d := findCommand(call.Command)
 	switch {
 	case call.Read, d != nil && d.AuditedRead:
-		return nil, fault.Invalid.New("%s cannot be in a transaction: it is a read", call.title)
+		return nil, fault.Invalid.New("%s cannot be in a transaction: it is a read", call.Command)
 	case call.Alone, d == nil:
-		return nil, fault.Invalid.New("%s cannot be in a transaction: the node does more for it than run one command", call.title)
+		return nil, fault.Invalid.New("%s cannot be in a transaction: the node does more for it than run one command", call.Command)
 	}
 	return d, nil
 }

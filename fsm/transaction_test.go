@@ -188,7 +188,7 @@ func (c *txCentre) checkTransaction(by *fsmtest.Client, req *pb.TransactRequest)
 	}
 	if refused >= 0 || req.DryRun {
 		unchanged, _ := c.instead(before)
-		c.wantStateOf(unchanged, req.DryRun, req)
+		c.wantStateOf(unchanged, req.DryRun && !errors.Is(err, fault.Denied), req)
 		return nil
 	}
 	c.wantStateOf(oneByOne, true, req)

@@ -120,7 +120,7 @@ func refusalFor(tx *command.Tx, caller command.Caller, d *command.Definition, re
 	dryRun(tx, func() {
 		answer, err := acl.Perform(tx, d, req)
 		if err == nil {
-			err = partialFailure(answer)
+			err = partialFailure(tx, answer)
 		}
 		refusal, _ = errors.AsType[*fault.Fault](err)
 	})

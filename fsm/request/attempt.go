@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/internal/budget"
+	"acquired/fsm/internal/partial"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -43,7 +44,7 @@ func (r *request) attempt(tx *command.Tx) outcome {
 	tx.Caller.Permitted = &permitted
 	err = tx.Step(func() (err error) {
 		if answer, err = r.run(tx, d, req); err == nil {
-			err = partialFailure(answer)
+			err = partialFailure(tx, answer)
 		}
 		return err
 	})
@@ -111,25 +112,14 @@ func (r *request) run(tx *command.Tx, d *command.Definition, req proto.Message) 
 	return answer, err
 }
 
-// partialFailure returns the first failure in the answer of a command that can succeed in part.
-func partialFailure(answer proto.Message) error {
-	switch a := answer.(type) {
-	case *pb.TransferResponse:
-		if len(a.Failed) > 0 {
-			return fault.Kind(a.Failed[0].Kind).New("%s", a.Failed[0].Message)
-		}
-	case *pb.RetryUsageResponse:
-		if a.Next != "" {
-			return fault.Exhausted.New("more usage records have failed than one command can retry: ask for them by id")
-		}
-	case *pb.SubmitUsageResponse:
-		for i, result := range a.Results {
-			if result.State == "refused" {
-				return fault.Conflict.New("usage record %d is refused: %s", i, result.Reason)
-			}
-		}
+// partialFailure refuses the approval of a command that has succeeded only in part.
+func partialFailure(tx *command.Tx, answer proto.Message) error {
+	outcome := partial.Of(tx.Format, answer)
+	// Failed records stay in the list, so a second request would try the same ones again.
+	if _, isRetry := answer.(*pb.RetryUsageResponse); isRetry && outcome.Unfinished {
+		return fault.Exhausted.New("more usage records have failed than one command can retry: ask for them by id")
 	}
-	return nil
+	return outcome.Refusal
 }
 
 // viewsAll reports whether the caller may View every path in the command. A refused command stops

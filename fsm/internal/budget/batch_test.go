@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/types/known/anypb"
+
+	"acquired/fsm"
 	"acquired/fsm/acl"
 	"acquired/fsm/internal/userlimit/manage"
 	"acquired/fsm/kv"
@@ -39,6 +42,13 @@ func TestTheBudgetOfAFullBatchOfGauges(t *testing.T) {
 		})
 		prepare(w, member, usage.PutPlan, plan("machines", metrics...))
 		req := &pb.SubmitUsageRequest{Records: w.usageRecords("vm", "machines", w.createProjects(200), names...)}
+		if test.format >= fsm.Transact.Since {
+			step, _ := anypb.New(req)
+			preview := w.send("", member, fsm.Transact.Name, &pb.TransactRequest{Steps: []*anypb.Any{step}, DryRun: true})
+			if (preview.Err != nil) != test.refused {
+				t.Errorf("%+v: the dry run got %v", test, preview.Err)
+			}
+		}
 		result := w.send("", member, usage.Submit.Name, req)
 		t.Logf("%+v: %d units", test, result.Work)
 		if test.refused && !isOverBudget(result.Err) || !test.refused && result.Err != nil {

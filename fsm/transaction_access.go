@@ -1,0 +1,90 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+// An accessTracker notices steps that may give their caller access to something that existed before the
+// transaction. It does not evaluate permissions, so it also reports a changed clause that gives nothing.
+type accessTracker struct {
+	// mark is what Changes returned at the last update.
+	mark int
+	// knownRoles are the caller's roles at the first update, and those that gave no such access since.
+	knownRoles map[path.Path]bool
+	// created has the Born of the nodes that the steps have created.
+	created map[uint64]bool
+	widened bool
+}
+
+// update looks at the changes since its last call. Call it before each step.
+func (a *accessTracker) update(tx *command.Tx) {
+	switch {
+	case a.widened, tx.Caller.Operator:
+	case a.knownRoles == nil:
+		a.knownRoles, a.created = make(map[path.Path]bool), make(map[uint64]bool)
+		for _, role := range identity.CallerRoles(tx, &tx.Caller, tx.Time) {
+			a.knownRoles[role] = true
+		}
+	default:
+		a.addCreatedNodes(tx)
+		a.widened = a.changedOldRule(tx) || a.gainedOldRole(tx)
+	}
+	a.mark = tx.Changes()
+}
+
+func (a *accessTracker) addCreatedNodes(tx *command.Tx) {
+	existed := make(map[uint64]bool) // a renamed node also arrives at a new path
+	for before := range tree.NodesChangedSince(tx, a.mark) {
+		if before != nil {
+			existed[before.Born] = true
+		}
+	}
+	for _, after := range tree.NodesChangedSince(tx, a.mark) {
+		if after != nil && !existed[after.Born] {
+			a.created[after.Born] = true
+		}
+	}
+}
+
+// changedOldRule reports whether a clause or two-person rule has changed on a node that existed before.
+func (a *accessTracker) changedOldRule(tx *command.Tx) bool {
+	before, after := facts.Changed(tx.Tx, a.mark)
+	for _, object := range slices.Concat(before.Objects, after.Objects) {
+		isRule := object.Kind == "clause" || object.Kind == "annotation" && strings.HasPrefix(object.Name, tree.TagTwoPeople)
+		if isRule && a.isOld(tx, object.Node.Path) {
+			return true
+		}
+	}
+	return false
+}
+
+func (a *accessTracker) isOld(tx *command.Tx, p path.Path) bool {
+	return !a.created[tree.RefTo(tx, p).Born]
+}
+
+// gainedOldRole reports whether the caller has gained a role that existed before, or that an old node's
+// clause names. Becoming the manager of a new project is neither.
+func (a *accessTracker) gainedOldRole(tx *command.Tx) bool {
+	for _, role := range identity.CallerRoles(tx, &tx.Caller, tx.Time) {
+		if a.knownRoles[role] {
+			continue
+		}
+		if a.isOld(tx, role) {
+			return true
+		}
+		for p := range tree.ClausesNaming(tx, role) {
+			if a.isOld(tx, p) {
+				return true
+			}
+		}
+		a.knownRoles[role] = true
+	}
+	return false
+}

@@ -1,0 +1,59 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"acquired/fsm/audit"
+	"acquired/fsm/command"
+	"acquired/proto/fault"
+)
+
+// A stepNote is what a step told the audit log. The note is nil if the step would have no line alone.
+type stepNote struct {
+	command string
+	note    *command.Note
+}
+
+var errWidenedAccess = fault.Denied.New("nothing was kept: steps ran after a change that can widen the caller's own access")
+
+// needsAuditLine reports whether a transaction that was undone leaves a line.
+func (t *transaction) needsAuditLine(dryRun bool) bool {
+	switch {
+	case t.access.widened: // or the caller could grant, use and undo a permission without a trace
+		return true
+	case t.refusal == nil, t.refusal.audited.Kind == fault.Unavailable:
+		return false
+	case dryRun && t.refusal.audited.Kind != fault.Denied:
+		return false
+	}
+	return t.refusal.note != nil || slices.ContainsFunc(t.done, func(step stepNote) bool { return step.note != nil })
+}
+
+// auditUndone writes the only audit line of a transaction that was undone. It counts as a refusal.
+func (t *transaction) auditUndone(tx *command.Tx, dryRun bool) {
+	name := tx.Command
+	defer func() { tx.Command = name }()
+
+	note, refusal := &command.Note{What: fmt.Sprintf("dry run of %d steps", len(t.done))}, errWidenedAccess
+	if t.refusal != nil {
+		tx.Command = t.refusal.command
+		note, refusal = cmp.Or(t.refusal.note, &command.Note{What: tx.Command}), t.refusal.audited
+	}
+	tx.Note(note)
+	if dryRun {
+		tx.Note(&command.Note{Details: "dry run"})
+	}
+	for i, step := range t.done {
+		undone := fmt.Sprintf("undone step %d (%s)", i, step.command)
+		// The line's readers may have no business with the other steps, so they are described only with cause.
+		if !t.access.widened || step.note == nil {
+			tx.Note(&command.Note{Details: undone})
+			continue
+		}
+		tx.Note(&command.Note{Details: undone + ": " + step.note.What, Accounts: step.note.Accounts})
+		tx.Note(&command.Note{Details: step.note.Details, Unabridged: step.note.Unabridged})
+	}
+	audit.End(tx, refusal)
+}
