@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"acquired/client"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -49,9 +48,13 @@ func SlurmMetrics(price *pb.UsagePrice, coreWeight uint64) []*pb.UsageMetric {
 }
 
 // Create creates what is missing of the asset, the resource and the accounts, and then puts the plan. It
-// is safe to repeat after a failure. A pool that exists keeps its metadata.
+// is safe to repeat after a failure. A pool that exists keeps its metadata. It reads before each
+// write, so the writes can be the steps of a transaction.
 func (r *Resource) Create(ctx context.Context, api API) error {
-	_, err := api.Ledger.CreateAsset(ctx, r.asset())
+	_, err := api.Ledger.Asset(ctx, &pb.AssetRequest{Code: r.Asset})
+	if errors.Is(err, fault.NotFound) {
+		_, err = api.Ledger.CreateAsset(ctx, &pb.CreateAssetRequest{Code: r.Asset, Scale: 2})
+	}
 	if err != nil && !errors.Is(err, fault.Exists) {
 		return err
 	}
@@ -62,56 +65,32 @@ func (r *Resource) Create(ctx context.Context, api API) error {
 	if err != nil {
 		return err
 	}
-	for _, account := range r.accounts() {
-		if _, err := api.Ledger.OpenAccount(ctx, account); err != nil && !errors.Is(err, fault.Exists) {
-			return err
-		}
-	}
-	_, err = api.Usage.PutPlan(ctx, r.plan())
-	return err
-}
-
-// AddSteps adds the writes of Create to a transaction. It uses api only to find out what exists.
-func (r *Resource) AddSteps(ctx context.Context, api API, tx *client.Transaction) error {
-	_, err := api.Ledger.Asset(ctx, &pb.AssetRequest{Code: r.Asset})
-	if errors.Is(err, fault.NotFound) {
-		_, err = tx.Ledger.CreateAsset(ctx, r.asset())
-	}
-	if err != nil {
-		return err
-	}
-	_, err = api.ACL.Describe(ctx, &pb.DescribeRequest{Path: r.Path})
-	if errors.Is(err, fault.NotFound) {
-		_, err = tx.Claim.PutResource(ctx, &pb.PutResourceRequest{Path: r.Path})
-	}
-	if err != nil {
-		return err
-	}
-	for _, account := range r.accounts() {
-		_, err = api.ACL.Describe(ctx, &pb.DescribeRequest{Path: account.Path})
-		if errors.Is(err, fault.NotFound) {
-			_, err = tx.Ledger.OpenAccount(ctx, account)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	_, err = tx.Usage.PutPlan(ctx, r.plan())
-	return err
-}
-
-func (r *Resource) asset() *pb.CreateAssetRequest {
-	return &pb.CreateAssetRequest{Code: r.Asset, Scale: 2}
-}
-
-func (r *Resource) accounts() []*pb.OpenAccountRequest {
-	return []*pb.OpenAccountRequest{
+	accounts := []*pb.OpenAccountRequest{
 		{Path: r.Pool, Asset: r.Asset, Overdraft: "unlimited", Metadata: r.PoolMetadata},
 		{Path: r.Revenue, Asset: r.Asset},
 	}
+	for _, account := range accounts {
+		if err := openIfMissing(ctx, api, account); err != nil {
+			return err
+		}
+	}
+	plan := &pb.UsagePlan{Resource: r.Path, Name: r.Plan, Revenue: []string{r.Revenue}, WithoutPrice: "fail", Metrics: r.Metrics}
+	_, err = api.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: plan})
+	return err
 }
 
-func (r *Resource) plan() *pb.PutPlanRequest {
-	plan := &pb.UsagePlan{Resource: r.Path, Name: r.Plan, Revenue: []string{r.Revenue}, WithoutPrice: "fail", Metrics: r.Metrics}
-	return &pb.PutPlanRequest{Plan: plan}
+func openIfMissing(ctx context.Context, api API, account *pb.OpenAccountRequest) error {
+	// Ledger.Account would require Read, which using the account does not.
+	described, err := api.ACL.Describe(ctx, &pb.DescribeRequest{Path: account.Path})
+	if err != nil && !errors.Is(err, fault.NotFound) {
+		return err
+	}
+	if described.GetNode().GetKind() == "account" {
+		return nil
+	}
+	_, err = api.Ledger.OpenAccount(ctx, account)
+	if errors.Is(err, fault.Exists) {
+		return nil
+	}
+	return err
 }

@@ -12,10 +12,20 @@ func TestNewResourceIsUndoneIfItsLastStepFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, admin := startOffice(t)
 		ledger, must := cluster.Operator().Ledger, check(t)
-		// The resource's revenue account would have the name of this directory.
-		must(ledger.OpenAccount(t.Context(), &pb.OpenAccountRequest{Path: "/account/centre/revenue/hpc/old", Asset: "EUR"}))
-		admin.newResource("hpc", "slurm", "asset", "SU").want(t, 404, "/account/centre/revenue/hpc")
-		must(ledger.CreateAsset(t.Context(), &pb.CreateAssetRequest{Code: "SU"}))
-		must(ledger.OpenAccount(t.Context(), &pb.OpenAccountRequest{Path: "/account/centre/pool/hpc", Asset: "SU"}))
+		must(ledger.OpenAccount(t.Context(), &pb.OpenAccountRequest{Path: "/account/centre/revenue/hpc", Asset: "EUR"}))
+		must(ledger.CloseAccount(t.Context(), &pb.CloseAccountRequest{Path: "/account/centre/revenue/hpc"}))
+		admin.newResource("hpc", "slurm", "asset", "EUR").want(t, 409, "/account/centre/revenue/hpc is closed")
+		must(ledger.OpenAccount(t.Context(), &pb.OpenAccountRequest{Path: "/account/centre/pool/hpc", Asset: "EUR"}))
+	})
+}
+
+func TestNewResourceOpensItsPoolAtADirectory(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster, admin := startOffice(t)
+		ledger, must := cluster.Operator().Ledger, check(t)
+		must(ledger.OpenAccount(t.Context(), &pb.OpenAccountRequest{Path: "/account/centre/pool/hpc/old", Asset: "EUR"}))
+		admin.newResource("hpc", "slurm", "asset", "SU").want(t, 200, "Created")
+		must(ledger.Account(t.Context(), &pb.AccountRequest{Path: "/account/centre/pool/hpc"}))
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
@@ -111,16 +112,19 @@ func typedMetrics(vs values) (metrics []*pb.UsageMetric, _ error) {
 }
 
 func (v *visit) provisionResource(r *provision.Resource) error {
-	services := provision.API{ACL: v.acl, Ledger: v.ledger, Claim: v.claim, Usage: v.usage}
 	tx := client.NewTransaction(v.Caller)
-	if err := r.AddSteps(v.Context(), services, tx); err != nil {
+	if err := r.Create(v.Context(), provisionAPI(writeCollector{v.Caller, tx})); err != nil {
 		return err
 	}
 	err := v.commit(tx)
 	if errors.Is(err, errNoTransactions) {
-		return r.Create(v.Context(), services)
+		return r.Create(v.Context(), provisionAPI(v.Caller))
 	}
 	return err
+}
+
+func provisionAPI(conn grpc.ClientConnInterface) provision.API {
+	return provision.API{ACL: pb.NewAclClient(conn), Ledger: pb.NewLedgerClient(conn), Claim: pb.NewClaimClient(conn), Usage: pb.NewUsageClient(conn)}
 }
 
 // checkNewResource accepts a resource that exists without a price, such as one that had only quotas.

@@ -1,11 +1,14 @@
 package web
 
 import (
+	"context"
 	"errors"
-	"fmt"
 	"strings"
 
+	"google.golang.org/grpc"
+
 	"acquired/client"
+	"acquired/proto/api"
 	"acquired/proto/fault"
 )
 
@@ -22,6 +25,23 @@ func (v *visit) commit(tx *client.Transaction) error {
 	if refusal.Details["cluster_format"] != "" {
 		return errNoTransactions
 	}
-	step := fmt.Sprintf("step %s (%s): ", refusal.Details["step"], refusal.Details["command"])
-	return &fault.Fault{Kind: refusal.Kind, Message: strings.TrimPrefix(refusal.Message, step), Details: refusal.Details}
+	if refusal.Details["step"] == "" {
+		return err
+	}
+	_, message, _ := strings.Cut(refusal.Message, ": ") // the inverse of fault.In
+	return &fault.Fault{Kind: refusal.Kind, Message: message, Details: refusal.Details}
+}
+
+// A writeCollector sends reads to the cluster, and adds writes to a transaction.
+type writeCollector struct {
+	grpc.ClientConnInterface
+	tx *client.Transaction
+}
+
+// Invoke implements grpc.ClientConnInterface.
+func (c writeCollector) Invoke(ctx context.Context, method string, req, res any, options ...grpc.CallOption) error {
+	if call, _ := api.Find(method); call.Read {
+		return c.ClientConnInterface.Invoke(ctx, method, req, res, options...)
+	}
+	return c.tx.Invoke(ctx, method, req, res, options...)
 }
