@@ -31,15 +31,21 @@ import (
 type Transaction struct {
 	Acl        pb.AclClient
 	Allocation pb.AllocationClient
+	Bucket     pb.BucketClient
 	Claim      pb.ClaimClient
 	Drive      pb.DriveClient
+	History    pb.HistoryClient
 	Identity   pb.IdentityClient
 	Job        pb.JobClient
 	Ledger     pb.LedgerClient
 	Notify     pb.NotifyClient
+	Oauth      pb.OauthClient
+	People     pb.PeopleClient
 	Project    pb.ProjectClient
 	Request    pb.RequestClient
+	Source     pb.SourceClient
 	Usage      pb.UsageClient
+	UserLimit  pb.UserLimitClient
 
 	batch     pb.BatchClient
 	steps     []*anypb.Any
@@ -52,15 +58,21 @@ func NewTransaction(conn grpc.ClientConnInterface) *Transaction {
 	tx := &Transaction{batch: pb.NewBatchClient(conn)}
 	tx.Acl = pb.NewAclClient(tx)
 	tx.Allocation = pb.NewAllocationClient(tx)
+	tx.Bucket = pb.NewBucketClient(tx)
 	tx.Claim = pb.NewClaimClient(tx)
 	tx.Drive = pb.NewDriveClient(tx)
+	tx.History = pb.NewHistoryClient(tx)
 	tx.Identity = pb.NewIdentityClient(tx)
 	tx.Job = pb.NewJobClient(tx)
 	tx.Ledger = pb.NewLedgerClient(tx)
 	tx.Notify = pb.NewNotifyClient(tx)
+	tx.Oauth = pb.NewOauthClient(tx)
+	tx.People = pb.NewPeopleClient(tx)
 	tx.Project = pb.NewProjectClient(tx)
 	tx.Request = pb.NewRequestClient(tx)
+	tx.Source = pb.NewSourceClient(tx)
 	tx.Usage = pb.NewUsageClient(tx)
+	tx.UserLimit = pb.NewUserLimitClient(tx)
 	return tx
 }
 
