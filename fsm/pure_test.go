@@ -135,7 +135,7 @@ func TestTheMachineImportsNothingImpure(t *testing.T) {
 }
 
 // base is what every domain may import.
-const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/facts fsm/internal/past fsm/internal/pause fsm/internal/tenure fsm/internal/personal fsm/internal/userlimit "
+const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/facts fsm/internal/partial fsm/internal/past fsm/internal/pause fsm/internal/tenure fsm/internal/personal fsm/internal/userlimit "
 
 // billingBase is what every package of billing may import.
 const billingBase = base + "fsm/internal/pool fsm/internal/admission fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project "
@@ -167,6 +167,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/internal/logged", "proto/... fsm/path fsm/command", "it only decodes"},
 	{"fsm/internal/facts", "fsm/kv fsm/path fsm/calendar", "every domain describes its records in it, the tree included"},
 	{"fsm/internal/personal", base, "every domain describes its personal data in it, the tree included"},
+	{"fsm/internal/partial", "proto/...", "it only reads responses"},
 	{"fsm/internal/salt", "fsm/command", "it only hashes"},
 	{"fsm/internal/pause", base, "domains define their effects in it"},
 	{"fsm/internal/userlimit", base, "every domain counts in it, the tree included"},

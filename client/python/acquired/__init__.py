@@ -23,7 +23,7 @@ import unicodedata
 import uuid
 from typing import Any, Iterator, Sequence
 
-from . import _files, types
+from . import _files, _transaction, types
 from ._messages import decode, encode_within_json
 from ._sale import Measures, Sale, refusal, sorted_measures
 from ._transport import Fault, Transport, is_outage
@@ -103,6 +103,15 @@ class Client(Services):
         transfer = {"id": id, "debit": debit, "credit": credit, "amount": format(decimal.Decimal(amount), "f"), "description": description}
         self.call("ledger/transfer", transfers=[transfer])
         return id
+
+    def transact(self, *steps: object, dry_run: bool = False, timeout: float | None = None, idempotency_key: str = "") -> list[Any]:
+        """Runs requests from acquired.types in order, all or nothing, and returns their typed responses.
+
+        If one is refused, it raises a Fault whose details["step"] counts from 0. A dry run keeps nothing.
+        """
+        packed = [_transaction.pack(step) for step in steps]
+        result = self.batch.transact(steps=packed, dry_run=dry_run, timeout=timeout, idempotency_key=idempotency_key)
+        return [_transaction.unpack(response) for response in result.responses]
 
     def sale(
         self,
