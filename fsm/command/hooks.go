@@ -27,6 +27,9 @@ type Hooks struct {
 	Rename func(tx *Tx, from, to path.Path) error
 	// TierInUse reports whether the domain has anything in a storage tier.
 	TierInUse func(r kv.Reader, tier string) bool
+	// PlanInUse reports whether the domain has promised somebody the prices of a plan. born is the birth
+	// number of the resource.
+	PlanInUse func(r kv.Reader, resource path.Path, born uint64, plan string) bool
 	// RunShare and CheckFileUse are those of FindRunShare and CheckFileUse. One domain has each.
 	RunShare     func(r kv.Reader, caller *Caller, now int64, id ID) (RunShare, bool)
 	CheckFileUse func(r kv.Reader, caller *Caller, now int64, use FileUse) (path.Path, error)

@@ -7,7 +7,9 @@ import (
 	"acquired/fsm/money"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/admin"
 	"acquired/fsm/usage/internal/plan"
+	pb "acquired/proto/acquired/v1"
 )
 
 // PlanID names a version of a plan.
@@ -71,6 +73,12 @@ func (p *Plan) ForClass(class string) *Plan {
 	priced := *p
 	priced.version = *p.version.ForClass(class)
 	return &priced
+}
+
+// Rate returns what a metric charges in an asset for one record, before rounding. For a gauge or an
+// interval, that is the cost of one millisecond.
+func Rate(metric *pb.UsageMetric, asset string, measures []Measure) (*big.Rat, error) {
+	return admin.Rate(metric, asset, internalMeasures(measures))
 }
 
 // Measure is how much there was of something, as a whole number.

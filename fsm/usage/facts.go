@@ -42,6 +42,9 @@ func addPlanFacts(version *plan.Version, o *facts.Object) {
 		if per := m.Per / m.FactorScale(); per != 1 {
 			o.Number("per of "+m.Name, per)
 		}
+		if m.PerMultiplier != 0 {
+			o.Number("per multiplier of "+m.Name, m.PerMultiplier)
+		}
 		o.Text("terms of "+m.Name, m.Formula(m.Terms)).Text("earlier terms of "+m.Name, m.Formula(m.Before))
 	}
 	for _, one := range version.Revenue {

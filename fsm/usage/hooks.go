@@ -27,6 +27,7 @@ import (
 var Hooks = command.Hooks{
 	CheckRemove: checkRemove, Remove: onRemove, Holds: listHolds, CreateProject: admin.GrantFirst, UnarchiveProject: admin.ResumeAllocations, PayClaim: postClaim,
 	ProjectOfAllocation: projectOfAllocation,
+	PlanInUse:           sale.PlanInUse,
 	SetDefaults:         startBilling,
 }
 

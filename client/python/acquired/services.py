@@ -6603,14 +6603,19 @@ class UsageService(Service):
         self,
         *,
         plan: t.Optional[m.UsagePlan] = None,
+        replace_unused: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.PutPlanResponse:
         """PutPlan creates a plan, or a new version of it. Requires Admin on the resource and Spend on each
         revenue account.
+
+        replace_unused: If the plan's only version has started and nothing has used it, replace that version
+        at once and keep its start. It has no effect if from_unix_nanos is set. It requires format 6.
         """
         return self._call(m.PutPlanResponse, "usage/put-plan", {
             "plan": plan,
+            "replace_unused": replace_unused,
         }, timeout, idempotency_key)
 
     def submit(

@@ -8575,7 +8575,7 @@ class MemberCap:
 @dc.dataclass
 class UsagePlan:
     """UsagePlan says what is counted of the usage of a resource, and what that costs. A version that has
-    started never changes.
+    been used never changes.
     """
     resource: str = ""
     """The resource, below /resource."""
@@ -8618,7 +8618,9 @@ class UsageMetric:
     of the metric.
     """
     per: int = 0
-    """How much of the quantity is one unit, such as 1073741824 for bytes in GiB; 0 is 1."""
+    """How much of the quantity is one unit, such as 1073741824 for bytes in GiB; 0 is 1. The command line
+    and the console derive it from the unit, but the API does not.
+    """
     prices: t.List[UsagePrice] = dc.field(default_factory=builtins.list)
     before: t.List[UsageTerm] = dc.field(default_factory=builtins.list)
     """For an interval: the quantity until the start of the record, as terms."""
@@ -8626,6 +8628,10 @@ class UsageMetric:
     """Prices that Usage.CorrectPrice has replaced. Only in answers."""
     class_prices: t.List[ClassPrice] = dc.field(default_factory=builtins.list)
     """Up to 112 prices that replace those above for a class of customer: see Usage.SetClass."""
+    per_multiplier: int = 0
+    """Multiplies per, for a unit that does not fit into 64 bits, such as a TiB-month; 0 is 1. It requires
+    format 6.
+    """
 
 
 @dc.dataclass
@@ -8670,6 +8676,10 @@ class UsagePrice:
 @dc.dataclass
 class PutPlanRequest:
     plan: t.Optional[UsagePlan] = None
+    replace_unused: bool = False
+    """If the plan's only version has started and nothing has used it, replace that version at once and keep
+    its start. It has no effect if from_unix_nanos is set. It requires format 6.
+    """
 
 
 @dc.dataclass

@@ -22,7 +22,7 @@ const (
 )
 
 // UsagePlan says what is counted of the usage of a resource, and what that costs. A version that has
-// started never changes.
+// been used never changes.
 type UsagePlan struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The resource, below /resource.
@@ -148,7 +148,8 @@ type UsageMetric struct {
 	// The quantity of a record is the sum of the terms. Without terms, it is the measure that has
 	// the name of the metric.
 	Terms []*UsageTerm `protobuf:"bytes,4,rep,name=terms,proto3" json:"terms,omitempty"`
-	// How much of the quantity is one unit, such as 1073741824 for bytes in GiB; 0 is 1.
+	// How much of the quantity is one unit, such as 1073741824 for bytes in GiB; 0 is 1. The command
+	// line and the console derive it from the unit, but the API does not.
 	Per    uint64        `protobuf:"varint,5,opt,name=per,proto3" json:"per,omitempty"`
 	Prices []*UsagePrice `protobuf:"bytes,6,rep,name=prices,proto3" json:"prices,omitempty"`
 	// For an interval: the quantity until the start of the record, as terms.
@@ -156,7 +157,9 @@ type UsageMetric struct {
 	// Prices that Usage.CorrectPrice has replaced. Only in answers.
 	CorrectedPrices []*CorrectedPrice `protobuf:"bytes,8,rep,name=corrected_prices,json=correctedPrices,proto3" json:"corrected_prices,omitempty"`
 	// Up to 112 prices that replace those above for a class of customer: see Usage.SetClass.
-	ClassPrices   []*ClassPrice `protobuf:"bytes,9,rep,name=class_prices,json=classPrices,proto3" json:"class_prices,omitempty"`
+	ClassPrices []*ClassPrice `protobuf:"bytes,9,rep,name=class_prices,json=classPrices,proto3" json:"class_prices,omitempty"`
+	// Multiplies per, for a unit that does not fit into 64 bits, such as a TiB-month; 0 is 1. It requires format 6.
+	PerMultiplier uint64 `protobuf:"varint,10,opt,name=per_multiplier,json=perMultiplier,proto3" json:"per_multiplier,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -252,6 +255,13 @@ func (x *UsageMetric) GetClassPrices() []*ClassPrice {
 		return x.ClassPrices
 	}
 	return nil
+}
+
+func (x *UsageMetric) GetPerMultiplier() uint64 {
+	if x != nil {
+		return x.PerMultiplier
+	}
+	return 0
 }
 
 // ClassPrice is what one unit costs for a class of customer. The metric must have an ordinary price in the asset.
@@ -504,8 +514,11 @@ func (x *UsagePrice) GetAmount() string {
 }
 
 type PutPlanRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Plan          *UsagePlan             `protobuf:"bytes,1,opt,name=plan,proto3" json:"plan,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Plan  *UsagePlan             `protobuf:"bytes,1,opt,name=plan,proto3" json:"plan,omitempty"`
+	// If the plan's only version has started and nothing has used it, replace that version at once and
+	// keep its start. It has no effect if from_unix_nanos is set. It requires format 6.
+	ReplaceUnused bool `protobuf:"varint,2,opt,name=replace_unused,json=replaceUnused,proto3" json:"replace_unused,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -545,6 +558,13 @@ func (x *PutPlanRequest) GetPlan() *UsagePlan {
 		return x.Plan
 	}
 	return nil
+}
+
+func (x *PutPlanRequest) GetReplaceUnused() bool {
+	if x != nil {
+		return x.ReplaceUnused
+	}
+	return false
 }
 
 type PutPlanResponse struct {
@@ -746,7 +766,7 @@ const file_acquired_v1_usage_plan_proto_rawDesc = "" +
 	"\ametrics\x18\x05 \x03(\v2\x18.acquired.v1.UsageMetricR\ametrics\x12\x18\n" +
 	"\arevenue\x18\x06 \x03(\tR\arevenue\x12#\n" +
 	"\rwithout_price\x18\a \x01(\tR\fwithoutPrice\x12\x16\n" +
-	"\x06digits\x18\b \x01(\rR\x06digits\"\x82\x03\n" +
+	"\x06digits\x18\b \x01(\rR\x06digits\"\xaf\x03\n" +
 	"\vUsageMetric\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04unit\x18\x02 \x01(\tR\x04unit\x12\x1a\n" +
@@ -756,7 +776,9 @@ const file_acquired_v1_usage_plan_proto_rawDesc = "" +
 	"\x06prices\x18\x06 \x03(\v2\x17.acquired.v1.UsagePriceR\x06prices\x12.\n" +
 	"\x06before\x18\a \x03(\v2\x16.acquired.v1.UsageTermR\x06before\x12L\n" +
 	"\x10corrected_prices\x18\b \x03(\v2\x1b.acquired.v1.CorrectedPriceB\x04\x80\xa6&\x01R\x0fcorrectedPrices\x12@\n" +
-	"\fclass_prices\x18\t \x03(\v2\x17.acquired.v1.ClassPriceB\x04\x80\xa6&\x01R\vclassPrices\"P\n" +
+	"\fclass_prices\x18\t \x03(\v2\x17.acquired.v1.ClassPriceB\x04\x80\xa6&\x01R\vclassPrices\x12+\n" +
+	"\x0eper_multiplier\x18\n" +
+	" \x01(\x04B\x04\x80\xa6&\x01R\rperMultiplier\"P\n" +
 	"\n" +
 	"ClassPrice\x12\x14\n" +
 	"\x05class\x18\x01 \x01(\tR\x05class\x12\x14\n" +
@@ -774,9 +796,10 @@ const file_acquired_v1_usage_plan_proto_rawDesc = "" +
 	"\n" +
 	"UsagePrice\x12\x14\n" +
 	"\x05asset\x18\x01 \x01(\tR\x05asset\x12\x16\n" +
-	"\x06amount\x18\x02 \x01(\tR\x06amount\"<\n" +
+	"\x06amount\x18\x02 \x01(\tR\x06amount\"i\n" +
 	"\x0ePutPlanRequest\x12*\n" +
-	"\x04plan\x18\x01 \x01(\v2\x16.acquired.v1.UsagePlanR\x04plan\"i\n" +
+	"\x04plan\x18\x01 \x01(\v2\x16.acquired.v1.UsagePlanR\x04plan\x12+\n" +
+	"\x0ereplace_unused\x18\x02 \x01(\bB\x04\x80\xa6&\x01R\rreplaceUnused\"i\n" +
 	"\x0fPutPlanResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\rR\aversion\x12&\n" +

@@ -103,7 +103,7 @@ func parsePlan(req *pb.UsagePlan) (version plan.Version, err error) {
 }
 
 func parseMetric(req *pb.UsageMetric) (m plan.Metric, err error) {
-	m = plan.Metric{Name: req.GetName(), Unit: req.GetUnit(), Per: cmp.Or(req.GetPer(), 1)}
+	m = plan.Metric{Name: req.GetName(), Unit: req.GetUnit(), Per: cmp.Or(req.GetPer(), 1), PerMultiplier: req.GetPerMultiplier()}
 	if err := schema.CheckName("metric", m.Name); err != nil {
 		return m, err
 	}
@@ -169,6 +169,8 @@ func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error
 		plan.Table.Insert(tx.Tx, next)
 	case tx.Format < 3:
 		put, err = versions.AppendFormat2(tx, next)
+	case req.ReplaceUnused && next.From == 0 && isReplaceable(tx, n, versions):
+		put = versions.ReplaceOnly(tx, next)
 	default:
 		put, err = versions.Insert(tx, next)
 	}
@@ -269,6 +271,7 @@ func describePlan(r kv.Reader, version *plan.Version, resource path.Path, told *
 			Unit:            m.Unit,
 			Function:        plan.FunctionNames[m.Function],
 			Per:             m.Per / m.FactorScale(),
+			PerMultiplier:   m.PerMultiplier,
 			CorrectedPrices: meter.DescribeCorrectedPrices(r, version, &m),
 		}
 		one.Terms, one.Before = m.DescribeTerms(m.Terms), m.DescribeTerms(m.Before)

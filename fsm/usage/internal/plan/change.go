@@ -40,6 +40,19 @@ func (versions Versions) Insert(tx *command.Tx, next Version) (*Version, error) 
 	return &versions[at], versions.StoreFrom(tx, at)
 }
 
+// ReplaceOnly replaces a plan's only version, unless that would change nothing. Nothing may have used it.
+func (versions Versions) ReplaceOnly(tx *command.Tx, next Version) *Version {
+	only := &versions[0]
+	if only.isSameAs(next) {
+		return only
+	}
+	next.From = only.From
+	next.Number = versions.NextNumber(tx, next.ID)
+	next.Follow(&Version{}, 1)
+	Table.Put(tx.Tx, next)
+	return &next
+}
+
 // StoreFrom checks and stores the versions from a position on.
 func (versions Versions) StoreFrom(tx *command.Tx, first int) error {
 	for i := first; i < len(versions); i++ {
@@ -106,7 +119,8 @@ func (m *Metric) isSameAs(other *Metric) bool {
 // countsSameAs reports whether a metric counts the same as another.
 func (m *Metric) countsSameAs(other *Metric) bool {
 	same := func(a, b Term) bool { return a.Factor == b.Factor && slices.Equal(a.Measures, b.Measures) }
-	return m.Function == other.Function && m.Per == other.Per && slices.EqualFunc(m.Terms, other.Terms, same) && slices.EqualFunc(m.Before, other.Before, same)
+	return m.Function == other.Function && m.Per == other.Per && m.PerMultiplier == other.PerMultiplier &&
+		slices.EqualFunc(m.Terms, other.Terms, same) && slices.EqualFunc(m.Before, other.Before, same)
 }
 
 // startAfter sets and checks the start of a version that follows another. Usage may be reported until the

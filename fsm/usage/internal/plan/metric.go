@@ -22,6 +22,8 @@ type Metric struct {
 	// FactorDigits says that Per and all factors were multiplied by 10^FactorDigits to make the
 	// factors whole. It matters only for display, and is stored at the end of the plan.
 	FactorDigits uint8
+	// PerMultiplier multiplies Per, unless it is 0. It is stored at the end of the plan.
+	PerMultiplier uint64
 	// Revision is the version of the plan since which the metric has been as it is, and Since
 	// is when that began.
 	Revision uint32
@@ -104,7 +106,11 @@ func (m *Metric) UnitPrice(asset string) money.Amount {
 
 // Divisor is how much of a quantity is one unit.
 func (m *Metric) Divisor(digits uint8) *big.Int {
-	return new(big.Int).Mul(new(big.Int).SetUint64(m.Per), schema.Pow10(int(digits)*m.factors()))
+	divisor := new(big.Int).Mul(new(big.Int).SetUint64(m.Per), schema.Pow10(int(digits)*m.factors()))
+	if m.PerMultiplier != 0 {
+		divisor.Mul(divisor, new(big.Int).SetUint64(m.PerMultiplier))
+	}
+	return divisor
 }
 
 // Units returns a quantity in units.

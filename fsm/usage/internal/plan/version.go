@@ -33,16 +33,24 @@ func (v *Version) Fields(f kv.Fields) kv.Fields {
 	f = f.With(v.ID.Fields).Int(&v.From).Bool(&v.FailWithoutPrice).Uint8(&v.Digits)
 	f = kv.List(f, &v.Metrics, schema.MaxMetrics, (*Metric).fields)
 	f = kv.List(f, &v.Revenue, schema.MaxPrices, (*Revenue).fields)
-	if f.End(v.Number == 0 && !slices.ContainsFunc(v.Metrics, func(m Metric) bool { return m.FactorDigits != 0 })) {
+	hasMultiplier := slices.ContainsFunc(v.Metrics, func(m Metric) bool { return m.PerMultiplier != 0 })
+	if f.End(v.Number == 0 && !hasMultiplier && !slices.ContainsFunc(v.Metrics, func(m Metric) bool { return m.FactorDigits != 0 })) {
 		return f
 	}
 	for i := range v.Metrics {
 		f = f.Uint8(&v.Metrics[i].FactorDigits)
 	}
-	if f.End(v.Number == 0) {
+	if f.End(v.Number == 0 && !hasMultiplier) {
 		return f
 	}
-	return f.Uint32(&v.Number)
+	f = f.Uint32(&v.Number)
+	if f.End(!hasMultiplier) {
+		return f
+	}
+	for i := range v.Metrics {
+		f = f.Uint(&v.Metrics[i].PerMultiplier)
+	}
+	return f
 }
 
 // Revenue is an account that is paid.

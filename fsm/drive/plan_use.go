@@ -1,0 +1,19 @@
+package drive
+
+import (
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+)
+
+// planInUse implements the hook of that name for prepaid terms.
+func planInUse(r kv.Reader, _ path.Path, born uint64, plan string) bool {
+	if plan != planName {
+		return false
+	}
+	for d := range drives.All(r) {
+		if d.billing.term.plan.Resource == born {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,25 @@
+package job
+
+import (
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+)
+
+// planInUse implements the hook of that name. It searches the unfinished jobs of other queues too, because
+// a job keeps its price when its queue switches to another plan.
+func planInUse(r kv.Reader, resource path.Path, born uint64, plan string) bool {
+	for q := range queues.All(r) {
+		hasPlan := q.resource == resource && q.plan == plan
+		for s := range ended + 1 {
+			if q.jobs[s] == 0 || s == ended && !hasPlan {
+				continue
+			}
+			for j := range jobsByState.Scan(r, stateKey{q.number, s}, nil, false) {
+				if j.price.plan.Resource == born && j.price.plan.Name == plan {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}

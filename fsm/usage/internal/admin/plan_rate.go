@@ -1,0 +1,18 @@
+package admin
+
+import (
+	"math/big"
+
+	"acquired/fsm/usage/internal/plan"
+	pb "acquired/proto/acquired/v1"
+)
+
+// Rate returns what a metric would charge for one record if it were stored.
+func Rate(metric *pb.UsageMetric, asset string, measures []plan.Measure) (*big.Rat, error) {
+	m, err := parseMetric(metric)
+	if err != nil {
+		return nil, err
+	}
+	version := plan.Version{Metrics: []plan.Metric{m}}
+	return version.Price(&m, asset, version.Quantities(measures)[0]), nil
+}

@@ -1,0 +1,60 @@
+package admin
+
+import (
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/internal/budget"
+	"acquired/fsm/kv"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/meter"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// searchWork limits the search for uses of a plan. If it runs out, the plan counts as used.
+const searchWork = budget.Command / 2
+
+// isReplaceable reports whether a plan has one version, which has started and which nothing has used.
+func isReplaceable(tx *command.Tx, resource *tree.Node, versions plan.Versions) bool {
+	only := &versions[0]
+	if len(versions) > 1 || only.From > tx.Time || meter.CheckNotRepricing(tx, resource) != nil {
+		return false
+	}
+	isUsed := true
+	finished := tx.Within(searchWork, func() {
+		isUsed = hasUsage(tx, only.ID) || hasCorrectedPrice(tx, only) || isPromised(tx, resource, only.ID.Name)
+	})
+	return finished && !isUsed
+}
+
+func hasUsage(r kv.Reader, id plan.ID) bool {
+	for series := range bill.SeriesByResource.Scan(r, schema.NodeID(id.Resource), nil, true) {
+		if series.Plan == id.Name || series.Plan == id.Name+plan.UnchargedSuffix {
+			return true
+		}
+	}
+	return false
+}
+
+func hasCorrectedPrice(r kv.Reader, version *plan.Version) bool {
+	return slices.ContainsFunc(version.Metrics, func(m plan.Metric) bool {
+		return len(meter.DescribeCorrectedPrices(r, version, &m)) > 0
+	})
+}
+
+// isPromised reports whether work that has not been reported yet was admitted at the plan's prices.
+func isPromised(tx *command.Tx, resource *tree.Node, planName string) bool {
+	connector, _ := funds.Connectors.Get(tx, schema.NodeID(resource.Born))
+	if connector.Plan == planName && len(funds.AllowancesAt(tx, resource.Path)) > 0 {
+		return true
+	}
+	for _, h := range tx.Hooks {
+		if h.PlanInUse != nil && h.PlanInUse(tx, resource.Path, resource.Born, planName) {
+			return true
+		}
+	}
+	return false
+}
