@@ -1,10 +1,19 @@
 # The sample plans of Cloud Foundry Abacus, with its prices for the USA. For those in EUR, add EUR to
 # the prices, and an account in EUR to revenue. Documents of Abacus have the measures as they are.
 resource: /resource/object-storage
+name: basic
+metrics:
+  - {name: storage, unit: GiB, function: max, measured_in: bytes, prices: {USD: 1}}
+  - {name: thousand_light_api_calls, unit: thousand, function: sum, terms: [{measures: [light_api_calls]}], prices: {USD: 0.03}}
+  - {name: heavy_api_calls, unit: call, function: sum, prices: {USD: 0.15}}
+revenue: [/account/cloud]
+without_price: free
+---
+resource: /resource/object-storage
 name: standard
 metrics:
-  - {name: storage, unit: GiB, function: max, per: 1073741824, prices: {USD: 0.5}}
-  - {name: thousand_light_api_calls, unit: thousand, function: sum, terms: [{measures: [light_api_calls]}], per: 1000, prices: {USD: 0.04}}
+  - {name: storage, unit: GiB, function: max, measured_in: bytes, prices: {USD: 0.5}}
+  - {name: thousand_light_api_calls, unit: thousand, function: sum, terms: [{measures: [light_api_calls]}], prices: {USD: 0.04}}
   - {name: heavy_api_calls, unit: call, function: sum, prices: {USD: 0.18}}
 revenue: [/account/cloud]
 without_price: free
@@ -17,7 +26,7 @@ metrics:
     function: interval
     terms: [{measures: [current_instance_memory, current_running_instances]}]
     before: [{measures: [previous_instance_memory, previous_running_instances]}]
-    per: 3865470566400000 # the bytes of a GiB times the milliseconds of an hour
+    measured_in: bytes
     prices: {USD: 0.00014}
 revenue: [/account/cloud]
 without_price: free
@@ -30,7 +39,7 @@ metrics:
     function: interval
     terms: [{measures: [current_instance_memory, current_running_instances]}]
     before: [{measures: [previous_instance_memory, previous_running_instances]}]
-    per: 3865470566400000
+    measured_in: bytes
     prices: {USD: 0.00028}
 revenue: [/account/cloud]
 without_price: free
@@ -43,7 +52,6 @@ metrics:
     function: interval
     terms: [{measures: [current_instances]}]
     before: [{measures: [previous_instances]}]
-    per: 3600000
     prices: {USD: 0.00028}
 revenue: [/account/cloud]
 without_price: free
@@ -51,6 +59,6 @@ without_price: free
 resource: /resource/service
 name: hours
 metrics:
-  - {name: usage_hours, unit: hour, function: sum, terms: [{measures: [duration]}], per: 3600000}
+  - {name: usage_hours, unit: hour, function: sum, terms: [{measures: [duration]}], measured_in: milliseconds}
 revenue: []
 without_price: free

@@ -5,7 +5,6 @@ metrics:
   - name: core
     unit: core-hour
     function: sum
-    per: 3600000000
     prices: {USD: 0.05}
 revenue: [/account/centre]
 without_price: fail

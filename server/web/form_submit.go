@@ -104,9 +104,8 @@ func (f *form) submit(v *visit) error {
 		}
 		return v.confirmWith(f.say(v, f.done), warnings, f.next(f.values))
 	}
-	method, _ := api.Method(f.call)
-	res := api.MessageType(method.Output()).New().Interface()
-	if err := v.Invoke(v.once(), f.call, req, res); err != nil {
+	res, err := f.invoke(v, req)
+	if err != nil {
 		return err
 	}
 	var done string
@@ -125,6 +124,15 @@ func (f *form) submit(v *visit) error {
 		return err
 	}
 	return v.show("secrets", f.say(v, f.title), "", secretsPage{done, secrets, f.Back})
+}
+
+func (f *form) invoke(v *visit, req proto.Message) (proto.Message, error) {
+	if f.send != nil {
+		return f.send(v, req)
+	}
+	method, _ := api.Method(f.call)
+	res := api.MessageType(method.Output()).New().Interface()
+	return res, v.Invoke(v.once(), f.call, req, res)
 }
 
 // secretsPage shows the credentials that an action created.

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/pricing"
 )
 
 var (
@@ -25,16 +26,16 @@ var resourceActions = map[string]action{
 		title: "Add a price for {resource}", call: pb.Usage_PutPlan_FullMethodName, allowed: requires("Admin", "resource"), complete: mergePrice,
 		inputs: []input{
 			{field: "plan.resource", fixed: true},
-			{field: "plan.name", as: "plan", label: "Plan", help: "Such as basic. An existing plan keeps its other prices, and changes tomorrow (UTC)."},
+			{field: "plan.name", as: "plan", label: "Plan", help: "Such as basic. An existing plan keeps its other prices. Once it has been used, it changes tomorrow (UTC)."},
 			{field: "plan.metrics.0.name", as: "metric", label: "Metric", help: "The measure that usage records report, such as core."},
 			{field: "plan.metrics.0.function", label: "Counted as", help: "The sum of the records, their monthly maximum, or a level over time.", choices: []string{"sum", "max", "gauge"}},
-			{field: "plan.metrics.0.unit", label: "Unit", help: "Such as core-hour."},
-			{field: "plan.metrics.0.per", label: "Measured quantity per unit", help: "The default is 1. For jobs, a core-hour is 3600000000.", optional: true},
+			{field: "plan.metrics.0.unit", label: "Unit", help: "Such as core-hour, GPU-day, TiB-month or 1000 requests."},
+			{field: "plan.metrics.0.per", label: "Measured quantity per unit", help: "Leave it empty to derive it from the unit.", optional: true},
 			priceInput,
 			{field: "plan.metrics.0.prices.0.asset", label: "Asset", help: "Such as EUR."},
 			{field: "plan.revenue", label: "Revenue account", under: "/account", suggest: suggestNodes("/account", isAllocationAccount)},
 		},
-		answer: priceAnswer, next: toResource,
+		initial: initialPrice, send: sendPlan, answer: priceAnswer, next: toResource,
 	},
 	"change-price": {
 		title: "Change the price of {metric} in {asset}", call: pb.Usage_PutPlan_FullMethodName, allowed: requires("Admin", "resource"), complete: mergePrice,
@@ -42,12 +43,12 @@ var resourceActions = map[string]action{
 			{field: "plan.resource", fixed: true}, {field: "plan.name", as: "plan", fixed: true},
 			{field: "plan.metrics.0.name", as: "metric", fixed: true}, {field: "plan.metrics.0.prices.0.asset", fixed: true},
 			priceInput,
-			{field: "plan.from_unix_nanos", label: "First day", help: "In UTC. The default, and the earliest, is tomorrow.", optional: true},
+			{field: "plan.from_unix_nanos", label: "First day", help: "In UTC. The default is tomorrow, or at once if nothing has used the plan.", optional: true},
 		},
 		facts: func(_ *visit, vs values) ([]field, error) {
 			return []field{{"Resource", vs["resource"]}, {"Plan", vs["plan"]}}, nil
 		},
-		answer: priceAnswer, next: toResource,
+		send: sendPlan, answer: priceAnswer, next: toResource,
 	},
 	"retry-usage": {
 		title: "Retry the failed records of {resource}", call: pb.Usage_Retry_FullMethodName, allowed: requires("Admin", "resource"), button: "Retry",
@@ -104,13 +105,15 @@ func priceAnswer(v *visit, vs values, m proto.Message) (done string, warnings []
 	if err != nil {
 		return done, []string{"could not check whether a later version of the plan replaces this price: " + err.Error()}
 	}
+	example, warnings := v.explainPrice(versionOn(versions, res.FromUnixNanos), vs)
+	done += example
 	for _, later := range versions {
 		if amount := priceIn(later, vs["metric"], vs["asset"]); later.FromUnixNanos > res.FromUnixNanos && amount != vs["price"] {
-			return done, []string{fmt.Sprintf("this lasts only until version %d of the plan starts on %s, in which the price of %s is %s: change it there too",
-				later.Version, at(later.FromUnixNanos, "2 Jan 2006"), vs["metric"], cmp.Or(amount, "missing"))}
+			return done, append(warnings, fmt.Sprintf("this lasts only until version %d of the plan starts on %s, in which the price of %s is %s: change it there too",
+				later.Version, at(later.FromUnixNanos, "2 Jan 2006"), vs["metric"], cmp.Or(amount, "missing")))
 		}
 	}
-	return done, nil
+	return done, warnings
 }
 
 // priceIn returns the price of a metric in an asset, or "".
@@ -154,8 +157,8 @@ func mergePrice(v *visit, vs values, m proto.Message) error {
 		return err
 	}
 	if len(versions) == 0 {
-		typed.WithoutPrice = "fail"
-		return readPrice(vs, metric.Prices[0], metric.Unit)
+		typed.WithoutPrice, typed.Metrics = "fail", nil
+		return v.setPrice(vs, typed, metric)
 	}
 	from := cmp.Or(typed.FromUnixNanos, max(calendar.NextDay(time.Now().UnixNano()), versions[0].FromUnixNanos))
 	plan := versionOn(versions, from)
@@ -175,20 +178,10 @@ func mergePrice(v *visit, vs values, m proto.Message) error {
 	for _, old := range plan.Metrics {
 		old.CorrectedPrices = nil
 	}
-	i := slices.IndexFunc(plan.Metrics, func(old *pb.UsageMetric) bool { return old.Name == metric.Name })
-	if i < 0 {
-		if metric.Function == "" {
-			return fault.Conflict.New("the plan has no metric %s on %s: choose a day on which it has", metric.Name, dateInput(from)).With("field", "from")
-		}
-		plan.Metrics = append(plan.Metrics, metric)
-		return readPrice(vs, metric.Prices[0], metric.Unit)
+	if metric.Function == "" && pricing.FindMetric(plan, metric.Name) == nil {
+		return fault.Conflict.New("the plan has no metric %s on %s: choose a day on which it has", metric.Name, dateInput(from)).With("field", "from")
 	}
-	old, price := plan.Metrics[i], metric.Prices[0]
-	if metric.Function != "" && (metric.Function != old.Function || metric.Unit != old.Unit || max(metric.Per, 1) != max(old.Per, 1)) {
-		return fault.Conflict.New("the plan already counts %s as the %s in %s of %d", old.Name, old.Function, old.Unit, max(old.Per, 1)).With("field", "metric")
-	}
-	old.Prices = append(slices.DeleteFunc(old.Prices, func(p *pb.UsagePrice) bool { return p.Asset == price.Asset }), price)
-	return readPrice(vs, price, old.Unit)
+	return v.setPrice(vs, plan, metric)
 }
 
 // currentPlans returns the versions of a resource's plans that are in force or will be.

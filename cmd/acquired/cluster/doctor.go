@@ -53,7 +53,7 @@ type clusterDoctor struct {
 	Leader   string         `json:"leader"`
 	Findings []finding      `json:"findings"`
 	Nodes    []examinedNode `json:"nodes"`
-	// Warnings concern the configuration, with the check settings or keys. They may be
+	// Warnings concern the configuration, with the check settings, keys or price. They may be
 	// intended, so they do not change the exit status.
 	Warnings []finding `json:"warnings,omitempty" csv:"-"`
 }
@@ -128,8 +128,9 @@ func doctorCommand(g *cli.Globals) *cobra.Command {
 nodes. It also names whatever is paused or read-only after a restore. It exits with status 1 if it finds
 a problem.
 
-It also warns of each node whose settings or keys differ from the others, and of nodes that send
-clients to localhost for files. Warnings do not change the exit status.`,
+It also warns of each node whose settings or keys differ from the others, of nodes that send
+clients to localhost for files, and of prices that are not charged as they are listed. Warnings do
+not change the exit status.`,
 		Args: cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var found clusterDoctor
@@ -160,6 +161,9 @@ func examine(ctx context.Context, c *client.Client) (clusterDoctor, error) {
 	}
 	asked.Wait()
 	d.Warnings = append(diagnoseSettings(d.Nodes), diagnoseFileURLs(d.Nodes)...)
+	if d.Leader != "" {
+		d.Warnings = append(d.Warnings, findWrongPrices(ctx, c)...)
+	}
 	d.Findings = append(diagnose(d.Leader, d.Nodes, time.Now()), findPaused(ctx, c, d.Leader)...)
 	d.Findings = withGenerationFindings(d.Findings, d.Nodes, status.Node)
 	return d, nil

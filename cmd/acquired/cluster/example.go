@@ -16,6 +16,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/pricing"
 )
 
 // example is a small observatory, for who looks at the pages for the first time. It is made when
@@ -215,7 +216,7 @@ func (e *example) fillWork(ctx context.Context, c *client.Client) error {
 	const cores, queue = "/resource/cores", "/queue/nights"
 	if _, err := c.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
 		Resource: cores, Name: "basic", Revenue: []string{accounts + "/foundation"}, WithoutPrice: "fail",
-		Metrics: []*pb.UsageMetric{{Name: "core", Unit: "core-hour", Function: "sum", Per: 3_600_000_000, Prices: []*pb.UsagePrice{{Asset: "CREDIT", Amount: "0.04"}}}},
+		Metrics: []*pb.UsageMetric{pricing.Jobs.Metric("core", &pb.UsagePrice{Asset: "CREDIT", Amount: "0.04"})},
 	}}); err != nil {
 		return err
 	}

@@ -44,7 +44,8 @@ an hour of one core. Slurm's TRESBillingWeights determine what memory, GPUs and 
 In the console, allocations from the pool pay only for this resource. To make that the default of
 "allocation grant" too, run "ledger account set POOL --metadata pool-resources=RESOURCE".
 
-Run it again with another --price to change the price from the next day on.`,
+Run it again with another --price to change the price: at once if nothing has used it, or else from
+the next day on.`,
 		Example: "  acquired slurm init /resource/hpc\n  acquired slurm init /resource/hpc --asset EUR --price 0.02",
 		Args:    cli.Arguments(1, 1, "RESOURCE"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {

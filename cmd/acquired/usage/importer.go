@@ -21,6 +21,7 @@ import (
 	"acquired/cmd/acquired/usage/accounting"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/pricing"
 )
 
 // maxCalls is how many batches are in flight, which bounds the importer's memory.
@@ -46,6 +47,22 @@ type importer struct {
 	summary importSummary
 }
 
+// checkUnits compares a plan with the measures of a scheduler's jobs, unless they are not charged.
+func (im *importer) checkUnits(version *pb.UsagePlan) error {
+	if im.Format == "table" || im.Format == "focus" || im.history && !im.charge {
+		return nil
+	}
+	if slices.ContainsFunc(version.Metrics, pricing.IsForQueues) {
+		return cli.WithHint(cli.Usage("plan %s has prices for a built-in queue, which measures jobs in other units", im.plan),
+			"set the price with acquired slurm init %s --asset ASSET --price PRICE", im.resource)
+	}
+	plan := pricing.Plan{UsagePlan: version, Reporter: pricing.Slurm}
+	for _, problem := range plan.Problems() {
+		fmt.Fprintf(im.notes, "warning: in plan %s, %s\n", im.plan, problem)
+	}
+	return nil
+}
+
 // prepare reads the plan, the open month and the projects.
 func (im *importer) prepare(ctx context.Context, c *client.Client) error {
 	plans, err := c.Usage.Plans(ctx, &pb.PlansRequest{Resource: im.resource, Name: im.plan, Limit: 1000})
@@ -54,6 +71,9 @@ func (im *importer) prepare(ctx context.Context, c *client.Client) error {
 	}
 	if len(plans.Plans) == 0 {
 		return cli.Usage("%s has no plan %s", im.resource, im.plan)
+	}
+	if err := im.checkUnits(plans.Plans[len(plans.Plans)-1]); err != nil {
+		return err
 	}
 	for _, plan := range plans.Plans {
 		im.digits = max(im.digits, int(plan.Digits))

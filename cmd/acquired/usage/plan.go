@@ -21,6 +21,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/pricing"
 )
 
 var planVerbs = []cli.Verb{{
@@ -66,6 +67,8 @@ type metricFile struct {
 	Before   []termFile        `yaml:"before"`
 	Per      string            `yaml:"per"`
 	Prices   map[string]string `yaml:"prices"`
+	// MeasuredIn is the unit of the measure, from which Per is derived.
+	MeasuredIn string `yaml:"measured_in"`
 	// ClassPrices has the prices of each class of customer.
 	ClassPrices map[string]map[string]string `yaml:"class_prices"`
 }
@@ -84,12 +87,16 @@ func putPlanCommand(g *cli.Globals) *cobra.Command {
   resource: /resource/object-storage
   name: basic
   metrics:
-    - {name: storage, unit: GiB, function: max, per: 1073741824, terms: [{measures: [bytes]}], prices: {USD: 1.00}}
-    - {name: calls, function: sum, per: 1000, unit: thousand, prices: {USD: 0.03}, class_prices: {external: {USD: 0.05}}}
+    - {name: storage, unit: GiB, function: max, measured_in: bytes, prices: {USD: 1.00}}
+    - {name: calls, function: sum, unit: 1000 calls, prices: {USD: 0.03}, class_prices: {external: {USD: 0.05}}}
   revenue: [/account/cloud]
   without_price: free
 
-The first version applies to all usage. Changing a plan adds a version that starts tomorrow (UTC),
+Units are converted as for "acquired price set". measured_in gives the unit of a measure whose name does not
+state it. put also reads the output of "acquired price show -o yaml".
+
+The first version applies to all usage, and is replaced at once while nothing has used it. After that,
+changing a plan adds a version that starts tomorrow (UTC),
 or later if the file has "from: 2027-02-01". Putting an unchanged plan does nothing. To fix a price
 that has already applied, use "acquired price correct".`,
 		Example: "  acquired usage plan put plan.yaml",
@@ -107,15 +114,7 @@ that has already applied, use "acquired price correct".`,
 				return err
 			}
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				done := plansPut{Plans: []planPut{}}
-				for _, plan := range plans {
-					answer, err := c.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: plan})
-					if err != nil {
-						return nil, cli.HintVisible(err)
-					}
-					done.Plans = append(done.Plans, planPut{plan.Resource, plan.Name, answer.Version, cli.FormatNanos(answer.FromUnixNanos), answer.Index})
-				}
-				return done, nil
+				return putPlans(ctx, cmd, c, plans)
 			})
 		},
 	})
@@ -124,6 +123,8 @@ that has already applied, use "acquired price correct".`,
 // plansPut says what became of the plans of a file.
 type plansPut struct {
 	Plans []planPut `json:"plans" csv:"rows"`
+
+	examples []string
 }
 
 type planPut struct {
@@ -139,10 +140,16 @@ func (p plansPut) Table(w io.Writer) {
 	for _, one := range p.Plans {
 		cli.Row(w, one.Resource, one.Name, cli.Number(uint64(one.Version)), cli.OrDash(one.From))
 	}
+	for _, example := range p.examples {
+		fmt.Fprintln(w, example)
+	}
 }
 
 // readPlans reads the documents of a file.
 func readPlans(content []byte) (plans []*pb.UsagePlan, err error) {
+	if isDump(content) {
+		return readDump(content)
+	}
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
 	decoder.KnownFields(true)
 	for {
@@ -217,6 +224,9 @@ func (m *metricFile) metric() (metric *pb.UsageMetric, err error) {
 		return nil, err
 	}
 	metric.Before, err = termsOf(m.Before)
+	if err == nil && m.MeasuredIn != "" {
+		err = asUsageError(pricing.DeriveFrom(metric, m.MeasuredIn))
+	}
 	return metric, err
 }
 

@@ -24,9 +24,9 @@ func printPlans(w io.Writer, answer proto.Message) {
 			for _, of := range m.ClassPrices {
 				prices = append(prices, of.Amount+" "+of.Asset+" ("+of.Class+")")
 			}
-			quantity := formula(m.Terms, m.Per)
+			quantity := formula(m.Terms, m)
 			if len(m.Before) > 0 {
-				quantity += ", before: " + formula(m.Before, m.Per)
+				quantity += ", before: " + formula(m.Before, m)
 			}
 			cli.Row(w, p.Name, cli.Number(uint64(p.Version)), cli.OrDash(cli.FormatNanos(p.FromUnixNanos)),
 				m.Name, m.Function, cli.OrDash(m.Unit), cli.OrDash(strings.Join(prices, ", ")), quantity)
@@ -48,16 +48,19 @@ func printPlans(w io.Writer, answer proto.Message) {
 }
 
 // formula returns a text such as "(cores * seconds + 0.25 * gib * seconds) / 3600".
-func formula(terms []*pb.UsageTerm, per uint64) string {
+func formula(terms []*pb.UsageTerm, m *pb.UsageMetric) string {
 	text := strings.Join(cli.Described(terms, func(t *pb.UsageTerm) string {
 		factor := cmp.Or(t.DecimalFactor, strconv.FormatInt(t.Factor, 10))
 		return strings.TrimPrefix(strings.Join(append([]string{factor}, t.Measures...), " * "), "1 * ")
 	}), " + ")
 	switch {
-	case per == 1:
+	case m.Per == 1 && m.PerMultiplier == 0:
 		return text
 	case len(terms) > 1:
 		text = "(" + text + ")"
 	}
-	return text + " / " + cli.Number(per)
+	if m.PerMultiplier != 0 {
+		text += " / " + cli.Number(m.PerMultiplier)
+	}
+	return text + " / " + cli.Number(m.Per)
 }

@@ -14,6 +14,7 @@ import (
 	"acquired/cmd/acquired/internal/help"
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/pricing"
 )
 
 // PriceCommand is "price".
@@ -111,19 +112,8 @@ func listPricesCommand(g *cli.Globals) *cobra.Command {
 
 // plansFrom returns the versions of a resource's plans that apply at a time or later.
 func plansFrom(ctx context.Context, c *client.Client, resource string, at int64) (plans []*pb.UsagePlan, err error) {
-	for page, err := range client.Pages(ctx, c.Usage.Plans, &pb.PlansRequest{Resource: resource}) {
-		if err != nil {
-			return nil, cli.HintVisible(err)
-		}
-		for _, plan := range page.Plans {
-			plans = slices.DeleteFunc(plans, func(earlier *pb.UsagePlan) bool {
-				isReplaced := plan.FromUnixNanos <= at || plan.FromUnixNanos == earlier.FromUnixNanos
-				return earlier.Name == plan.Name && isReplaced
-			})
-			plans = append(plans, plan)
-		}
-	}
-	return plans, nil
+	plans, err = pricing.VersionsFrom(ctx, c.Usage, resource, at)
+	return plans, cli.HintVisible(err)
 }
 
 // choose returns the wanted name, or the only one if none is wanted.

@@ -3,10 +3,9 @@ package usage
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,9 +13,10 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/help"
-	"acquired/cmd/acquired/internal/service"
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/pricing"
 )
 
 // priceChange is what "price set" was given.
@@ -32,15 +32,18 @@ func setPriceCommand(g *cli.Globals) *cobra.Command {
 	var start string
 	cmd := &cobra.Command{
 		Use:         "set RESOURCE PRICE",
-		Short:       "Change one price, or set the first price of a resource",
+		Short:       "Set or change one price of a resource",
 		Annotations: help.Everyday(),
-		Long: `set changes one price from tomorrow (UTC) on, and keeps the plan's other prices. --plan and --metric are
-required only if there are several.
+		Long: `set sets one price, keeps the plan's other prices, and prints an example of what it charges. The price
+applies at once if nothing has used the plan yet, and otherwise from tomorrow (UTC) on.
 
-A resource's first price applies at once. It requires --metric, --revenue and a price with an asset,
-and charges for the sum of one measure. For other plans, use "acquired price put".`,
+Write the unit as you would publish it, such as core-hour, GPU-day, TiB-month or million tokens. A month
+has 30 days, a year has 365, and a GB is a GiB. The first price requires --revenue. For a service of your
+own, --metric names the measure that it reports. For maxima, gauges and formulas, use "acquired price put".`,
 		Example: `  acquired price set hpc 1.25
-  acquired price set cluster '0.05 EUR per core-hour' --metric core --per 3600000000 --revenue /account/centre`,
+  acquired price set cluster '0.05 EUR per core-hour' --revenue /account/centre
+  acquired price set storage/hot '20 EUR per TiB-month' --revenue /account/centre
+  acquired price set notebook '2 EUR per hour' --metric seconds --revenue /account/centre`,
 		Args: cli.Arguments(2, 2, "RESOURCE PRICE"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			p.resource, p.text = args[0], args[1]
@@ -51,87 +54,53 @@ and charges for the sum of one measure. For other plans, use "acquired price put
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&p.plan, "plan", "", "the plan (default: the only one, or basic for the first)")
-	flags.StringVar(&p.metric, "metric", "", "the metric (default: the only one that has a price)")
-	flags.StringVar(&start, "start", "", "when the price starts: "+cli.InstantForm+datehelp.Start+" (default: tomorrow)")
-	flags.StringVar(&p.revenue, "revenue", "", "for the first price: the account that is paid")
-	flags.Uint64Var(&p.per, "per", 0, "for the first price: how much of the measure is one unit; for jobs, a core-hour is 3600000000 (default: 1)")
+	flags.StringVar(&p.plan, "plan", "", "the plan (default: the only one, or basic for the first; for a storage tier, storage)")
+	flags.StringVar(&p.metric, "metric", "", "the metric (default: the one that the unit names, or the only one that has a price)")
+	flags.StringVar(&start, "start", "", "when the price starts: "+cli.InstantForm+datehelp.Start+" (default: tomorrow, or at once if the plan is unused)")
+	flags.StringVar(&p.revenue, "revenue", "", "the account that is paid; required for the first price")
+	flags.Uint64Var(&p.per, "per", 0, "how much of the measure is one unit (default: derived from the unit)")
 	return cli.Askable(cmd)
 }
 
 func (p *priceChange) apply(ctx context.Context, cmd *cobra.Command, c *client.Client) (cli.Shape, error) {
-	start := cmp.Or(p.from, time.Now().Truncate(24*time.Hour).Add(24*time.Hour).UnixNano())
+	start := planStart(p.from)
 	versions, err := plansFrom(ctx, c, p.resource, start)
+	isNewTier := errors.Is(err, fault.NotFound) && pricing.IsTier(p.resource)
+	if err != nil && !isNewTier {
+		return nil, err
+	}
+	version, err := p.planToChange(versions, start)
 	if err != nil {
 		return nil, err
 	}
-	var plan *pb.UsagePlan
-	if len(versions) == 0 {
-		plan, err = p.firstPlan()
-	} else {
-		plan, err = p.planToChange(versions, start)
-	}
+	cluster := pricing.Cluster{ACL: c.Acl, Job: c.Job}
+	plan, err := cluster.Open(ctx, version)
 	if err != nil {
 		return nil, err
 	}
-	said, err := p.setIn(plan)
+	metric, changed, err := p.setIn(plan)
 	if err != nil {
 		return nil, err
 	}
 	plan.Version, plan.FromUnixNanos = 0, p.from
-	res, err := c.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: plan})
-	if err != nil {
-		return nil, cli.HintVisible(err)
-	}
-	if len(versions) == 0 {
-		cli.Warn(cmd, p.unitWarning())
-	}
-	done := planPut{plan.Resource, plan.Name, res.Version, cli.FormatNanos(res.FromUnixNanos), res.Index}
-	if done.From != "" {
-		said += " from " + done.From + " on"
-	}
-	return cli.Say(plansPut{[]planPut{done}}, "%s costs %s", plan.Resource, said), nil
-}
-
-// amountAndUnit splits "0.05 EUR per core-hour".
-func (p *priceChange) amountAndUnit() (amount, per string) {
-	amount, per, found := strings.Cut(p.text, " per ")
-	if !found {
-		amount, per, _ = strings.Cut(p.text, "/")
-	}
-	return amount, strings.TrimSpace(per)
-}
-
-// unitWarning returns a warning if a first price seems to be for a multiple of the measure, but lacks --per.
-func (p *priceChange) unitWarning() string {
-	amount, unitName := p.amountAndUnit()
-	measures, err := service.MeasuresPerUnit(unitName, p.metric, 0)
-	if p.per != 0 || err == nil && measures == 1 {
-		return ""
-	}
-	return fmt.Sprintf("without --per, a record with %s=1 counts as %q and costs %s: if that is wrong, set the metric's per with acquired price put",
-		p.metric, unitName, amount)
-}
-
-func (p *priceChange) firstPlan() (*pb.UsagePlan, error) {
-	amount, per := p.amountAndUnit()
-	_, asset, _ := unit.SplitAmount(amount)
-	if asset == "" || p.metric == "" || p.revenue == "" {
-		return nil, cli.WithHint(cli.Usage("%s has no price yet: the first requires --metric, --revenue and a price such as '0.05 EUR per core-hour'", p.resource),
-			"acquired price set --help; for a Slurm cluster, acquired slurm init")
-	}
-	return &pb.UsagePlan{
-		Resource: p.resource, Name: cmp.Or(p.plan, "basic"), Revenue: []string{p.revenue}, WithoutPrice: "fail",
-		Metrics: []*pb.UsageMetric{{Name: p.metric, Unit: per, Function: "sum", Per: p.per, Prices: []*pb.UsagePrice{{Asset: asset}}}},
-	}, nil
-}
-
-// planToChange returns the version that applies at the start. A later one would undo the change.
-func (p *priceChange) planToChange(versions []*pb.UsagePlan, start int64) (plan *pb.UsagePlan, err error) {
-	name, err := choose("plan", p.plan, cli.Described(versions, (*pb.UsagePlan).GetName))
+	done, err := storePlan(ctx, cmd, c, plan)
 	if err != nil {
 		return nil, err
 	}
+	said := unit.Price(changed.Amount, changed.Asset, metric.Unit)
+	if done.From != "" {
+		said += " from " + done.From + " on"
+	}
+	return cli.Say(plansPut{Plans: []planPut{done}}, "%s costs %s\n%s", plan.Resource, said, plan.Example(metric, changed.Asset)), nil
+}
+
+// planToChange returns the version that applies at the start, or an empty new plan. A later version would undo the change.
+func (p *priceChange) planToChange(versions []*pb.UsagePlan, start int64) (plan *pb.UsagePlan, err error) {
+	name, err := p.planName(versions)
+	if err != nil {
+		return nil, err
+	}
+	plan = &pb.UsagePlan{Resource: p.resource, Name: name, WithoutPrice: "fail"}
 	for _, version := range versions {
 		if version.Name == name {
 			plan = version
@@ -141,41 +110,118 @@ func (p *priceChange) planToChange(versions []*pb.UsagePlan, start int64) (plan 
 		return nil, cli.WithHint(cli.Usage("version %d of plan %s starts later, at %s, and would undo this price", plan.Version, name, cli.FormatNanos(plan.FromUnixNanos)),
 			"use that time as --start, or first run acquired price withdraw %s %s --version %d", p.resource, name, plan.Version)
 	}
+	for _, m := range plan.Metrics {
+		m.CorrectedPrices = nil
+	}
 	return plan, nil
 }
 
-// setIn puts the price into the plan, and returns it in words.
-func (p *priceChange) setIn(plan *pb.UsagePlan) (string, error) {
+func (p *priceChange) planName(versions []*pb.UsagePlan) (string, error) {
+	switch {
+	case p.plan == "" && p.isForDrives(versions):
+		return pricing.DrivePlan, nil
+	case len(versions) == 0, p.plan != "" && p.revenue != "":
+		return cmp.Or(p.plan, "basic"), nil
+	}
+	return choose("plan", p.plan, cli.Described(versions, (*pb.UsagePlan).GetName))
+}
+
+// isForDrives is false if a site reports usage of its own to a resource that has the path of a tier.
+func (p *priceChange) isForDrives(versions []*pb.UsagePlan) bool {
+	if !pricing.IsTier(p.resource) {
+		return false
+	}
+	_, unitName := pricing.Split(p.text)
+	if len(versions) == 0 {
+		return p.metric == "" || p.metric == pricing.DrivePlan || pricing.Drives.HasUnit(unitName)
+	}
+	return slices.ContainsFunc(versions, func(plan *pb.UsagePlan) bool { return slices.ContainsFunc(plan.Metrics, pricing.IsForDrives) })
+}
+
+func (p *priceChange) metricName(plan *pricing.Plan) (string, error) {
+	_, unitName := pricing.Split(p.text)
 	var priced []string
 	for _, m := range plan.Metrics {
-		m.CorrectedPrices = nil
 		if len(m.Prices) > 0 {
 			priced = append(priced, m.Name)
 		}
 	}
+	if p.metric != "" && (unitName != "" || len(priced) == 0) {
+		return p.metric, nil
+	}
+	if len(priced) == 1 && p.metric == "" && pricing.FindMetric(plan.UsagePlan, priced[0]).Unit == unitName {
+		return priced[0], nil
+	}
+	if named := plan.MetricFor(unitName); named != "" {
+		return named, nil
+	}
 	if len(priced) == 0 {
-		return "", cli.WithHint(cli.Usage("plan %s has no price to change", plan.Name), "add one with acquired price put")
+		return "", cli.WithHint(cli.Usage("--metric is missing: the unit %q does not say which measure to charge for", unitName),
+			"a queue charges per core-hour, GPU-hour, GiB-hour of memory or run; for drives, price a tier such as storage/hot")
 	}
-	name, err := choose("metric", p.metric, priced)
+	return choose("metric", p.metric, priced)
+}
+
+// setIn puts the price into the plan.
+func (p *priceChange) setIn(plan *pricing.Plan) (*pb.UsageMetric, *pb.UsagePrice, error) {
+	amountText, unitName := pricing.Split(p.text)
+	amount, asset, _ := unit.SplitAmount(amountText)
+	if err := p.setRevenue(plan, asset); err != nil {
+		return nil, nil, err
+	}
+	name, err := p.metricName(plan)
 	if err != nil {
-		return "", err
+		return nil, nil, err
 	}
-	metric := plan.Metrics[slices.IndexFunc(plan.Metrics, func(m *pb.UsageMetric) bool { return m.Name == name })]
-	if p.revenue != "" && !slices.Contains(plan.Revenue, p.revenue) || p.per != 0 && p.per != metric.Per {
-		return "", cli.WithHint(cli.Usage("--revenue and --per are for the first price of a resource"), "change them with acquired price put")
+	metric := pricing.FindMetric(plan.UsagePlan, name)
+	if len(metric.GetPrices()) == 0 && asset == "" {
+		return nil, nil, cli.Usage("%s has no price yet: give one with an asset, such as '0.05 EUR per core-hour'", name)
 	}
-	amount, _ := p.amountAndUnit()
-	_, asset, _ := unit.SplitAmount(amount)
-	at := slices.IndexFunc(metric.Prices, func(old *pb.UsagePrice) bool {
-		return strings.EqualFold(old.Asset, asset) || asset == "" && len(metric.Prices) == 1
-	})
-	if at < 0 {
-		assets := cli.Described(metric.Prices, (*pb.UsagePrice).GetAsset)
-		return "", cli.Usage("%q is not a price in %s, such as '0.05 %s'", p.text, strings.Join(assets, " or "), assets[0])
+	changed := &pb.UsagePrice{Asset: asset, Amount: amount}
+	switch {
+	case metric == nil:
+		metric = &pb.UsageMetric{Name: name, Unit: unitName, Function: "sum", Per: p.per, Prices: []*pb.UsagePrice{changed}}
+		return metric, changed, asUsageError(plan.Add(metric))
+	case len(metric.Prices) == 0:
+		err = plan.CheckNewPrice()
+		metric.Prices = []*pb.UsagePrice{changed}
+	default:
+		changed, err = p.priceIn(metric, asset)
 	}
-	changed := metric.Prices[at]
-	if changed.Amount, err = unit.ParsePrice(p.text, changed.Asset, metric.Unit); err != nil {
-		return "", &cli.UsageError{Err: err}
+	if err == nil {
+		err = plan.Reprice(metric, changed, p.text, p.per)
 	}
-	return unit.Price(changed.Amount, changed.Asset, metric.Unit), nil
+	return metric, changed, asUsageError(err)
+}
+
+func (p *priceChange) setRevenue(plan *pricing.Plan, asset string) error {
+	switch {
+	case len(plan.Revenue) == 0 && (asset == "" || p.revenue == ""):
+		return cli.WithHint(cli.Usage("plan %s of %s has no price yet: the first requires --revenue and a price such as '0.05 EUR per core-hour'", plan.Name, p.resource),
+			"acquired price set --help; for a Slurm cluster, acquired slurm init")
+	case p.revenue == "" || slices.Contains(plan.Revenue, p.revenue):
+		return nil
+	case len(plan.Revenue) > 1:
+		return cli.WithHint(cli.Usage("plan %s has several revenue accounts", plan.Name), "change them with acquired price put")
+	}
+	plan.Revenue = []string{p.revenue}
+	return nil
+}
+
+// priceIn returns a metric's price in an asset, or its only price if none is named.
+func (p *priceChange) priceIn(metric *pb.UsageMetric, asset string) (*pb.UsagePrice, error) {
+	for _, old := range metric.Prices {
+		if strings.EqualFold(old.Asset, asset) || asset == "" && len(metric.Prices) == 1 {
+			return old, nil
+		}
+	}
+	assets := cli.Described(metric.Prices, (*pb.UsagePrice).GetAsset)
+	return nil, cli.Usage("%q is not a price in %s, such as '0.05 %s': to change the asset, use acquired price put", p.text, strings.Join(assets, " or "), assets[0])
+}
+
+func asUsageError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return cli.Usage("%s", err.Error())
 }

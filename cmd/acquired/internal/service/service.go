@@ -34,8 +34,8 @@ type definition struct {
 	ContextFile string `json:"context_file"`
 
 	otherRoles []string
-	// amount is the price without its unit.
-	amount string
+	// example says what a sale costs.
+	example string
 	// plan is nil if only a further key is wanted.
 	plan *pb.UsagePlan
 }
@@ -71,7 +71,7 @@ with only --context-file to get a further key for an existing service.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&d.Price, "price", "", "the price of one unit, such as '0.01 USD per token' or '2 USD per million tokens'")
-	flags.StringVar(&d.Metric, "metric", "", "the name of the measure that the service reports")
+	flags.StringVar(&d.Metric, "metric", "", "the name of the measure that the service reports; a unit in it is converted, as in gpu_seconds or bytes")
 	flags.Uint64Var(&d.Per, "per", 0, "how much of the measure is one unit, if the price does not say so")
 	flags.StringVar(&d.Revenue, "revenue", "", "the existing account that is paid")
 	flags.StringVar(&d.ContextFile, "context-file", "", "write the service's context to this new file")
@@ -118,7 +118,7 @@ func (d *definition) parse(resource string) (err error) {
 func (d *definition) Table(w io.Writer) {
 	if d.plan != nil {
 		fmt.Fprintf(w, "%s costs %s, paid to %s\n", d.Resource, d.Price, d.Revenue)
-		fmt.Fprintf(w, "A sale with %s=%d costs %s\n", d.Metric, d.Per, d.amount)
+		fmt.Fprintln(w, d.example)
 	}
 	fmt.Fprintf(w, "%s may charge for %s, and its access key %s is in %s\n\n", d.Workload, d.Resource, d.AccessKeyID, d.ContextFile)
 	fmt.Fprintln(w, "Next, start the service with that key, and let users create theirs:")

@@ -10,11 +10,12 @@ import (
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/pricing"
 )
 
 const (
 	// serviceTag marks the nodes of a service, so that a later run can tell them from somebody else's.
-	serviceTag = "service"
+	serviceTag = pricing.ServiceTag
 	// pendingTag is on the workload until the resource is marked, which is not possible when it is created.
 	pendingTag = "service-pending"
 )

@@ -1,0 +1,39 @@
+package cluster
+
+import (
+	"context"
+
+	"acquired/client"
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/pricing"
+)
+
+// findWrongPrices names the plans that contradict their units, or price what is never reported.
+func findWrongPrices(ctx context.Context, c *client.Client) (found []finding) {
+	ctx, cancel := context.WithTimeout(client.WithRead(ctx, client.Seen), 3*doctorTimeout)
+	defer cancel()
+	cluster := &pricing.Cluster{ACL: c.Acl, Job: c.Job}
+	for page, err := range client.Pages(ctx, c.Claim.Resources, &pb.ResourcesRequest{}) {
+		if err != nil {
+			return append(found, pricesUnchecked(err)...)
+		}
+		for _, resource := range page.Resources {
+			problems, err := cluster.Check(ctx, c.Usage, resource.Path, "")
+			if pricing.IgnoreHidden(err) != nil {
+				return append(found, pricesUnchecked(err)...)
+			}
+			advice := "set the price again, with its unit: acquired price set " + resource.Path + " 'AMOUNT ASSET per UNIT'; see docs/manage/prices.md"
+			for _, problem := range problems {
+				found = append(found, finding{"", "price", problem, advice})
+			}
+		}
+	}
+	return found
+}
+
+func pricesUnchecked(err error) []finding {
+	if pricing.IgnoreHidden(err) == nil || isOlderNode(err) {
+		return nil
+	}
+	return []finding{{"", "price", "not all prices were checked: " + err.Error(), "fix the other findings, and run doctor again"}}
+}

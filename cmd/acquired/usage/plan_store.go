@@ -1,0 +1,102 @@
+package usage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	"acquired/fsm/calendar"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/pricing"
+)
+
+// planStart returns when a new version of a used plan starts.
+func planStart(from int64) int64 { return cmp.Or(from, calendar.NextDay(time.Now().UnixNano())) }
+
+// putPlans converts the units of all plans before it stores the first.
+func putPlans(ctx context.Context, cmd *cobra.Command, c *client.Client, written []*pb.UsagePlan) (cli.Shape, error) {
+	cluster := pricing.Cluster{ACL: c.Acl, Job: c.Job}
+	var plans []*pricing.Plan
+	for _, one := range written {
+		plan, err := cluster.Open(ctx, one)
+		if err != nil {
+			return nil, err
+		}
+		if err := deriveUnits(ctx, c, plan); err != nil {
+			return nil, err
+		}
+		plans = append(plans, plan)
+	}
+	var done plansPut
+	for _, plan := range plans {
+		stored, err := storePlan(ctx, cmd, c, plan)
+		if err != nil {
+			return nil, err
+		}
+		done.Plans = append(done.Plans, stored)
+		for _, m := range plan.Metrics {
+			if len(m.Prices) > 0 {
+				done.examples = append(done.examples, plan.Resource+" "+plan.Name+": "+plan.Example(m, m.Prices[0].Asset))
+			}
+		}
+	}
+	return done, nil
+}
+
+func deriveUnits(ctx context.Context, c *client.Client, plan *pricing.Plan) error {
+	versions, err := plansFrom(ctx, c, plan.Resource, planStart(plan.FromUnixNanos))
+	if pricing.IgnoreHidden(err) != nil {
+		return err
+	}
+	var stored *pb.UsagePlan
+	if i := slices.IndexFunc(versions, func(version *pb.UsagePlan) bool { return version.Name == plan.Name }); i >= 0 {
+		stored = versions[i]
+	}
+	for _, m := range plan.Metrics {
+		if err := plan.Derive(m, pricing.FindMetric(stored, m.Name)); err != nil {
+			return cli.Usage("plan %s of %s: %s", plan.Name, plan.Resource, err.Error())
+		}
+	}
+	return nil
+}
+
+// storePlan puts a plan, and warns of prices that may not be charged as they are listed.
+func storePlan(ctx context.Context, cmd *cobra.Command, c *client.Client, plan *pricing.Plan) (planPut, error) {
+	for _, warning := range slices.Concat(plan.Assumptions, plan.Problems()) {
+		cli.Warn(cmd, warning)
+	}
+	var res *pb.PutPlanResponse
+	var err error
+	switch {
+	case cli.IsAsking(ctx): // a request has one attempt, which an older cluster must accept too
+		res, err = c.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: plan.UsagePlan})
+	case plan.Reporter == pricing.Drives:
+		res, err = putTierPlan(ctx, cmd, c, plan.UsagePlan)
+	default:
+		res, err = pricing.Put(ctx, c.Usage, plan.UsagePlan)
+	}
+	if err != nil {
+		return planPut{}, cli.HintVisible(err)
+	}
+	return planPut{plan.Resource, plan.Name, res.Version, cli.FormatNanos(res.FromUnixNanos), res.Index}, nil
+}
+
+// putTierPlan also creates the tier's resource, which otherwise appears with its first drive.
+func putTierPlan(ctx context.Context, cmd *cobra.Command, c *client.Client, plan *pb.UsagePlan) (*pb.PutPlanResponse, error) {
+	_, err := c.Usage.Plans(ctx, &pb.PlansRequest{Resource: plan.Resource, Limit: 1})
+	if !errors.Is(err, fault.NotFound) {
+		return pricing.Put(ctx, c.Usage, plan)
+	}
+	if _, err := c.Claim.PutResource(ctx, &pb.PutResourceRequest{Path: plan.Resource}); err != nil {
+		return nil, err
+	}
+	cli.Warn(cmd, "created "+plan.Resource+", because no drive uses this tier yet: acquired drive store list shows the names of the tiers")
+	return pricing.Put(ctx, c.Usage, plan)
+}

@@ -1,0 +1,84 @@
+package pricing
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// ServiceTag marks the nodes that "service create" has created.
+const ServiceTag = "service"
+
+// Cluster finds out who reports to plans, as far as the caller may see. Use it for one command or page.
+type Cluster struct {
+	ACL pb.AclClient
+	Job pb.JobClient
+
+	// queuePlans is nil until the queues have been read.
+	queuePlans map[planName]bool
+}
+
+type planName struct{ resource, name string }
+
+// Open returns a plan with its reporter. The plan need not be stored.
+func (c *Cluster) Open(ctx context.Context, plan *pb.UsagePlan) (*Plan, error) {
+	if IsTier(plan.Resource) && plan.Name == DrivePlan {
+		return &Plan{UsagePlan: plan, Reporter: Drives}, nil
+	}
+	if err := c.readQueues(ctx); err != nil {
+		return nil, err
+	}
+	if c.queuePlans[planName{plan.Resource, plan.Name}] {
+		return &Plan{UsagePlan: plan, Reporter: Jobs}, nil
+	}
+	node, err := c.ACL.Describe(ctx, &pb.DescribeRequest{Path: plan.Resource})
+	if slices.ContainsFunc(node.GetAnnotations(), func(a *pb.Annotation) bool { return a.Tag == ServiceTag }) {
+		return &Plan{UsagePlan: plan, Reporter: Service}, nil
+	}
+	return &Plan{UsagePlan: plan}, IgnoreHidden(err)
+}
+
+func (c *Cluster) readQueues(ctx context.Context) error {
+	if c.queuePlans != nil {
+		return nil
+	}
+	c.queuePlans = make(map[planName]bool)
+	req := &pb.QueuesRequest{Limit: 1000}
+	for {
+		page, err := c.Job.Queues(ctx, req)
+		if err != nil {
+			return IgnoreHidden(err)
+		}
+		for _, q := range page.Queues {
+			c.queuePlans[planName{q.Resource, q.Plan}] = true
+		}
+		if req.Cursor = page.Cursor; req.Cursor == "" {
+			return nil
+		}
+	}
+}
+
+// IgnoreHidden drops an error that says that something is missing, or that the caller may not see it.
+func IgnoreHidden(err error) error {
+	if errors.Is(err, fault.NotFound) || errors.Is(err, fault.Denied) {
+		return nil
+	}
+	return err
+}
+
+// Put stores a plan, which replaces an unused one at once. An older cluster refuses that, and then gets an
+// ordinary new version. The response says when the plan starts.
+func Put(ctx context.Context, api pb.UsageClient, plan *pb.UsagePlan) (*pb.PutPlanResponse, error) {
+	res, err := api.PutPlan(ctx, &pb.PutPlanRequest{Plan: plan, ReplaceUnused: true})
+	refusal, isRefused := errors.AsType[*fault.Fault](err)
+	// Released nodes have no detail for an unknown field.
+	isOlder := isRefused && (refusal.Details["needs_format"] != "" || strings.Contains(refusal.Message, "fields that this release does not know"))
+	if !isOlder {
+		return res, err
+	}
+	return api.PutPlan(ctx, &pb.PutPlanRequest{Plan: plan})
+}

@@ -1,0 +1,115 @@
+package pricing
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"acquired/fsm/bucket"
+)
+
+// DrivePlan is the only plan of a tier that drives read.
+const DrivePlan = "storage"
+
+// A Reporter is the source of a plan's usage. The same measure has different units in different ones.
+type Reporter struct {
+	name     string
+	measures []measure
+}
+
+type measure struct {
+	name string
+	// reported is the unit of the records, and usual is that of a typical price.
+	reported, usual string
+	// example is some usage in words, and exampleUnit is the same as a unit.
+	example, exampleUnit string
+}
+
+// billing is the measure that Slurm computes from its own weights.
+const billing = "billing"
+
+// The table of what is measured.
+var (
+	// Jobs are those of the built-in queues.
+	Jobs = &Reporter{"jobs", []measure{
+		{"core", "millicore-ms", "core-hour", "In a queue, 4 cores for 1 hour", "4 hours"},
+		{"memory", "MiB-ms of memory", "GiB-hour", "In a queue, 8 GiB for 1 hour", "8 GiB-hours"},
+		{"gpu", "GPU-ms", "GPU-hour", "In a queue, 2 GPUs for 1 hour", "2 hours"},
+		{"start", "run", "run", "In a queue, 10 runs", "10"},
+	}}
+	// Slurm is the connector, or the imported file of a scheduler.
+	Slurm = &Reporter{"Slurm jobs", []measure{
+		{billing, "billed core-second", "billed core-hour", "In Slurm, 2 hours with billing=1", "2 hours"},
+		{"core", "core-second", "core-hour", "In Slurm, 4 cores for 1 hour", "4 hours"},
+		{"memory", "MiB-second of memory", "GiB-hour", "In Slurm, 8 GiB for 1 hour", "8 GiB-hours"},
+		{"gpu", "GPU-second", "GPU-hour", "In Slurm, 2 GPUs for 1 hour", "2 hours"},
+		{"wall", "job-second", "job-hour", "In PBS, 2 hours", "2 hours"},
+	}}
+	// Drives report to the resource of each tier.
+	Drives = &Reporter{"drives", []measure{
+		{"storage", "byte-ms of storage", "GiB-month", "In a drive, 1024 GiB for 30 days", "TiB-month"},
+	}}
+	// Service is any other program. The names of its measures state their units.
+	Service = &Reporter{name: "records"}
+)
+
+// fits reports whether the measure can be priced in a unit. The unit may describe it further, as "spot core-hour"
+// and "A100-hour" do, but a node has an unknown size.
+func (m *measure) fits(priced unit) bool {
+	reported := parseUnit(m.reported)
+	if !priced.hasDimensionsOf(reported) || slices.Contains(priced.things, "node") {
+		return false
+	}
+	isCount := reported.time == nil // a run may have any name
+	isModel := m.name == "gpu" && strings.ContainsAny(strings.Join(priced.things, ""), "0123456789")
+	isDescribed := (isCount || isModel || reported.namesOnly(priced)) && !slices.ContainsFunc(priced.things, isUnclearNumber)
+	return isDescribed || priced.namesOnly(reported)
+}
+
+// IsTier reports whether a resource has the path of a storage tier.
+func IsTier(resource string) bool { return path.Dir(resource) == string(bucket.Resource) }
+
+// find returns the measure of a term that has exactly one, or nil.
+func (r *Reporter) find(names ...string) *measure {
+	for i := range r.measures {
+		if len(names) == 1 && r.measures[i].name == names[0] {
+			return &r.measures[i]
+		}
+	}
+	return nil
+}
+
+// findSynonym is find for another spelling, such as "cpus" for "core".
+func (r *Reporter) findSynonym(name string) *measure {
+	named := parseUnit(name)
+	for i := range r.measures {
+		if slices.Equal(named.things, parseUnit(r.measures[i].name).things) {
+			return &r.measures[i]
+		}
+	}
+	return nil
+}
+
+// findByUnit returns the first measure that can be priced in a unit, or nil. A plain "hour" names none.
+func (r *Reporter) findByUnit(u unit) *measure {
+	if len(u.things) == 0 && u.size == nil {
+		return nil
+	}
+	for i := range r.measures {
+		if u.isMultipleOf(parseUnit(r.measures[i].reported)) {
+			return &r.measures[i]
+		}
+	}
+	return nil
+}
+
+func (r *Reporter) describeMeasures() string {
+	var all []string
+	for _, m := range r.measures {
+		all = append(all, m.name+" (per "+m.usual+")")
+	}
+	return r.name + " report only " + strings.Join(all, ", ")
+}
+
+// HasUnit reports whether one of the reporter's measures can be priced in a unit.
+func (r *Reporter) HasUnit(name string) bool { return r.findByUnit(parseUnit(name)) != nil }

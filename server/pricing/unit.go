@@ -1,0 +1,190 @@
+// Package pricing turns a price as people write it, such as "0.05 USD per core-hour", into a metric that
+// charges that amount. The command line and the console share it.
+package pricing
+
+import (
+	"math/big"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// Times are in milliseconds.
+const (
+	second = 1000
+	minute = 60 * second
+	hour   = 60 * minute
+	day    = 24 * hour
+	month  = 30 * day
+	year   = 365 * day
+)
+
+// The words of units, in lower case and singular. As everywhere in acquired, a GB is a GiB.
+var (
+	times = map[string]int64{
+		"ms": 1, "msec": 1, "milli": 1, "millisecond": 1, "s": second, "sec": second, "second": second, "min": minute, "minute": minute,
+		"h": hour, "hr": hour, "hour": hour, "d": day, "day": day, "wk": 7 * day, "week": 7 * day,
+		"mo": month, "month": month, "quarter": 3 * month, "y": year, "yr": year, "year": year, "annum": year,
+	}
+	sizes = map[string]int64{
+		"b": 1, "byte": 1,
+		"kb": 1 << 10, "kib": 1 << 10, "kilobyte": 1 << 10, "kibibyte": 1 << 10,
+		"mb": 1 << 20, "mib": 1 << 20, "megabyte": 1 << 20, "mebibyte": 1 << 20,
+		"gb": 1 << 30, "gib": 1 << 30, "gigabyte": 1 << 30, "gibibyte": 1 << 30,
+		"tb": 1 << 40, "tib": 1 << 40, "terabyte": 1 << 40, "tebibyte": 1 << 40,
+		"pb": 1 << 50, "pib": 1 << 50, "petabyte": 1 << 50, "pebibyte": 1 << 50,
+	}
+	counts = map[string]string{
+		"half": "1/2", "one": "1", "ten": "10", "dozen": "12", "hundred": "100", "k": "1e3", "thousand": "1e3", "million": "1e6", "billion": "1e9",
+	}
+	// synonyms are replaced by any number of other words.
+	synonyms = map[string]string{
+		"cpu": "core", "vcpu": "core", "processor": "core", "millicore": "0.001 core", "ram": "memory", "mem": "memory",
+		"call": "request", "req": "request", "api": "", "job": "run", "start": "run", "billed": "billing", "ktok": "thousand token", "mtok": "million token",
+		"coreh": "core hour", "cpuh": "core hour", "corehour": "core hour", "cpuhour": "core hour", "gpuh": "gpu hour", "gpuhour": "gpu hour",
+		"gbh": "gb hour", "gibh": "gb hour", "microsecond": "0.001 ms", "nanosecond": "0.000001 ms",
+		"per": "", "of": "", "a": "", "an": "", "and": "", "unit": "",
+	}
+)
+
+// unit is a product, such as "1000 GiB-hours of memory".
+type unit struct {
+	count *big.Rat
+	// time is in milliseconds, and size in bytes. They are nil if the unit has none.
+	time, size *big.Rat
+	// things are the remaining words.
+	things []string
+}
+
+func one() *big.Rat { return big.NewRat(1, 1) }
+
+// multiply returns a product, of which a nil factor is left out.
+func multiply(a, b *big.Rat) *big.Rat {
+	if a == nil {
+		return b
+	}
+	return new(big.Rat).Mul(a, b)
+}
+
+func splitWords(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" -_/*×·()", r) })
+}
+
+func singular(word string) string {
+	word = strings.ToLower(word)
+	if len(word) <= len("ms") {
+		return word
+	}
+	if stem, ok := strings.CutSuffix(word, "ies"); ok {
+		return stem + "y"
+	}
+	return strings.TrimSuffix(word, "s")
+}
+
+func parseUnit(text string) unit {
+	u := unit{count: one()}
+	for _, word := range splitWords(text) {
+		u.add(word)
+	}
+	return u
+}
+
+// parseMeasures returns the unit that the names of a term's measures state, as gpu_seconds does.
+func parseMeasures(names []string) unit {
+	u := unit{count: one()}
+	for _, name := range names {
+		words := splitWords(name)
+		for i, word := range words {
+			// The "day" of day_passes is no time, and the 2 of tier_2 is no count.
+			isAdjective := i < len(words)-1 && times[word] != 0
+			if isAdjective || startsWithDigit(word) || len(name) == 1 {
+				u.things = append(u.things, singular(word))
+				continue
+			}
+			u.add(word)
+		}
+	}
+	return u
+}
+
+func (u *unit) add(word string) {
+	if word == "M" { // "m" could be a minute, a month or a metre
+		word = "million"
+	}
+	name := singular(word)
+	replacement, isSynonym := synonyms[name]
+	switch {
+	case isSynonym:
+		for _, other := range strings.Fields(replacement) {
+			u.add(other)
+		}
+	case times[name] != 0:
+		u.time = multiply(u.time, big.NewRat(times[name], 1))
+	case sizes[name] != 0:
+		u.size = multiply(u.size, big.NewRat(sizes[name], 1))
+	case counts[name] != "":
+		count, _ := new(big.Rat).SetString(counts[name])
+		u.count = multiply(u.count, count)
+	case !u.addNumber(word):
+		u.things = append(u.things, name)
+	}
+}
+
+// addNumber adds a word such as "1,000", "1e6" or "10k", and reports whether it is one.
+func (u *unit) addNumber(word string) bool {
+	parts := numberPattern().FindStringSubmatch(word)
+	if parts == nil {
+		return false
+	}
+	number, suffix := parts[1], parts[2]
+	count, _ := new(big.Rat).SetString(strings.ReplaceAll(number, ",", ""))
+	isUnclear := len(parseUnit(suffix).things) > 0 || suffix == "D" || suffix == "B" // "3D", or a billion
+	if isUnclear || count.Sign() == 0 {
+		return false
+	}
+	u.count = multiply(u.count, count)
+	if suffix != "" {
+		u.add(suffix)
+	}
+	return true
+}
+
+// numberPattern does not match "1.000", which is a thousand in many countries.
+var numberPattern = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(0\.\d+|\d+(?:,\d{3})*(?:\.\d\d?)?(?:e\d\d?)?)([A-Za-z]*)$`)
+})
+
+func startsWithDigit(word string) bool { return '0' <= word[0] && word[0] <= '9' }
+
+// in returns how many of another unit make u. It ignores a time or size that only one of them has.
+func (u unit) in(other unit) *big.Rat {
+	ratio := new(big.Rat).Quo(u.count, other.count)
+	if u.time != nil && other.time != nil {
+		ratio.Mul(ratio, u.time).Quo(ratio, other.time)
+	}
+	if u.size != nil && other.size != nil {
+		ratio.Mul(ratio, u.size).Quo(ratio, other.size)
+	}
+	return ratio
+}
+
+func (u unit) hasDimensionsOf(other unit) bool {
+	return (u.time == nil) == (other.time == nil) && (u.size == nil) == (other.size == nil)
+}
+
+// namesOnly reports whether another unit has all of u's things.
+func (u unit) namesOnly(other unit) bool {
+	return !slices.ContainsFunc(u.things, func(thing string) bool { return !slices.Contains(other.things, thing) })
+}
+
+// isMultipleOf reports whether u counts the same as another unit.
+func (u unit) isMultipleOf(other unit) bool { return u.hasDimensionsOf(other) && u.namesOnly(other) }
+
+// Split returns the two parts of "0.05 EUR per core-hour" or "0.05 EUR/core-hour".
+func Split(price string) (amount, unitName string) {
+	amount, _, _ = strings.Cut(price, " per ")
+	amount, _, _ = strings.Cut(amount, "/")
+	unitName = strings.TrimPrefix(price[len(amount):], " per ")
+	return amount, strings.TrimSpace(strings.TrimPrefix(unitName, "/"))
+}
