@@ -103,7 +103,10 @@ func parsePlan(req *pb.UsagePlan) (version plan.Version, err error) {
 }
 
 func parseMetric(req *pb.UsageMetric) (m plan.Metric, err error) {
-	m = plan.Metric{Name: req.GetName(), Unit: req.GetUnit(), Per: cmp.Or(req.GetPer(), 1), PerMultiplier: req.GetPerMultiplier()}
+	m = plan.Metric{Name: req.GetName(), Unit: req.GetUnit(), Per: cmp.Or(req.GetPer(), 1)}
+	if req.GetPerMultiplier() > 1 {
+		m.PerMultiplier = req.PerMultiplier
+	}
 	if err := schema.CheckName("metric", m.Name); err != nil {
 		return m, err
 	}
@@ -158,6 +161,9 @@ func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error
 		return nil, err
 	}
 	versions := plan.VersionsOf(tx, n.Born, next.ID.Name)
+	if err := versions.CheckMultipliers(req.Plan.Metrics); err != nil {
+		return nil, err
+	}
 	put := &next
 	switch {
 	case len(versions) == 0:

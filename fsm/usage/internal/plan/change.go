@@ -53,6 +53,24 @@ func (versions Versions) ReplaceOnly(tx *command.Tx, next Version) *Version {
 	return &next
 }
 
+// CheckMultipliers refuses a metric that repeats a stored per without its multiplier, as a client does that
+// does not know the field. Plans of format 5 and below have no multipliers.
+func (versions Versions) CheckMultipliers(metrics []*pb.UsageMetric) error {
+	for _, version := range versions {
+		for _, stored := range version.Metrics {
+			dropsMultiplier := func(m *pb.UsageMetric) bool {
+				isSameMetric := m.Name == stored.Name || m.Unit == stored.Unit
+				return isSameMetric && m.PerMultiplier == 0 && m.Per == stored.Per/stored.FactorScale()
+			}
+			if stored.PerMultiplier != 0 && slices.ContainsFunc(metrics, dropsMultiplier) {
+				return fault.Invalid.New("metric %s would lose its per_multiplier, and charge %d times as much: upgrade the client, and leave per out or send per_multiplier too",
+					stored.Name, stored.PerMultiplier)
+			}
+		}
+	}
+	return nil
+}
+
 // StoreFrom checks and stores the versions from a position on.
 func (versions Versions) StoreFrom(tx *command.Tx, first int) error {
 	for i := first; i < len(versions); i++ {
