@@ -51,7 +51,11 @@ var pricedUnits = []pricedUnit{
 	{"service", "bytes", "100 GB", "107374182400"},
 }
 
-const listedPrice = "72.31"
+const (
+	listedPrice = "72.31"
+	mainRevenue = "/account/centre/revenue/main"
+	importJobs  = "usage import - --format sacct --plan basic --time-zone UTC --resource"
+)
 
 // waysToSetAPrice report whether they apply to the unit.
 var waysToSetAPrice = map[string]func(*priceTrial) bool{
@@ -83,12 +87,8 @@ var waysToSetAPrice = map[string]func(*priceTrial) bool{
 		if p.kind == "tier" {
 			p.run("resource create", p.resource)
 		}
-		revenue := "/account/centre/revenue/main"
-		if p.kind == "slurm" {
-			revenue = "/account/centre/revenue/" + p.name
-		}
 		p.submit("/do/add-price?resource="+p.resource, url.Values{
-			"plan": {p.plan}, "metric": {p.metric}, "function": {"sum"}, "unit": {p.unit}, "price": {listedPrice}, "asset": {"USD"}, "revenue": {revenue},
+			"plan": {p.plan}, "metric": {p.metric}, "function": {"sum"}, "unit": {p.unit}, "price": {listedPrice}, "asset": {"USD"}, "revenue": {p.revenue()},
 		})
 		return true
 	},
@@ -155,6 +155,9 @@ type priceCentre struct {
 
 func startPriceCentre(t *testing.T) priceCentre {
 	address, home := startExample(t)
+	if err := os.WriteFile(home+"/slurm.conf", []byte("ClusterName=test\nSlurmctldHost=localhost(127.0.0.1)\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	jar, _ := cookiejar.New(nil)
 	c := priceCentre{t: t, home: home, browser: &http.Client{Jar: jar}}
 	c.console, _, _ = strings.Cut(address, "/start/")
@@ -169,7 +172,7 @@ func startPriceCentre(t *testing.T) priceCentre {
 
 func (c priceCentre) command(words string, args ...string) *exec.Cmd {
 	cmd := exec.Command("acquired", append(strings.Fields(words), args...)...)
-	cmd.Env = append(os.Environ(), "ACQUIRED_HOME="+c.home, "ACQUIRED_CONTEXT=")
+	cmd.Env = append(os.Environ(), "ACQUIRED_HOME="+c.home, "ACQUIRED_CONTEXT=", "SLURM_CONF="+c.home+"/slurm.conf")
 	return cmd
 }
 
@@ -198,12 +201,12 @@ func (c priceCentre) page(res *http.Response, err error) string {
 	return content
 }
 
-func (c priceCentre) submit(address string, typed url.Values) {
+func (c priceCentre) submit(address string, typed url.Values) string {
 	form := c.page(c.browser.Get(c.console + address))
 	for _, hidden := range regexp.MustCompile(`type="hidden" name="([^"]+)" value="([^"]*)"`).FindAllStringSubmatch(form, -1) {
 		typed.Set(hidden[1], html.UnescapeString(hidden[2]))
 	}
-	c.page(c.browser.PostForm(c.console+address, typed))
+	return c.page(c.browser.PostForm(c.console+address, typed))
 }
 
 // priceTrial sets one price on a resource of its own, before its queue or tier exists.
@@ -223,7 +226,7 @@ func (p *priceTrial) createResource() {
 }
 
 func (p *priceTrial) set(amount string) {
-	p.run("price set --revenue /account/centre/revenue/main --metric", p.metric, p.resource, amount+" USD per "+p.unit)
+	p.run("price set --revenue", p.revenue(), "--metric", p.metric, p.resource, amount+" USD per "+p.unit)
 }
 
 func (p *priceTrial) checkCost() {
@@ -245,7 +248,6 @@ func (p *priceTrial) checkCost() {
 
 // useOneUnit returns a text that has the cost, and a pattern that finds it.
 func (p *priceTrial) useOneUnit() (output, pattern string) {
-	end := time.Now().UTC().Add(time.Second)
 	switch p.kind {
 	case "queue":
 		p.run("job create-queue --plan basic --resource", p.resource, p.name)
@@ -257,14 +259,25 @@ func (p *priceTrial) useOneUnit() (output, pattern string) {
 		p.run("drive create "+p.use, "/drive/lab/"+p.name, "--tier", p.name, "--payer", payer)
 		return p.run("ledger balance", payer), `debits pending\D+([\d.]+)`
 	case "slurm":
-		const layout = "2006-01-02T15:04:05"
-		start := end.Add(-time.Hour).Format(layout)
-		jobs := "JobIDRaw|Cluster|Account|User|Partition|State|Submit|Start|End|Elapsed|AllocTRES\n" +
-			fmt.Sprintf("1|hpc|lab|ann|batch|COMPLETED|%s|%s|%s|%s\n", start, start, end.Format(layout), p.use)
-		p.pipe(jobs, "usage import - --format sacct --plan basic --time-zone UTC --resource", p.resource)
+		p.pipe(sacctJob(p.use), importJobs, p.resource)
 	default:
-		p.pipe(fmt.Sprintf(`{"id":"1","project":"/project/lab","resource":%q,"plan":"basic","instance":"i","end":%q,"measures":{%q:%s}}`,
-			p.resource, end.Format(time.RFC3339), p.metric, p.use), "usage submit -")
+		p.report(p.metric, p.use)
 	}
 	return p.run("usage report lab --by resource -o json --resource", p.resource), `"amount": "([\d.]+)"`
+}
+
+func (p *priceTrial) revenue() string {
+	if p.kind == "slurm" {
+		return "/account/centre/revenue/" + p.name
+	}
+	return mainRevenue
+}
+
+// sacctJob returns an accounting file with one job, given its elapsed time and resources.
+func sacctJob(use string) string {
+	const layout = "2006-01-02T15:04:05"
+	end := time.Now().UTC().Add(time.Second)
+	start := end.Add(-time.Hour).Format(layout)
+	return "JobIDRaw|Cluster|Account|User|Partition|State|Submit|Start|End|Elapsed|AllocTRES\n" +
+		fmt.Sprintf("1|hpc|lab|ann|batch|COMPLETED|%s|%s|%s|%s\n", start, start, end.Format(layout), use)
 }

@@ -3,6 +3,7 @@ package pricing
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -15,10 +16,17 @@ import (
 // The plan need not have it yet.
 func (p *Plan) MetricFor(unitName string) string {
 	r := p.reporter()
-	if r == Drives && len(p.Metrics) == 0 {
+	if r == drives && len(p.Metrics) == 0 {
 		return r.measures[0].name
 	}
 	priced := parseUnit(unitName)
+	alike := slices.DeleteFunc(slices.Clone(p.Metrics), func(m *pb.UsageMetric) bool {
+		listed := parseUnit(m.Unit)
+		return len(m.Prices) == 0 || !priced.isMultipleOf(listed) || !listed.isMultipleOf(priced)
+	})
+	if len(alike) == 1 && unitName != "" {
+		return alike[0].Name
+	}
 	known := r.findByUnit(priced)
 	isAnySize := len(priced.things) == 0 && len(p.Metrics) == 0 // a first GiB-month is hardly memory
 	if known == nil || isAnySize {
@@ -41,17 +49,65 @@ func (p *Plan) metricOf(measure string) *pb.UsageMetric {
 	return nil
 }
 
-// Add adds a priced metric to the plan, and derives its per.
-func (p *Plan) Add(m *pb.UsageMetric) error {
-	if err := p.CheckNewPrice(); err != nil {
+// SetPrice puts a metric with one price into the plan, or changes the metric that has its name. The amount may
+// have an asset and a unit, as in "3 EUR per GPU-day". An empty function, unit or per is kept or derived.
+// SetPrice returns the plan's metric, and replaces the typed amount by the number that it has set.
+func (p *Plan) SetPrice(typed *pb.UsageMetric) (*pb.UsageMetric, error) {
+	if len(typed.GetPrices()) != 1 {
+		return nil, fault.Invalid.New("exactly one price is required")
+	}
+	m, price := FindMetric(p.UsagePlan, typed.Name), typed.Prices[0]
+	if len(m.GetPrices()) == 0 {
+		if err := p.checkNewPrice(); err != nil {
+			return nil, err
+		}
+		p.noteOtherPrices(typed)
+	}
+	if m == nil {
+		return typed, p.add(typed)
+	}
+	if typed.Function != "" && typed.Function != m.Function {
+		return nil, fault.Conflict.New("the plan already counts %s as the %s", m.Name, m.Function)
+	}
+	text := price.Amount
+	if _, unitName := Split(text); unitName == "" && typed.Unit != "" {
+		text += " per " + typed.Unit
+	}
+	if i := slices.IndexFunc(m.Prices, func(old *pb.UsagePrice) bool { return old.Asset == price.Asset }); i >= 0 {
+		m.Prices[i] = price
+	} else {
+		m.Prices = append(m.Prices, price)
+	}
+	return m, p.reprice(m, price, text, typed.Per)
+}
+
+// noteOtherPrices says that a price is a further one, in case it was meant to replace another.
+func (p *Plan) noteOtherPrices(added *pb.UsageMetric) {
+	var others []string
+	for _, m := range p.Metrics {
+		if isCharged(m) {
+			others = append(others, m.Name)
+		}
+	}
+	if len(others) > 0 {
+		p.assume(added, "this adds a price for %s: plan %s also charges for %s", added.Name, p.Name, strings.Join(others, ", "))
+	}
+}
+
+// add adds a metric with one price to the plan, and derives its per.
+func (p *Plan) add(m *pb.UsageMetric) (err error) {
+	price := m.Prices[0]
+	if price.Amount, err = units.ParsePrice(price.Amount, price.Asset, m.Unit); err != nil {
 		return err
 	}
+	m.Function = cmp.Or(m.Function, "sum")
 	p.Metrics = append(p.Metrics, m)
-	if err := p.Derive(m, nil); err != nil {
+	p.guessed = guessReporter(p.Metrics)
+	if err := p.deriveAfter(m, nil); err != nil {
 		return err
 	}
 	if p.isNeverReported(m) {
-		return fault.Invalid.New("%s would never be charged, because %s", m.Name, p.Reporter.describeMeasures())
+		return fault.Invalid.New("%s would never be charged, because %s", m.Name, p.known.describeMeasures())
 	}
 	if names := mainMeasures(m); len(names) == 1 {
 		if first := p.metricOf(names[0]); first != m && first.Function == m.Function {
@@ -61,19 +117,19 @@ func (p *Plan) Add(m *pb.UsageMetric) error {
 	return nil
 }
 
-// CheckNewPrice refuses a price beside Slurm's billing, with which the connector would admit no jobs.
-func (p *Plan) CheckNewPrice() error {
-	if m := p.metricOf(billing); m != nil && p.reporter() == Slurm {
+// checkNewPrice refuses a price beside Slurm's billing, with which the connector would admit no jobs.
+func (p *Plan) checkNewPrice() error {
+	if m := p.metricOf(billing); m != nil && p.reporter() == slurmJobs {
 		return fault.Invalid.New("a Slurm cluster has one price, that of the metric %s: set what GPUs and memory cost in Slurm's TRESBillingWeights", m.Name)
 	}
 	return nil
 }
 
-// Reprice sets one of a metric's prices from a text such as "3" or "3 EUR per GPU-day". If the text has a unit,
+// reprice sets one of a metric's prices from a text such as "3" or "3 EUR per GPU-day". If the text has a unit,
 // that is what the metric charges for afterwards. per is 0 unless the user has given it.
-func (p *Plan) Reprice(m *pb.UsageMetric, price *pb.UsagePrice, text string, per uint64) (err error) {
+func (p *Plan) reprice(m *pb.UsageMetric, price *pb.UsagePrice, text string, per uint64) (err error) {
 	amount, unitName := Split(text)
-	keepsScale := per == m.Per || per == 0 && (unitName == "" || p.problemWith(m) == "")
+	keepsScale := per == m.Per && m.PerMultiplier == 0 || per == 0 && (unitName == "" || p.problemWith(m) == "")
 	price.Amount, err = units.ParsePrice(text, price.Asset, m.Unit)
 	if err == nil && keepsScale {
 		return nil
@@ -82,9 +138,12 @@ func (p *Plan) Reprice(m *pb.UsageMetric, price *pb.UsagePrice, text string, per
 		return err
 	}
 	stored := proto.CloneOf(m)
+	if per == 0 {
+		p.guessed = guessReporter(p.Metrics)
+	}
 	m.Unit, m.Per, m.PerMultiplier = cmp.Or(unitName, m.Unit), per, 0
 	before, after := parseUnit(stored.Unit), parseUnit(m.Unit)
-	isSameUnit := after.isMultipleOf(before) && after.in(before).Cmp(one()) == 0
+	isSameUnit := after.isMultipleOf(before) && isOne(after.in(before))
 	if !isSameUnit && len(m.Prices)+len(m.ClassPrices) > 1 {
 		return fault.Invalid.New("%s has other prices per %s: use that unit, or change them all with acquired price put", m.Name, stored.Unit)
 	}
@@ -94,15 +153,5 @@ func (p *Plan) Reprice(m *pb.UsageMetric, price *pb.UsagePrice, text string, per
 	if per == 0 && !p.canFollow(m, stored) && p.problemWith(stored) == "" && !p.isConvertible(m) {
 		return fault.Invalid.New("%s has the wrong unit: the price is per %s; for another unit, give per (--per)", fault.Quote(text), cmp.Or(stored.Unit, "unit"))
 	}
-	return p.Derive(m, stored)
-}
-
-// isConvertible reports whether a metric's unit is certainly a multiple of its measure.
-func (p *Plan) isConvertible(m *pb.UsageMetric) bool {
-	r, names := p.reporter(), mainMeasures(m)
-	if r.find(names...) != nil {
-		_, err := r.convert(m)
-		return err == nil
-	}
-	return names != nil && parseUnit(m.Unit).isMultipleOf(parseMeasures(names))
+	return p.deriveAfter(m, stored)
 }

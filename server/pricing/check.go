@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"acquired/fsm/calendar"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // Check returns the problems of one stored plan of a resource, or of all if the name is empty. It skips versions
@@ -15,10 +17,10 @@ import (
 func (c *Cluster) Check(ctx context.Context, api pb.UsageClient, resource, name string) (problems []string, err error) {
 	versions, err := VersionsFrom(ctx, api, resource, calendar.NextDay(time.Now().UnixNano()))
 	if err != nil {
-		return nil, err
+		return nil, ignoreHidden(err)
 	}
 	failed, err := api.Failed(ctx, &pb.FailedUsageRequest{Resource: resource})
-	if IgnoreHidden(err) != nil {
+	if ignoreHidden(err) != nil {
 		return nil, err
 	}
 	drivesPay := IsTier(resource) && slices.ContainsFunc(versions, func(version *pb.UsagePlan) bool { return version.Name == DrivePlan })
@@ -33,11 +35,75 @@ func (c *Cluster) Check(ctx context.Context, api pb.UsageClient, resource, name 
 		if drivesPay && slices.ContainsFunc(plan.Metrics, plan.missesDrives) {
 			continue // it has been superseded, and a plan cannot be deleted
 		}
-		for _, problem := range append(plan.Problems(), findUnpriced(plan.Name, failed.GetFailed())...) {
+		tiny, err := plan.findTinyUsage(ctx, api)
+		if err != nil {
+			return nil, err
+		}
+		for _, problem := range slices.Concat(plan.storedProblems(), tiny, findUnpriced(plan.Name, failed.GetFailed())) {
 			problems = append(problems, fmt.Sprintf("in plan %s of %s (version %d), %s", plan.Name, resource, plan.Version, problem))
 		}
 	}
 	return problems, nil
+}
+
+// storedProblems describes the wrong prices, with the remedy for those that cannot just be set again.
+func (p *Plan) storedProblems() (problems []string) {
+	for _, m := range p.Metrics {
+		problem := p.problemWith(m)
+		if problem == "" || !isCharged(m) {
+			continue
+		}
+		switch m.Function {
+		case "gauge":
+			problem += " (a used gauge cannot be rescaled: in a plan file, keep its per, give it a price of 0, and add a metric with another name)"
+		case "max", "interval":
+			problem += " (once used, it can change only on the first of a month: give --start)"
+		}
+		problems = append(problems, problem)
+	}
+	return problems
+}
+
+// isScaledForQueues reports whether a metric has a price in the scale of a queue's jobs.
+func isScaledForQueues(m *pb.UsageMetric) bool {
+	return isCharged(m) && queueJobs.agreesWith(m) && slurmJobs.overcharge(m) != nil
+}
+
+// findTinyUsage describes the metrics that expect a queue, but get far smaller records from somewhere else.
+func (p *Plan) findTinyUsage(ctx context.Context, api pb.UsageClient) (problems []string, err error) {
+	if p.known == queueJobs || !slices.ContainsFunc(p.Metrics, isScaledForQueues) {
+		return nil, nil
+	}
+	const tiny = 0.1 // 360,000 GPU-hours, if they are read as milliseconds
+	thisMonth, nextMonth := calendar.Month(time.Now().UnixNano())
+	lastMonth, _ := calendar.Month(thisMonth - 1)
+	report, err := api.Report(ctx, &pb.UsageReportRequest{
+		Resource: p.Resource, FromUnixNanos: lastMonth, UntilUnixNanos: nextMonth, By: []string{"resource", "plan", "metric"}, Limit: 1000,
+	})
+	for _, row := range report.GetRows() {
+		m := FindMetric(p.UsagePlan, row.Metric)
+		quantity, notNumber := strconv.ParseFloat(row.Quantity, 64)
+		if row.Plan == p.Name && m != nil && isScaledForQueues(m) && notNumber == nil && quantity < tiny {
+			problems = append(problems, fmt.Sprintf("%s is scaled for jobs, but no queue uses the plan and its records cost almost nothing: if they are in %s, give --per 1", m.Name, m.Unit))
+		}
+	}
+	return slices.Compact(problems), ignoreHidden(err)
+}
+
+// CheckImport refuses a plan that would charge a scheduler's jobs in the wrong unit. A per that may be
+// intended gets only a warning.
+func CheckImport(version *pb.UsagePlan) (warnings []string, err error) {
+	for _, m := range version.Metrics {
+		if isScaledForQueues(m) {
+			return nil, fault.Invalid.New("plan %s has prices for a built-in queue, which measures jobs in other units", version.Name)
+		}
+		isUnscaled := isCharged(m) && m.Per <= 1 && slurmJobs.find(mainMeasures(m)...) != nil
+		if ratio := slurmJobs.overcharge(m); isUnscaled && ratio != nil {
+			return nil, fault.Invalid.New("in plan %s, %s", version.Name, describeOvercharge(m, ratio))
+		}
+	}
+	plan := Plan{UsagePlan: version, known: slurmJobs}
+	return plan.Warnings(), nil
 }
 
 // findUnpriced describes the first record that failed because a plan has none of its measures.

@@ -27,19 +27,19 @@ type planName struct{ resource, name string }
 // Open returns a plan with its reporter. The plan need not be stored.
 func (c *Cluster) Open(ctx context.Context, plan *pb.UsagePlan) (*Plan, error) {
 	if IsTier(plan.Resource) && plan.Name == DrivePlan {
-		return &Plan{UsagePlan: plan, Reporter: Drives}, nil
+		return &Plan{UsagePlan: plan, known: drives}, nil
 	}
 	if err := c.readQueues(ctx); err != nil {
 		return nil, err
 	}
 	if c.queuePlans[planName{plan.Resource, plan.Name}] {
-		return &Plan{UsagePlan: plan, Reporter: Jobs}, nil
+		return &Plan{UsagePlan: plan, known: queueJobs}, nil
 	}
 	node, err := c.ACL.Describe(ctx, &pb.DescribeRequest{Path: plan.Resource})
 	if slices.ContainsFunc(node.GetAnnotations(), func(a *pb.Annotation) bool { return a.Tag == ServiceTag }) {
-		return &Plan{UsagePlan: plan, Reporter: Service}, nil
+		return &Plan{UsagePlan: plan, known: ownService}, nil
 	}
-	return &Plan{UsagePlan: plan}, IgnoreHidden(err)
+	return &Plan{UsagePlan: plan}, ignoreHidden(err)
 }
 
 func (c *Cluster) readQueues(ctx context.Context) error {
@@ -51,7 +51,7 @@ func (c *Cluster) readQueues(ctx context.Context) error {
 	for {
 		page, err := c.Job.Queues(ctx, req)
 		if err != nil {
-			return IgnoreHidden(err)
+			return ignoreHidden(err)
 		}
 		for _, q := range page.Queues {
 			c.queuePlans[planName{q.Resource, q.Plan}] = true
@@ -62,8 +62,8 @@ func (c *Cluster) readQueues(ctx context.Context) error {
 	}
 }
 
-// IgnoreHidden drops an error that says that something is missing, or that the caller may not see it.
-func IgnoreHidden(err error) error {
+// ignoreHidden drops an error that says that something is missing, or that the caller may not see it.
+func ignoreHidden(err error) error {
 	if errors.Is(err, fault.NotFound) || errors.Is(err, fault.Denied) {
 		return nil
 	}
@@ -79,6 +79,11 @@ func Put(ctx context.Context, api pb.UsageClient, plan *pb.UsagePlan) (*pb.PutPl
 	isOlder := isRefused && (refusal.Details["needs_format"] != "" || strings.Contains(refusal.Message, "fields that this release does not know"))
 	if !isOlder {
 		return res, err
+	}
+	for _, m := range plan.Metrics {
+		if m.PerMultiplier != 0 {
+			return nil, fault.Invalid.New("a price per %s requires format 6: upgrade the cluster, or use a smaller unit such as GiB-month", m.Unit)
+		}
 	}
 	return api.PutPlan(ctx, &pb.PutPlanRequest{Plan: plan})
 }

@@ -39,7 +39,7 @@ func mainMeasures(m *pb.UsageMetric) []string {
 }
 
 // convert compares a metric's unit with what is reported.
-func (r *Reporter) convert(m *pb.UsageMetric) (conversion, error) {
+func (r *reporter) convert(m *pb.UsageMetric) (conversion, error) {
 	names := mainMeasures(m)
 	known := r.find(names...)
 	switch {
@@ -52,7 +52,7 @@ func (r *Reporter) convert(m *pb.UsageMetric) (conversion, error) {
 	}
 	priced, reported := parseUnit(m.Unit), parseUnit(known.reported)
 	if !known.fits(priced) {
-		return conversion{}, fault.Invalid.New("the measure %s of %s cannot be priced per %s: use a unit such as %s",
+		return conversion{}, fault.Invalid.New("the measure %s of %s cannot be priced per %s: use a unit such as %s, or say with per (--per) how many make one",
 			known.name, r.name, cmp.Or(m.Unit, "unit"), known.usual)
 	}
 	return conversion{per: priced.in(reported)}, nil
@@ -64,28 +64,41 @@ func convertNamed(m *pb.UsageMetric, measured unit, name string) (conversion, er
 	if m.Unit == "" || isSameName && !isContinuous(m) {
 		return conversion{per: one()}, nil
 	}
-	priced := parseUnit(m.Unit)
-	if isContinuous(m) {
-		if priced.time == nil {
-			return conversion{}, fault.Invalid.New("%s accrues over time, so its unit needs a time, as in %s-hour", m.Name, m.Unit)
-		}
-		measured.time = multiply(measured.time, one())
+	priced, accrued := parseUnit(m.Unit), measured
+	switch {
+	case isContinuous(m) && priced.time == nil:
+		return conversion{}, fault.Invalid.New("%s accrues over time, so its unit needs a time, as in %s-hour", m.Name, m.Unit)
+	case isContinuous(m):
+		accrued.time = multiply(measured.time, one())
+	case m.Function == "max" && priced.time != nil && measured.time == nil:
+		accrued.time = monthIn(priced.time)
 	}
-	if m.Function == "max" && priced.time != nil && measured.time == nil {
-		measured.time = monthIn(priced.time)
+	if isKnownWhole(m.Unit, accrued) {
+		return conversion{per: priced.in(accrued)}, nil
 	}
-	hasDimension := priced.time != nil || priced.size != nil
-	lacksDimension := measured.time != nil && priced.time == nil || measured.size != nil && priced.size == nil
-	if hasDimension && lacksDimension || slices.ContainsFunc(priced.things, isUnclearNumber) {
+	// The unit is a label, except for the time over which the function charges.
+	hasCount := !isOne(priced.count)
+	priced.count = measured.count
+	isOtherDimension := priced.hasDimension() && accrued.hasDimension() &&
+		(priced.time == nil || accrued.time == nil) && (priced.size == nil || accrued.size == nil)
+	switch {
+	case !isOne(priced.in(measured)), hasCount && isContinuous(m), !hasCount && isOtherDimension:
 		return conversion{}, cannotConvert(name, m.Unit)
+	case hasCount:
+		return conversion{per: one(), isAssumed: true}, nil
 	}
-	hasUnknownCount := !hasDimension && mayBeMultiple(m.Unit) && !priced.namesOnly(measured)
-	return conversion{priced.in(measured), hasUnknownCount || !priced.hasDimensionsOf(measured)}, nil
+	return conversion{per: priced.in(accrued), isAssumed: true}, nil
 }
 
-// isUnclearNumber reports whether a word that was not read as a number looks like one, as "1.000" and "5m" do.
-func isUnclearNumber(word string) bool {
-	return startsWithDigit(word) && strings.Trim(word, "0123456789.,mb") == ""
+// isKnownWhole reports whether a unit is certainly a multiple of a measure. A number beside a word that the
+// measure lacks may describe that word, as in "RTX 4090 hour".
+func isKnownWhole(unitName string, measured unit) bool {
+	priced := parseUnit(unitName)
+	if !priced.hasDimensionsOf(measured) || priced.hasUnclearNumber() || hasNumberedThing(unitName) {
+		return false
+	}
+	mayHaveCount := priced.count.Cmp(measured.count) != 0 || !priced.hasDimension() && mayBeMultiple(unitName)
+	return !mayHaveCount || priced.namesOnly(measured)
 }
 
 // mayBeMultiple reports whether an unknown word of a unit could be a number or have a prefix, as in "five pages" or "kWh".
@@ -152,25 +165,25 @@ func setPer(m *pb.UsageMetric, per *big.Rat) error {
 
 // overcharge returns how many times its listed price a metric charges. It returns nil if the two agree, or
 // if the names do not say.
-func (r *Reporter) overcharge(m *pb.UsageMetric) *big.Rat {
+func (r *reporter) overcharge(m *pb.UsageMetric) *big.Rat {
 	names := mainMeasures(m)
 	c, err := r.convert(m)
-	if err != nil || c.isAssumed || names == nil || m.Unit == "" {
+	ignoresTime := isContinuous(m) && isOne(perOf(m))
+	if err != nil || c.isAssumed && !ignoresTime || names == nil || m.Unit == "" {
 		return nil
 	}
 	priced := parseUnit(m.Unit)
-	hasDimension := priced.time != nil || priced.size != nil
-	saysNothing := len(priced.things) == 0 && priced.count.Cmp(one()) == 0
+	saysNothing := len(priced.things) == 0 && isOne(priced.count)
 	countsMeasure := !saysNothing && priced.namesOnly(parseMeasures(names))
-	if !hasDimension && !countsMeasure {
+	if !priced.hasDimension() && !countsMeasure {
 		return nil // a "page" may be any number of words
 	}
 	ratio := new(big.Rat).Quo(c.per, perOf(m))
 	least, most := one(), one()
 	switch {
-	case r == Slurm && names[0] == billing:
+	case r == slurmJobs && names[0] == billing:
 		least, most = big.NewRat(1, 100_000), big.NewRat(20, 1) // the weight of a core is Slurm's choice
-	case hasDimension:
+	case priced.hasDimension():
 		least, most = big.NewRat(5, 6), big.NewRat(6, 5) // a site may count decimal gigabytes, or months of 730 hours
 	}
 	if ratio.Cmp(least) >= 0 && ratio.Cmp(most) <= 0 {
@@ -185,11 +198,4 @@ func describeOvercharge(m *pb.UsageMetric, ratio *big.Rat) string {
 		share = "1/" + formatNumber(new(big.Rat).Inv(ratio), 0) + " of"
 	}
 	return fmt.Sprintf("%s charges %s its listed price per %s", m.Name, share, m.Unit)
-}
-
-// Metric returns a sum of one of the reporter's measures, in its usual unit.
-func (r *Reporter) Metric(name string, prices ...*pb.UsagePrice) *pb.UsageMetric {
-	known := r.find(name)
-	per := parseUnit(known.usual).in(parseUnit(known.reported))
-	return &pb.UsageMetric{Name: name, Unit: known.usual, Function: "sum", Per: per.Num().Uint64(), Prices: prices}
 }

@@ -15,18 +15,25 @@ func (p *Plan) Example(m *pb.UsageMetric, asset string) string {
 	r := p.reporter()
 	known := r.find(mainMeasures(m)...)
 	if known == nil || m.Function != "sum" {
-		return RecordExample("record", m, asset)
+		return recordExample("record", m, asset)
 	}
 	quantity := parseUnit(known.exampleUnit).in(parseUnit(known.reported))
-	example := describeCost(known.example+" cost", m, asset, []usage.Measure{{Name: known.name, Quantity: quantity.Num()}}, 1)
-	if hasOwnMeasure := len(m.Terms) == 2 && slices.Equal(m.Terms[1].Measures, []string{m.Name}); hasOwnMeasure && p.Reporter == nil {
+	subject := known.example
+	weight := new(big.Rat).Quo(perOf(m), parseUnit(m.Unit).in(parseUnit(known.reported)))
+	if known.name == billing && known.fits(parseUnit(m.Unit)) && weight.IsInt() {
+		billed := multiply(weight, big.NewRat(4, 1))
+		subject = "In Slurm, 4 cores (billing=" + billed.RatString() + ") for 1 hour"
+		quantity = multiply(billed, big.NewRat(hour, second))
+	}
+	example := describeCost(subject+" cost", m, asset, []usage.Measure{{Name: known.name, Quantity: quantity.Num()}}, 1)
+	if hasOwnMeasure := len(m.Terms) == 2 && slices.Equal(m.Terms[1].Measures, []string{m.Name}); hasOwnMeasure && p.known == nil {
 		example += describeCost(". A record with "+m.Name+"=1 costs", m, asset, []usage.Measure{{Name: m.Name, Quantity: big.NewInt(1)}}, 1)
 	}
 	return example
 }
 
-// RecordExample is Example for about one unit of any measure. noun is what the user calls a record.
-func RecordExample(noun string, m *pb.UsageMetric, asset string) string {
+// recordExample is Example for about one unit of any measure. noun is what the user calls a record.
+func recordExample(noun string, m *pb.UsageMetric, asset string) string {
 	quantity, milliseconds, period := perOf(m).Num(), int64(1), ""
 	switch {
 	case m.Function == "max":

@@ -6,13 +6,14 @@ import (
 	"strings"
 
 	"acquired/fsm/bucket"
+	pb "acquired/proto/acquired/v1"
 )
 
 // DrivePlan is the only plan of a tier that drives read.
 const DrivePlan = "storage"
 
-// A Reporter is the source of a plan's usage. The same measure has different units in different ones.
-type Reporter struct {
+// A reporter is the source of a plan's usage. The same measure has different units in different ones.
+type reporter struct {
 	name     string
 	measures []measure
 }
@@ -30,27 +31,27 @@ const billing = "billing"
 
 // The table of what is measured.
 var (
-	// Jobs are those of the built-in queues.
-	Jobs = &Reporter{"jobs", []measure{
+	// queueJobs are those of the built-in queues.
+	queueJobs = &reporter{"jobs", []measure{
 		{"core", "millicore-ms", "core-hour", "In a queue, 4 cores for 1 hour", "4 hours"},
 		{"memory", "MiB-ms of memory", "GiB-hour", "In a queue, 8 GiB for 1 hour", "8 GiB-hours"},
 		{"gpu", "GPU-ms", "GPU-hour", "In a queue, 2 GPUs for 1 hour", "2 hours"},
 		{"start", "run", "run", "In a queue, 10 runs", "10"},
 	}}
-	// Slurm is the connector, or the imported file of a scheduler.
-	Slurm = &Reporter{"Slurm jobs", []measure{
+	// slurmJobs come from the connector, or the imported file of a scheduler.
+	slurmJobs = &reporter{"Slurm jobs", []measure{
 		{billing, "billed core-second", "billed core-hour", "In Slurm, 2 hours with billing=1", "2 hours"},
 		{"core", "core-second", "core-hour", "In Slurm, 4 cores for 1 hour", "4 hours"},
 		{"memory", "MiB-second of memory", "GiB-hour", "In Slurm, 8 GiB for 1 hour", "8 GiB-hours"},
 		{"gpu", "GPU-second", "GPU-hour", "In Slurm, 2 GPUs for 1 hour", "2 hours"},
 		{"wall", "job-second", "job-hour", "In PBS, 2 hours", "2 hours"},
 	}}
-	// Drives report to the resource of each tier.
-	Drives = &Reporter{"drives", []measure{
+	// drives report to the resource of each tier.
+	drives = &reporter{"drives", []measure{
 		{"storage", "byte-ms of storage", "GiB-month", "In a drive, 1024 GiB for 30 days", "TiB-month"},
 	}}
-	// Service is any other program. The names of its measures state their units.
-	Service = &Reporter{name: "records"}
+	// ownService is any other program. The names of its measures state their units.
+	ownService = &reporter{name: "records"}
 )
 
 // fits reports whether the measure can be priced in a unit. The unit may describe it further, as "spot core-hour"
@@ -62,7 +63,7 @@ func (m *measure) fits(priced unit) bool {
 	}
 	isCount := reported.time == nil // a run may have any name
 	isModel := m.name == "gpu" && strings.ContainsAny(strings.Join(priced.things, ""), "0123456789")
-	isDescribed := (isCount || isModel || reported.namesOnly(priced)) && !slices.ContainsFunc(priced.things, isUnclearNumber)
+	isDescribed := (isCount || isModel || reported.namesOnly(priced)) && isOne(priced.count) && !priced.hasUnclearNumber()
 	return isDescribed || priced.namesOnly(reported)
 }
 
@@ -70,7 +71,7 @@ func (m *measure) fits(priced unit) bool {
 func IsTier(resource string) bool { return path.Dir(resource) == string(bucket.Resource) }
 
 // find returns the measure of a term that has exactly one, or nil.
-func (r *Reporter) find(names ...string) *measure {
+func (r *reporter) find(names ...string) *measure {
 	for i := range r.measures {
 		if len(names) == 1 && r.measures[i].name == names[0] {
 			return &r.measures[i]
@@ -80,7 +81,7 @@ func (r *Reporter) find(names ...string) *measure {
 }
 
 // findSynonym is find for another spelling, such as "cpus" for "core".
-func (r *Reporter) findSynonym(name string) *measure {
+func (r *reporter) findSynonym(name string) *measure {
 	named := parseUnit(name)
 	for i := range r.measures {
 		if slices.Equal(named.things, parseUnit(r.measures[i].name).things) {
@@ -91,7 +92,7 @@ func (r *Reporter) findSynonym(name string) *measure {
 }
 
 // findByUnit returns the first measure that can be priced in a unit, or nil. A plain "hour" names none.
-func (r *Reporter) findByUnit(u unit) *measure {
+func (r *reporter) findByUnit(u unit) *measure {
 	if len(u.things) == 0 && u.size == nil {
 		return nil
 	}
@@ -103,7 +104,7 @@ func (r *Reporter) findByUnit(u unit) *measure {
 	return nil
 }
 
-func (r *Reporter) describeMeasures() string {
+func (r *reporter) describeMeasures() string {
 	var all []string
 	for _, m := range r.measures {
 		all = append(all, m.name+" (per "+m.usual+")")
@@ -111,5 +112,19 @@ func (r *Reporter) describeMeasures() string {
 	return r.name + " report only " + strings.Join(all, ", ")
 }
 
-// HasUnit reports whether one of the reporter's measures can be priced in a unit.
-func (r *Reporter) HasUnit(name string) bool { return r.findByUnit(parseUnit(name)) != nil }
+// metric returns a sum of one of the reporter's measures, in its usual unit.
+func (r *reporter) metric(name string, prices ...*pb.UsagePrice) *pb.UsageMetric {
+	known := r.find(name)
+	per := parseUnit(known.usual).in(parseUnit(known.reported))
+	return &pb.UsageMetric{Name: name, Unit: known.usual, Function: "sum", Per: per.Num().Uint64(), Prices: prices}
+}
+
+// QueueMetric returns the metric that charges the jobs of a queue a price per core-hour.
+func QueueMetric(price *pb.UsagePrice) *pb.UsageMetric { return queueJobs.metric("core", price) }
+
+// SlurmMetrics returns the metrics of a Slurm cluster, given the price of a core-hour and the billing of one core.
+func SlurmMetrics(price *pb.UsagePrice, coreWeight uint64) []*pb.UsageMetric {
+	billed := slurmJobs.metric(billing, price)
+	billed.Per *= coreWeight
+	return []*pb.UsageMetric{billed, slurmJobs.metric("core"), slurmJobs.metric("memory"), slurmJobs.metric("gpu")}
+}

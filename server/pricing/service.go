@@ -5,22 +5,33 @@ import (
 	"acquired/proto/fault"
 )
 
-// DeriveForService sets the per of a paid service's metric. It refuses to assume a size or a count, and a given
-// per that contradicts a count.
-func DeriveForService(m *pb.UsageMetric) error {
+// DeriveForService sets the per of a paid service's metric, and returns what a sale costs in an asset. It refuses
+// to assume a size or a count, and a given per that contradicts a count.
+func DeriveForService(m *pb.UsageMetric, asset string) (example string, err error) {
+	if err := setServicePer(m); err != nil {
+		return "", err
+	}
+	if m.PerMultiplier != 0 {
+		return "", fault.Invalid.New("the price is per %s, which is 2^64 %s or more: use a smaller unit", m.Unit, m.Name)
+	}
+	return recordExample("sale", m, asset), nil
+}
+
+func setServicePer(m *pb.UsageMetric) error {
 	priced := parseUnit(m.Unit)
 	if m.Per != 0 {
-		if priced.time == nil && priced.size == nil && Service.overcharge(m) != nil {
+		if priced.time == nil && priced.size == nil && ownService.overcharge(m) != nil {
 			return fault.Invalid.New("the price is per %s, but --per says %d: leave --per out", m.Unit, m.Per)
 		}
 		return nil
 	}
-	c, err := Service.convert(m)
+	c, err := ownService.convert(m)
 	if err != nil {
 		return err
 	}
-	isPlain := priced.size == nil && priced.count.Cmp(one()) == 0 && (priced.time != nil || !mayBeMultiple(m.Unit))
-	if c.isAssumed && !isPlain {
+	isPlainWord := !mayBeMultiple(m.Unit) && priced.count.Cmp(one()) <= 0
+	isPlainTime := priced.time != nil && priced.size == nil && isOne(priced.count) && !priced.hasUnclearNumber()
+	if c.isAssumed && !isPlainWord && !isPlainTime {
 		return fault.Invalid.New("the price is per %s: say with --per how many %s that is", m.Unit, m.Name)
 	}
 	return setPer(m, c.per)

@@ -25,7 +25,7 @@ var (
 	times = map[string]int64{
 		"ms": 1, "msec": 1, "milli": 1, "millisecond": 1, "s": second, "sec": second, "second": second, "min": minute, "minute": minute,
 		"h": hour, "hr": hour, "hour": hour, "d": day, "day": day, "wk": 7 * day, "week": 7 * day,
-		"mo": month, "month": month, "quarter": 3 * month, "y": year, "yr": year, "year": year, "annum": year,
+		"mo": month, "month": month, "y": year, "yr": year, "year": year, "annum": year,
 	}
 	sizes = map[string]int64{
 		"b": 1, "byte": 1,
@@ -38,6 +38,8 @@ var (
 	counts = map[string]string{
 		"half": "1/2", "one": "1", "ten": "10", "dozen": "12", "hundred": "100", "k": "1e3", "thousand": "1e3", "million": "1e6", "billion": "1e9",
 	}
+	// unclearCounts change the size of a unit, but are not converted.
+	unclearCounts = strings.Fields("quarter two three four five six seven eight nine twelve fifteen twenty thirty forty fifty sixty ninety")
 	// synonyms are replaced by any number of other words.
 	synonyms = map[string]string{
 		"cpu": "core", "vcpu": "core", "processor": "core", "millicore": "0.001 core", "ram": "memory", "mem": "memory",
@@ -154,6 +156,25 @@ func (u *unit) addNumber(word string) bool {
 var numberPattern = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`^(0\.\d+|\d+(?:,\d{3})*(?:\.\d\d?)?(?:e\d\d?)?)([A-Za-z]*)$`)
 })
+
+// hasUnclearNumber reports whether a word that was not read as a number looks like one, as "1.000" and "5m" do.
+func (u unit) hasUnclearNumber() bool {
+	return slices.ContainsFunc(u.things, func(word string) bool {
+		return slices.Contains(unclearCounts, word) || startsWithDigit(word) && strings.Trim(word, "0123456789.,mb") == ""
+	})
+}
+
+// hasNumberedThing reports whether a unit has a word such as "96-well", whose number describes what is counted.
+func hasNumberedThing(unitName string) bool {
+	return slices.ContainsFunc(strings.Fields(unitName), func(word string) bool {
+		_, rest, _ := strings.Cut(word, "-")
+		return startsWithDigit(word) && len(parseUnit(rest).things) > 0
+	})
+}
+
+func isOne(n *big.Rat) bool { return n.Cmp(one()) == 0 }
+
+func (u unit) hasDimension() bool { return u.time != nil || u.size != nil }
 
 func startsWithDigit(word string) bool { return '0' <= word[0] && word[0] <= '9' }
 

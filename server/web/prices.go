@@ -101,12 +101,17 @@ func priceAnswer(v *visit, vs values, m proto.Message) (done string, warnings []
 	if res.FromUnixNanos > time.Now().UnixNano() {
 		done += " It applies from " + at(res.FromUnixNanos, "2 Jan 2006") + " (UTC)."
 	}
+	if res.Version > 1 && res.FromUnixNanos == 0 {
+		done += " It also applies to usage that has not been reported yet."
+	}
+	done += " " + vs["example"] + "."
+	if vs["warnings"] != "" {
+		warnings = []string{vs["warnings"]}
+	}
 	versions, err := fetchAll("versions of the plan", v.plansOf(vs["resource"], vs["plan"]))
 	if err != nil {
-		return done, []string{"could not check whether a later version of the plan replaces this price: " + err.Error()}
+		return done, append(warnings, "could not check whether a later version of the plan replaces this price: "+err.Error())
 	}
-	example, warnings := v.explainPrice(versionOn(versions, res.FromUnixNanos), vs)
-	done += example
 	for _, later := range versions {
 		if amount := priceIn(later, vs["metric"], vs["asset"]); later.FromUnixNanos > res.FromUnixNanos && amount != vs["price"] {
 			return done, append(warnings, fmt.Sprintf("this lasts only until version %d of the plan starts on %s, in which the price of %s is %s: change it there too",

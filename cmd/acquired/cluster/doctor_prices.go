@@ -2,9 +2,11 @@ package cluster
 
 import (
 	"context"
+	"errors"
 
 	"acquired/client"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 	"acquired/server/pricing"
 )
 
@@ -19,7 +21,7 @@ func findWrongPrices(ctx context.Context, c *client.Client) (found []finding) {
 		}
 		for _, resource := range page.Resources {
 			problems, err := cluster.Check(ctx, c.Usage, resource.Path, "")
-			if pricing.IgnoreHidden(err) != nil {
+			if err != nil {
 				return append(found, pricesUnchecked(err)...)
 			}
 			advice := "set the price again, with its unit: acquired price set " + resource.Path + " 'AMOUNT ASSET per UNIT'; see docs/manage/prices.md"
@@ -32,7 +34,7 @@ func findWrongPrices(ctx context.Context, c *client.Client) (found []finding) {
 }
 
 func pricesUnchecked(err error) []finding {
-	if pricing.IgnoreHidden(err) == nil || isOlderNode(err) {
+	if errors.Is(err, fault.NotFound) || errors.Is(err, fault.Denied) || isOlderNode(err) {
 		return nil
 	}
 	return []finding{{"", "price", "not all prices were checked: " + err.Error(), "fix the other findings, and run doctor again"}}

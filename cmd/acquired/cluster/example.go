@@ -216,7 +216,7 @@ func (e *example) fillWork(ctx context.Context, c *client.Client) error {
 	const cores, queue = "/resource/cores", "/queue/nights"
 	if _, err := c.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
 		Resource: cores, Name: "basic", Revenue: []string{accounts + "/foundation"}, WithoutPrice: "fail",
-		Metrics: []*pb.UsageMetric{pricing.Jobs.Metric("core", &pb.UsagePrice{Asset: "CREDIT", Amount: "0.04"})},
+		Metrics: []*pb.UsageMetric{pricing.QueueMetric(&pb.UsagePrice{Asset: "CREDIT", Amount: "0.04"})},
 	}}); err != nil {
 		return err
 	}

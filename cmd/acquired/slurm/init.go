@@ -14,6 +14,7 @@ import (
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/lazyregexp"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/pricing"
 	"acquired/server/provision"
 )
 
@@ -30,6 +31,8 @@ type setup struct {
 	CoreWeight uint64 `json:"core_weight"`
 	Pool       string `json:"pool"`
 	Revenue    string `json:"revenue"`
+
+	example string
 }
 
 func initCommand(g *cli.Globals) *cobra.Command {
@@ -86,6 +89,7 @@ func (s *setup) Table(w io.Writer) {
 	cli.Row(w, "price", s.Price+" "+s.Asset+" for a core-hour (billing="+cli.Number(s.CoreWeight)+")")
 	cli.Row(w, "pool", s.Pool)
 	cli.Row(w, "revenue", s.Revenue)
+	cli.Row(w, "example", s.example)
 }
 
 func (s *setup) create(ctx context.Context, c *client.Client) error {
@@ -93,8 +97,10 @@ func (s *setup) create(ctx context.Context, c *client.Client) error {
 		return cli.Usage("--core-weight %d: at most 2^32 is allowed", s.CoreWeight)
 	}
 	resource := provision.Resource{
-		Path: s.Resource, Plan: s.Plan, Asset: s.Asset, Pool: s.Pool, Revenue: s.Revenue,
+		Path: s.Resource, Plan: s.Plan, Asset: s.Asset, Pool: s.Pool, Revenue: s.Revenue, ReplaceUnused: true,
 		Metrics: provision.SlurmMetrics(&pb.UsagePrice{Asset: s.Asset, Amount: s.Price}, s.CoreWeight),
 	}
+	plan := pricing.Plan{UsagePlan: &pb.UsagePlan{Metrics: resource.Metrics}}
+	s.example = plan.Example(plan.Metrics[0], s.Asset)
 	return resource.Create(ctx, provision.API{ACL: c.Acl, Ledger: c.Ledger, Claim: c.Claim, Usage: c.Usage})
 }

@@ -52,12 +52,11 @@ func (im *importer) checkUnits(version *pb.UsagePlan) error {
 	if im.Format == "table" || im.Format == "focus" || im.history && !im.charge {
 		return nil
 	}
-	if slices.ContainsFunc(version.Metrics, pricing.IsForQueues) {
-		return cli.WithHint(cli.Usage("plan %s has prices for a built-in queue, which measures jobs in other units", im.plan),
-			"set the price with acquired slurm init %s --asset ASSET --price PRICE", im.resource)
+	problems, err := pricing.CheckImport(version)
+	if err != nil {
+		return cli.WithHint(asUsageError(err), "give the metric measured_in: seconds in the plan file (for memory, MiB-seconds); for Slurm, use acquired slurm init")
 	}
-	plan := pricing.Plan{UsagePlan: version, Reporter: pricing.Slurm}
-	for _, problem := range plan.Problems() {
+	for _, problem := range problems {
 		fmt.Fprintf(im.notes, "warning: in plan %s, %s\n", im.plan, problem)
 	}
 	return nil

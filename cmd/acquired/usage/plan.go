@@ -123,8 +123,6 @@ that has already applied, use "acquired price correct".`,
 // plansPut says what became of the plans of a file.
 type plansPut struct {
 	Plans []planPut `json:"plans" csv:"rows"`
-
-	examples []string
 }
 
 type planPut struct {
@@ -139,9 +137,6 @@ func (p plansPut) Table(w io.Writer) {
 	cli.Row(w, "RESOURCE", "NAME", "VERSION", "FROM")
 	for _, one := range p.Plans {
 		cli.Row(w, one.Resource, one.Name, cli.Number(uint64(one.Version)), cli.OrDash(one.From))
-	}
-	for _, example := range p.examples {
-		fmt.Fprintln(w, example)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -43,7 +44,7 @@ func putPlans(ctx context.Context, cmd *cobra.Command, c *client.Client, written
 		done.Plans = append(done.Plans, stored)
 		for _, m := range plan.Metrics {
 			if len(m.Prices) > 0 {
-				done.examples = append(done.examples, plan.Resource+" "+plan.Name+": "+plan.Example(m, m.Prices[0].Asset))
+				fmt.Fprintf(cmd.ErrOrStderr(), "%s %s: %s\n", plan.Resource, plan.Name, plan.Example(m, m.Prices[0].Asset))
 			}
 		}
 	}
@@ -52,24 +53,22 @@ func putPlans(ctx context.Context, cmd *cobra.Command, c *client.Client, written
 
 func deriveUnits(ctx context.Context, c *client.Client, plan *pricing.Plan) error {
 	versions, err := plansFrom(ctx, c, plan.Resource, planStart(plan.FromUnixNanos))
-	if pricing.IgnoreHidden(err) != nil {
+	if err != nil && !errors.Is(err, fault.NotFound) && !errors.Is(err, fault.Denied) {
 		return err
 	}
 	var stored *pb.UsagePlan
 	if i := slices.IndexFunc(versions, func(version *pb.UsagePlan) bool { return version.Name == plan.Name }); i >= 0 {
 		stored = versions[i]
 	}
-	for _, m := range plan.Metrics {
-		if err := plan.Derive(m, pricing.FindMetric(stored, m.Name)); err != nil {
-			return cli.Usage("plan %s of %s: %s", plan.Name, plan.Resource, err.Error())
-		}
+	if err := plan.Derive(stored); err != nil {
+		return cli.Usage("plan %s of %s: %s", plan.Name, plan.Resource, err.Error())
 	}
 	return nil
 }
 
 // storePlan puts a plan, and warns of prices that may not be charged as they are listed.
 func storePlan(ctx context.Context, cmd *cobra.Command, c *client.Client, plan *pricing.Plan) (planPut, error) {
-	for _, warning := range slices.Concat(plan.Assumptions, plan.Problems()) {
+	for _, warning := range plan.Warnings() {
 		cli.Warn(cmd, warning)
 	}
 	var res *pb.PutPlanResponse
@@ -77,13 +76,16 @@ func storePlan(ctx context.Context, cmd *cobra.Command, c *client.Client, plan *
 	switch {
 	case cli.IsAsking(ctx): // a request has one attempt, which an older cluster must accept too
 		res, err = c.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: plan.UsagePlan})
-	case plan.Reporter == pricing.Drives:
+	case pricing.IsTier(plan.Resource) && plan.Name == pricing.DrivePlan:
 		res, err = putTierPlan(ctx, cmd, c, plan.UsagePlan)
 	default:
 		res, err = pricing.Put(ctx, c.Usage, plan.UsagePlan)
 	}
 	if err != nil {
 		return planPut{}, cli.HintVisible(err)
+	}
+	if res.Version > 1 && res.FromUnixNanos == 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Version %d of plan %s applies at once, also to usage that has not been reported yet\n", res.Version, plan.Name)
 	}
 	return planPut{plan.Resource, plan.Name, res.Version, cli.FormatNanos(res.FromUnixNanos), res.Index}, nil
 }

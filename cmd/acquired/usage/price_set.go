@@ -117,25 +117,14 @@ func (p *priceChange) planToChange(versions []*pb.UsagePlan, start int64) (plan 
 }
 
 func (p *priceChange) planName(versions []*pb.UsagePlan) (string, error) {
+	_, unitName := pricing.Split(p.text)
 	switch {
-	case p.plan == "" && p.isForDrives(versions):
+	case p.plan == "" && pricing.IsForDrives(p.resource, versions, p.metric, unitName):
 		return pricing.DrivePlan, nil
-	case len(versions) == 0, p.plan != "" && p.revenue != "":
+	case len(versions) == 0, p.plan == pricing.DrivePlan && pricing.IsTier(p.resource):
 		return cmp.Or(p.plan, "basic"), nil
 	}
 	return choose("plan", p.plan, cli.Described(versions, (*pb.UsagePlan).GetName))
-}
-
-// isForDrives is false if a site reports usage of its own to a resource that has the path of a tier.
-func (p *priceChange) isForDrives(versions []*pb.UsagePlan) bool {
-	if !pricing.IsTier(p.resource) {
-		return false
-	}
-	_, unitName := pricing.Split(p.text)
-	if len(versions) == 0 {
-		return p.metric == "" || p.metric == pricing.DrivePlan || pricing.Drives.HasUnit(unitName)
-	}
-	return slices.ContainsFunc(versions, func(plan *pb.UsagePlan) bool { return slices.ContainsFunc(plan.Metrics, pricing.IsForDrives) })
 }
 
 func (p *priceChange) metricName(plan *pricing.Plan) (string, error) {
@@ -149,8 +138,11 @@ func (p *priceChange) metricName(plan *pricing.Plan) (string, error) {
 	if p.metric != "" && (unitName != "" || len(priced) == 0) {
 		return p.metric, nil
 	}
-	if len(priced) == 1 && p.metric == "" && pricing.FindMetric(plan.UsagePlan, priced[0]).Unit == unitName {
-		return priced[0], nil
+	if len(priced) == 1 && p.metric == "" {
+		listed := pricing.FindMetric(plan.UsagePlan, priced[0]).Unit
+		if _, err := unit.ParsePrice("0 per "+unitName, "", listed); err == nil {
+			return priced[0], nil
+		}
 	}
 	if named := plan.MetricFor(unitName); named != "" {
 		return named, nil
@@ -165,7 +157,7 @@ func (p *priceChange) metricName(plan *pricing.Plan) (string, error) {
 // setIn puts the price into the plan.
 func (p *priceChange) setIn(plan *pricing.Plan) (*pb.UsageMetric, *pb.UsagePrice, error) {
 	amountText, unitName := pricing.Split(p.text)
-	amount, asset, _ := unit.SplitAmount(amountText)
+	_, asset, _ := unit.SplitAmount(amountText)
 	if err := p.setRevenue(plan, asset); err != nil {
 		return nil, nil, err
 	}
@@ -177,20 +169,15 @@ func (p *priceChange) setIn(plan *pricing.Plan) (*pb.UsageMetric, *pb.UsagePrice
 	if len(metric.GetPrices()) == 0 && asset == "" {
 		return nil, nil, cli.Usage("%s has no price yet: give one with an asset, such as '0.05 EUR per core-hour'", name)
 	}
-	changed := &pb.UsagePrice{Asset: asset, Amount: amount}
-	switch {
-	case metric == nil:
-		metric = &pb.UsageMetric{Name: name, Unit: unitName, Function: "sum", Per: p.per, Prices: []*pb.UsagePrice{changed}}
-		return metric, changed, asUsageError(plan.Add(metric))
-	case len(metric.Prices) == 0:
-		err = plan.CheckNewPrice()
-		metric.Prices = []*pb.UsagePrice{changed}
-	default:
-		changed, err = p.priceIn(metric, asset)
+	if len(metric.GetPrices()) > 0 {
+		old, err := p.priceIn(metric, asset)
+		if err != nil {
+			return nil, nil, err
+		}
+		asset = old.Asset
 	}
-	if err == nil {
-		err = plan.Reprice(metric, changed, p.text, p.per)
-	}
+	changed := &pb.UsagePrice{Asset: asset, Amount: p.text}
+	metric, err = plan.SetPrice(&pb.UsageMetric{Name: name, Unit: unitName, Per: p.per, Prices: []*pb.UsagePrice{changed}})
 	return metric, changed, asUsageError(err)
 }
 
@@ -201,8 +188,8 @@ func (p *priceChange) setRevenue(plan *pricing.Plan, asset string) error {
 			"acquired price set --help; for a Slurm cluster, acquired slurm init")
 	case p.revenue == "" || slices.Contains(plan.Revenue, p.revenue):
 		return nil
-	case len(plan.Revenue) > 1:
-		return cli.WithHint(cli.Usage("plan %s has several revenue accounts", plan.Name), "change them with acquired price put")
+	case len(plan.Revenue) > 0:
+		return cli.WithHint(cli.Usage("--revenue is for the first price: plan %s pays %s", plan.Name, strings.Join(plan.Revenue, ", ")), "change that with acquired price put")
 	}
 	plan.Revenue = []string{p.revenue}
 	return nil

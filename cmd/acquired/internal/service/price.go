@@ -15,12 +15,11 @@ func (d *definition) parsePlan() error {
 		return cli.Usage("--price %q is not a price such as '0.01 USD per token'", d.Price)
 	}
 	metric := &pb.UsageMetric{Name: d.Metric, Unit: unitName, Function: "sum", Per: d.Per, Prices: []*pb.UsagePrice{{Asset: asset, Amount: amount}}}
-	if err := pricing.DeriveForService(metric); err != nil {
+	if d.example, err = pricing.DeriveForService(metric, asset); err != nil {
 		return &cli.UsageError{Err: err}
 	}
 	d.Per = metric.Per
 	d.Price = unit.Price(amount, asset, unitName)
-	d.example = pricing.RecordExample("sale", metric, asset)
 	d.plan = &pb.UsagePlan{Resource: d.Resource, Name: d.Plan, Revenue: []string{d.Revenue}, WithoutPrice: "fail", Metrics: []*pb.UsageMetric{metric}}
 	// The command's rule validates a plan without reading the state.
 	if _, err := usage.PutPlan.Needs(nil, &pb.PutPlanRequest{Plan: d.plan}); err != nil {

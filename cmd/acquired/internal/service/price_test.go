@@ -18,6 +18,7 @@ func TestThePriceIsChargedAsItIsWritten(t *testing.T) {
 		{"2 million tokens", 0, 2e6},
 		{"Mtok", 1e6, 1e6},
 		{"Mtok", 0, 1e6},
+		{"half-day", 0, 1},
 		{"Mwords", 0, refused},
 		{"hundred tokens", 0, 100},
 		{"ten tokens", 10, 10},
@@ -30,7 +31,7 @@ func TestThePriceIsChargedAsItIsWritten(t *testing.T) {
 		{"million tokens", 1000, refused},
 		{"token", 1000, refused},
 		{"0 tokens", 0, refused},
-		{"99999999999999999999 billion tokens", 0, refused},
+		{"99999999999 billion tokens", 0, refused},
 	} {
 		d := definition{Resource: "/resource/r", Plan: "basic", Revenue: "/account/a", Metric: "tokens", Price: "1 USD per " + test.unit, Per: test.given}
 		err := d.parsePlan()

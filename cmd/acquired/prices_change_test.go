@@ -1,0 +1,159 @@
+package main
+
+import (
+	"fmt"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"acquired/cmd/acquired/clitest"
+)
+
+// priceStories each get a new resource. Earlier releases stored a per of 1 if none was given.
+var priceStories = map[string]func(*priceTrial){
+	"a number that describes the thing is no divisor": func(p *priceTrial) {
+		for metric, unit := range map[string]string{
+			"node_hours": "4-GPU node-hour", "gpu_node_hours": "4-GPU node-hour", "hours": "16-core VM hour", "plates": "96-well plate",
+			"slots": "30 minutes", "gpu_hours": "A100 80GB hour", "bookings": "half-day", "gb_months": "GiB", "packs": "1.000 tokens",
+			"card_hours": "RTX 4090 hour", "thousand_calls": "pack",
+		} {
+			p.want(p.put(sumOf(metric, unit, "")), metric+"=1 costs 2 USD", "warning: .* is taken to be")
+			p.put(sumOf(metric, unit, "per: 1"))
+			p.want(p.put(sumOf(metric, unit, "")), metric+"=1 costs 2 USD")
+		}
+	},
+	"an unknown unit of time is not charged each second": func(p *priceTrial) {
+		for _, unit := range []string{"4-GPU node-hour", "quarter hour", "five minutes"} {
+			p.want(p.put(sumOf("seconds", unit, "")), "cannot be converted")
+		}
+		p.want(p.put(sumOf("gpu", "RTX 4090 GPU-hour", "")), "cannot be priced")
+	},
+	"a site's own GPU-hours": func(p *priceTrial) {
+		p.want(p.put(sumOf("gpu", "GPU-hour", "")), "warning: .*GPU-ms.*--per 1")
+		p.want(p.diagnose(), "^$")
+		p.report("gpu", "100")
+		p.want(p.diagnose(), "no queue.*--per 1")
+		p.want(p.change("2", "--per", "1"), "gpu=1 costs 2 USD")
+		p.want(p.diagnose(), "^$")
+	},
+	"the order of metrics": func(p *priceTrial) {
+		p.put(sumOf("core", "core-hour", "per: 1"))
+		p.want(p.put(sumOf("gpu", "GPU-hour", ""), sumOf("core", "core-hour", "")), "gpu=1 costs", "core=1 costs")
+	},
+	"another spelling changes the same price": func(p *priceTrial) {
+		p.put(sumOf("core", "GPU-hour", "per: 28800000000"))
+		p.run("job create-queue --plan basic --resource", p.resource, p.name)
+		p.want(p.change("3 USD per gpu-hour"), "4 cores for 1 hour cost 1.50", "not been reported yet")
+		p.want(p.change("96 USD per GPU-day"), "4 cores for 1 hour cost 2 ")
+	},
+	"typos": func(p *priceTrial) {
+		p.put(sumOf("bytes", "GB", ""))
+		p.want(p.change("3 USD per GB", "--metric", "bytse"), "also charges for bytes")
+		p.want(p.change("3 USD per GB", "--metric", "bytes", "--plan", "basci", "--revenue", mainRevenue), "exit status 2")
+		p.want(p.change("3 USD per GB", "--metric", "bytes", "--revenue", "/account/pool"), "exit status 2")
+	},
+	"a dropped multiplier": func(p *priceTrial) {
+		p.put(sumOf("byte_ms", "TiB-month", ""))
+		p.want(p.put(sumOf("byte_ms", "TiB-month", "per: 2592000000")), "per_multiplier", "exit status")
+		p.want(p.put(sumOf("byte_ms", "TB-month", "per: 2592000000")), "per_multiplier", "exit status")
+		p.want(p.change("2", "--per", "2592000000"), "per_multiplier", "exit status")
+	},
+	"a scheduler's plan without billing": func(p *priceTrial) {
+		const use = "00:30:00|billing=2,cpu=2"
+		p.put(sumOf("core", "core-hour", ""), "{name: wall, unit: job-hour, function: sum}")
+		p.want(p.try(sacctJob(use), importJobs, p.resource), "3600 times", "measured_in", "exit status 2")
+		p.put(sumOf("core", "core-hour", "measured_in: seconds"))
+		p.pipe(sacctJob(use), importJobs, p.resource)
+		p.want(p.run("usage report lab --resource", p.resource), ` 2\.00 `)
+	},
+	"a used gauge": func(p *priceTrial) {
+		const old = "{name: bytes, unit: GiB-month, function: gauge, per: 1, prices: {USD: %d}}"
+		p.put(fmt.Sprintf(old, 2))
+		p.report("bytes", "0")
+		p.want(p.diagnose(), "price of 0")
+		p.put(fmt.Sprintf(old, 0), "{name: space, unit: GiB-month, function: gauge, terms: [{measures: [bytes]}], prices: {USD: 2}}")
+		p.want(p.diagnose(), "^$")
+	},
+	"a site's own month": func(p *priceTrial) {
+		p.put(sumOf("hours", "month", "per: 730"))
+		p.want(p.put(sumOf("hours", "month", "")), "hours=730 costs", "keeps its per of 730")
+		p.want(p.change("1 USD per hour"), "hours=1 costs 1 USD")
+	},
+	"a corrected scale": func(p *priceTrial) {
+		p.put(sumOf("seconds", "hour", "per: 1"))
+		p.want(p.put(sumOf("seconds", "hour", "")), "seconds=3600 costs", "warning: .*from 1 to 3600")
+	},
+	"the console states its assumption": func(p *priceTrial) {
+		p.want(p.submit("/do/add-price?resource="+p.resource, url.Values{
+			"plan": {"basic"}, "metric": {"slots"}, "function": {"sum"}, "unit": {"30 minutes"}, "price": {"2"}, "asset": {"USD"}, "revenue": {mainRevenue},
+		}), "slots=1 costs 2 USD", "is taken to be")
+	},
+	"new resources have examples": func(p *priceTrial) {
+		p.want(p.run("slurm init --core-weight 100 --asset USD --price 0.05", p.resource), `4 cores \(billing=400\) for 1 hour cost 0.20 USD`)
+		typed := url.Values{"resource": {p.name + "q"}, "kind": {"queue"}, "price": {"0.05"}, "asset": {"USD"}}
+		p.want(p.submit("/do/create-resource", typed), "4 cores for 1 hour cost 0.20 USD")
+	},
+}
+
+func TestAPriceIsNeverSilentlyWrong(t *testing.T) {
+	needProgram(t)
+	t.Parallel()
+	clitest.WaitForRoom()
+	centre := startPriceCentre(t)
+	trials := 0
+	for name, story := range priceStories {
+		trials++
+		t.Run(name, func(t *testing.T) {
+			p := &priceTrial{priceCentre: centre, name: "r" + strconv.Itoa(trials)}
+			p.t, p.resource = t, "/resource/"+p.name
+			p.run("resource create", p.resource)
+			story(p)
+		})
+	}
+}
+
+func sumOf(name, unit, otherFields string) string {
+	return fmt.Sprintf("{name: %s, unit: %q, function: sum, prices: {USD: 2}, %s}", name, unit, otherFields)
+}
+
+// try returns a command's output, followed by its exit status if it fails.
+func (p *priceTrial) try(input, words string, args ...string) string {
+	cmd := p.command(words, args...)
+	cmd.Stdin = strings.NewReader(input)
+	output, err := cmd.CombinedOutput()
+	if err != nil {
+		return string(output) + err.Error()
+	}
+	return string(output)
+}
+
+func (p *priceTrial) put(metrics ...string) string {
+	const file = "{resource: %s, name: basic, revenue: [%s], without_price: fail, metrics: [%s]}"
+	return p.try(fmt.Sprintf(file, p.resource, mainRevenue, strings.Join(metrics, ", ")), "price put -")
+}
+
+func (p *priceTrial) change(args ...string) string {
+	return p.try("", "price set "+p.resource, args...)
+}
+
+func (p *priceTrial) report(measure, quantity string) {
+	const record = `{"id":%q,"project":"/project/lab","resource":%q,"plan":"basic","instance":"i","end":%q,"measures":{%q:%s}}`
+	p.pipe(fmt.Sprintf(record, p.name, p.resource, time.Now().Format(time.RFC3339), measure, quantity), "usage submit -")
+}
+
+// diagnose returns doctor's first line about the resource.
+func (p *priceTrial) diagnose() string {
+	return regexp.MustCompile("of " + p.resource + " .*").FindString(p.try("", "cluster doctor"))
+}
+
+func (p *priceTrial) want(output string, patterns ...string) {
+	p.t.Helper()
+	for _, pattern := range patterns {
+		if !regexp.MustCompile(pattern).MatchString(output) {
+			p.t.Errorf("got %.700q, want a match for %q", output, pattern)
+		}
+	}
+}
