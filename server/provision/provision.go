@@ -7,6 +7,7 @@ import (
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/pricing"
 )
 
 const (
@@ -35,16 +36,13 @@ type Resource struct {
 	Pool, Revenue string
 	PoolMetadata  []*pb.Metadatum
 	Metrics       []*pb.UsageMetric
+	// ReplaceUnused replaces a plan at once if nothing has used it.
+	ReplaceUnused bool
 }
 
 // SlurmMetrics returns the metrics that the Slurm connector reports, given the price of a core-hour.
 func SlurmMetrics(price *pb.UsagePrice, coreWeight uint64) []*pb.UsageMetric {
-	return []*pb.UsageMetric{
-		{Name: SlurmMeasure, Unit: "billed core-hour", Function: "sum", Per: 3600 * coreWeight, Prices: []*pb.UsagePrice{price}},
-		{Name: "core", Unit: "core-hour", Function: "sum", Per: 3600},
-		{Name: "memory", Unit: "GiB-hour", Function: "sum", Per: 3600 * 1024},
-		{Name: "gpu", Unit: "GPU-hour", Function: "sum", Per: 3600},
-	}
+	return pricing.SlurmMetrics(price, coreWeight)
 }
 
 // Create creates what is missing of the asset, the resource and the accounts, and then puts the plan. It
@@ -75,6 +73,10 @@ func (r *Resource) Create(ctx context.Context, api API) error {
 		}
 	}
 	plan := &pb.UsagePlan{Resource: r.Path, Name: r.Plan, Revenue: []string{r.Revenue}, WithoutPrice: "fail", Metrics: r.Metrics}
+	if r.ReplaceUnused {
+		_, err = pricing.Put(ctx, api.Usage, plan)
+		return err
+	}
 	_, err = api.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: plan})
 	return err
 }

@@ -17,6 +17,7 @@ import (
 	"acquired/fsm/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/pricing"
 	"acquired/server/provision"
 )
 
@@ -38,12 +39,13 @@ var newResource = action{
 		{as: "weight", label: "Slurm's billing for one core", help: "The CPU weight in TRESBillingWeights. The default is 1.", optional: true},
 	},
 	initial: func(*visit, values) (values, error) { return values{"price": "1", "asset": "SU"}, nil },
-	done:    "Created {resource}.", next: toResource,
+	done:    "Created {resource}.{example}", next: toResource,
 }
 
 // createResource checks all that it can first, so that a refusal appears beside its field.
 func createResource(v *visit, vs values, req proto.Message) (warnings []string, err error) {
 	if vs["kind"] == "free" {
+		vs["example"] = ""
 		_, err := v.claim.PutResource(v.once(), req.(*pb.PutResourceRequest))
 		return nil, err
 	}
@@ -66,6 +68,8 @@ func createResource(v *visit, vs values, req proto.Message) (warnings []string, 
 	if err := v.provisionResource(r); err != nil {
 		return nil, err
 	}
+	plan := pricing.Plan{UsagePlan: &pb.UsagePlan{Metrics: r.Metrics}}
+	vs["example"] = " " + plan.Example(r.Metrics[0], r.Asset) + "."
 	if offeredPool(policy, policy.Pools) != nil {
 		warnings = append(warnings, "applicants cannot choose the new pool "+r.Pool+", because "+policy.Pools+" is a pool itself and not a directory")
 	}
@@ -91,8 +95,7 @@ func typedMetrics(vs values) (metrics []*pb.UsageMetric, _ error) {
 		}
 		metrics = provision.SlurmMetrics(price, weight)
 	case "queue":
-		const coreHour = 3_600_000_000 // in thousandths of a core, multiplied by milliseconds
-		metrics = []*pb.UsageMetric{{Name: "core", Unit: per, Function: "sum", Per: coreHour, Prices: []*pb.UsagePrice{price}}}
+		metrics = []*pb.UsageMetric{pricing.QueueMetric(price)}
 	case "service":
 		per = "unit"
 		metrics = []*pb.UsageMetric{{Name: "amount", Unit: per, Function: "sum", Prices: []*pb.UsagePrice{price}}}

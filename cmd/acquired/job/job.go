@@ -105,8 +105,8 @@ var (
 		Long: `create-queue creates a queue. Users submit jobs to it, and workers take them from it. If the path
 already exists, it becomes a queue and keeps its access rules.
 
-With --resource and --plan, jobs are charged at the prices of that plan. The plan can price start
-(1 per run), core (thousandths of a core × ms), memory (MiB × ms) and gpu (GPUs × ms). Jobs pay for
+With --resource and --plan, jobs are charged at the prices of that plan. It can have a price per run,
+core-hour, GiB-hour of memory and GPU-hour: see "acquired price set". Jobs pay for
 the size that they request.` + countingHelp,
 		Example: "  acquired job create-queue /queue/short --resource /resource/cluster --plan basic --max-time 4h",
 		Flags: withCountingFlags(map[string]string{
@@ -115,7 +115,8 @@ the size that they request.` + countingHelp,
 			"audit":         "its jobs are audit scans, for \"audit ask\"",
 			"brokered":      brokeredHelp,
 		}),
-		Hint: cli.HintVisible,
+		Hint:    cli.HintVisible,
+		Warning: warnOfPrices,
 	}
 	changeQueue = cli.Verb{
 		Method:   pb.Job_ChangeQueue_FullMethodName,
@@ -125,6 +126,7 @@ the size that they request.` + countingHelp,
 		Says:     "Updated queue {path}",
 		Long:     "change-queue changes only the settings that you give. New prices and limits apply to jobs submitted later." + countingHelp,
 		Example:  "  acquired job change-queue /queue/short --paused",
+		Warning:  warnOfPrices,
 		Flags: withCountingFlags(map[string]string{
 			"resource": "the resource whose plan has the prices", "plan": "the price plan of --resource",
 			"free-failures": "do not charge for runs that exit with an error", "paused": "start no jobs; --paused=false resumes the queue",

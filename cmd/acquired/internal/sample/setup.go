@@ -2,7 +2,6 @@ package sample
 
 import (
 	"acquired/cmd/acquired/access/universe"
-	"acquired/cmd/acquired/internal/connector"
 	"acquired/fsm/acl"
 	"acquired/fsm/claim"
 	"acquired/fsm/job"
@@ -10,6 +9,7 @@ import (
 	"acquired/fsm/notify"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/pricing"
 )
 
 // setUp is the centre's first day.
@@ -21,15 +21,11 @@ func (h *history) setUp() {
 		&pb.OpenAccountRequest{Path: pool, Asset: asset, Overdraft: "unlimited"}, &pb.OpenAccountRequest{Path: revenue, Asset: asset})
 	do(h.log, by, claim.PutResource, &pb.PutResourceRequest{Path: hpc}, &pb.PutResourceRequest{Path: cloud, Unit: new("cores")})
 	do(h.log, by, usage.PutPlan,
-		planOf(hpc, slurmPlan,
-			&pb.UsageMetric{Name: connector.Measure, Unit: "billed core-hour", Function: "sum", Per: 3600, Prices: priceOf("1")},
-			&pb.UsageMetric{Name: "core", Unit: "core-hour", Function: "sum", Per: 3600},
-			&pb.UsageMetric{Name: "memory", Unit: "GiB-hour", Function: "sum", Per: 3600 * 1024},
-			&pb.UsageMetric{Name: "gpu", Unit: "GPU-hour", Function: "sum", Per: 3600}),
+		planOf(hpc, slurmPlan, pricing.SlurmMetrics(priceOf("1")[0], 1)...),
 		planOf(cloud, "machines", &pb.UsageMetric{Name: "core", Unit: "core-hour", Function: "sum", Prices: priceOf("0.5")}),
 		planOf(cloud, "jobs",
 			&pb.UsageMetric{Name: "start", Unit: "run", Function: "sum", Prices: priceOf("1")},
-			&pb.UsageMetric{Name: "core", Unit: "core-hour", Function: "sum", Per: 3_600_000_000, Prices: priceOf("1")}))
+			pricing.QueueMetric(priceOf("1")[0])))
 	do(h.log, by, job.CreateQueue, &pb.CreateQueueRequest{Path: queue, Resource: cloud, Plan: "jobs", CountCores: cloud})
 	do(h.log, by, acl.Change, &pb.ChangeRequest{Changes: []*pb.Change{
 		allow(hpc, "Meter", "/role/meter"), allow(cloud, "Meter", "/role/meter"),
