@@ -84,7 +84,12 @@ func openAccount(tx *command.Tx, req *pb.OpenAccountRequest) (*pb.OpenAccountRes
 	if err := setMetadata(tx, a.id, req.Metadata); err != nil {
 		return nil, err
 	}
-	if err := tree.OpenAccount(tx, p); err != nil {
+	if req.Personal {
+		err = openPersonalNode(tx, &a)
+	} else {
+		err = tree.OpenAccount(tx, p)
+	}
+	if err != nil {
 		return nil, err
 	}
 	accounts.Put(tx.Tx, a)

@@ -25,6 +25,7 @@ import (
 //	            for each entry: entry
 //	            A receipt for several holds or bills has: asset, captured, description,
 //	            for each account that paid: from, for each that was paid: paid
+//	            A receipt for an invoice's payment has no by, and: invoice, debit, asset, amount
 //	refund      of, debit, credit, asset, amount, [description]
 //	exchange    debit, broker_credit, given_asset, given, broker_debit, credit, got_asset,
 //	            got, rate, remainder, [description]
@@ -175,12 +176,18 @@ type terms struct {
 	lines []byte
 }
 
-// begin writes what all documents begin with.
-func (o *operation) begin(kind documentKind) *terms {
-	t := &terms{document: document{name: o.now.name, kind: kind, time: o.tx.Time}}
+// newTerms writes what all documents begin with.
+func newTerms(kind documentKind, name string, time int64) *terms {
+	t := &terms{document: document{name: name, kind: kind, time: time}}
 	t.lines = append(t.lines, "acquired "+kind.String()+" v1\n"...)
-	t.line("id", o.now.name)
-	t.line("time", calendar.Format(o.tx.Time))
+	t.line("id", name)
+	t.line("time", calendar.Format(time))
+	return t
+}
+
+// begin starts the document of the current step.
+func (o *operation) begin(kind documentKind) *terms {
+	t := newTerms(kind, o.now.name, o.tx.Time)
 	t.party("by", partyOf(o.tx, o.tx.Caller.Principal))
 	if o.now.effective != o.tx.Time {
 		t.line("effective", calendar.Format(o.now.effective))
@@ -220,10 +227,15 @@ func (t *terms) description(s string) {
 	}
 }
 
+// finish sets the id, the text and the hash.
+func (t *terms) finish(id command.ID) {
+	sum := sha256.Sum256(t.lines)
+	t.id, t.text, t.hash = id, string(t.lines), hex.EncodeToString(sum[:])
+}
+
 // file keeps the document and gives its hash.
 func (o *operation) file(t *terms) string {
-	sum := sha256.Sum256(t.lines)
-	t.id, t.text, t.hash = o.tx.NewID(), string(t.lines), hex.EncodeToString(sum[:])
+	t.finish(o.tx.NewID())
 	documents.Insert(o.tx.Tx, t.document)
 	return t.hash
 }

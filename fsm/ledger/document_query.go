@@ -25,8 +25,11 @@ func maySeeDocument(_ kv.Reader, req *pb.DocumentRequest) ([]command.Need, error
 
 func showDocument(v *command.Reading, req *pb.DocumentRequest) (*pb.DocumentResponse, error) {
 	d, ok := findDocument(v, req.Id)
+	if !ok {
+		return showPaymentReceipt(v, req.Id)
+	}
 	told := namesFor(v)
-	if !ok || !relatedTo(v, &v.Caller, v.Time).toDocument(&d) || !told.isTold(&d) {
+	if !relatedTo(v, &v.Caller, v.Time).toDocument(&d) || !told.isTold(&d) {
 		return nil, noDocument(req.Id)
 	}
 	return describeDocument(v, told, &d), nil
@@ -60,12 +63,21 @@ func maySeeDocuments(_ kv.Reader, req *pb.DocumentsRequest) ([]command.Need, err
 	if _, err := command.Lines(req.Limit); err != nil {
 		return nil, err
 	}
-	return mayList(req.Account, req.Under)
+	if req.Invoices == nil {
+		return mayList(req.Account, req.Under)
+	}
+	if req.Account != "" || req.Under != "" {
+		return nil, fault.Invalid.New("invoices cannot be combined with account or under")
+	}
+	return needs(command.Anyone, path.Root), nil
 }
 
 // listDocuments gives the documents that name an account, in the order in which
 // they were made.
 func listDocuments(v *command.Reading, req *pb.DocumentsRequest) (*pb.DocumentsResponse, error) {
+	if req.Invoices != nil {
+		return listInvoices(v, req)
+	}
 	if req.Under != "" {
 		return listDocumentsUnder(v, req)
 	}

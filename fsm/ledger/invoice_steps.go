@@ -45,12 +45,26 @@ func (o *operation) payInvoice(s *pb.PayInvoice) (result, error) {
 	m := invoiceMove{
 		document: &d, debit: debit, credit: o.pageOf(i.receivable), asked: s.Amount, most: i.open(), effective: s.EffectiveUnixNanos, hash: s.Hash,
 	}
+	if o.isRedactedHash(&d, s.Hash) {
+		m.hash = d.hash
+	}
 	amount, err := o.moveOf(&i, &m, s.Description)
 	if err != nil {
 		return result{}, err
 	}
 	i.paid, _ = i.paid.Add(amount)
 	return o.keepInvoice(&i, amount)
+}
+
+// redactedHashFormat is the format from which a payer who sees an invoice redacted can pay it without the file.
+const redactedHashFormat = 6
+
+// isRedactedHash reports whether a hash is that of the redacted text that the caller is shown.
+func (o *operation) isRedactedHash(d *document, hash string) bool {
+	if o.tx.Format < redactedHashFormat || hash == d.hash {
+		return false
+	}
+	return hash == namesTo(o.tx, &o.tx.Caller, o.tx.Time).hash(d.name, d.hash)
 }
 
 func checkCreditInvoice(s *pb.CreditInvoice) error {

@@ -154,6 +154,7 @@ func questions() (all []trial) {
 		all = append(all, asking(ledger.Audit, &pb.AuditRequest{Principal: who}), asking(ledger.Audit, &pb.AuditRequest{Principal: who, All: true}), asking(ledger.Audit, &pb.AuditRequest{Principal: who, Account: "/account/centre"}))
 	}
 	return append(all,
+		asking(ledger.Documents, &pb.DocumentsRequest{Invoices: &pb.InvoiceFilter{}}),
 		asking(ledger.Asset, &pb.AssetRequest{Code: "USD"}),
 		asking(ledger.TrialBalance, &pb.TrialBalanceRequest{}), asking(ledger.Periods, &pb.PeriodsRequest{}),
 		asking(ledger.DocumentKeys, &pb.DocumentKeysRequest{}), asking(ledger.MayVerify, &pb.VerifyRequest{}))

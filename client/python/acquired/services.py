@@ -4153,6 +4153,7 @@ class LedgerService(Service):
         owner: str = "",
         metadata: t.Sequence[m.Metadatum] = (),
         daily_limit: str = "",
+        personal: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.OpenAccountResponse:
@@ -4171,12 +4172,16 @@ class LedgerService(Service):
         hold_overdraft: Whether holds may use the overdraft. Each hold keeps the setting that applied when it
         was placed.
 
-        owner: A principal, for information only. It grants no permissions.
+        owner: A principal. It gets no permissions unless personal is set.
 
         metadata: At most 16, keys of 1 to 64 bytes of a-z 0-9 . _ - and values of at most 512.
 
         daily_limit: The spending limit for each UTC day of log time. Transfers and exchanges count, and so
         do holds when placed or extended, even if later released. Refunds do not. Empty means no limit.
+
+        personal: Gives Read and Spend on this account to the owner alone, through a new role below
+        /role/account-owner. Also requires Write, UseRole and ApplyRole there, and Admin on the owner and the
+        account. It is refused if a clause above the account keeps the owner out.
         """
         return self._call(m.OpenAccountResponse, "ledger/open-account", {
             "path": path,
@@ -4188,6 +4193,7 @@ class LedgerService(Service):
             "owner": owner,
             "metadata": metadata,
             "daily_limit": daily_limit,
+            "personal": personal,
         }, timeout, idempotency_key)
 
     def change_account(
@@ -4599,7 +4605,8 @@ class LedgerService(Service):
     ) -> m.DocumentResponse:
         """Document returns a signed cheque, invoice, receipt, refund or exchange. Allowed for the principals
         that it names (not for later ones with the same name), and with Read or Spend on an account that it
-        names. For other callers it is not found.
+        names. For other callers it is not found. The id of an invoice's payment returns its receipt, with
+        Read or Spend on the paying or the receivable account.
         """
         return self._call(m.DocumentResponse, "ledger/document", {
             "id": id,
@@ -4612,21 +4619,26 @@ class LedgerService(Service):
         cursor: str = "",
         limit: int = 0,
         under: str = "",
+        invoices: t.Optional[m.InvoiceFilter] = None,
         timeout: t.Optional[float] = None,
     ) -> m.DocumentsResponse:
         """Documents lists the documents that name an account. Requires Read on the account, or on the path in
-        "under".
+        "under". Listing the caller's invoices requires no permission.
 
         limit: At most 1000; 0 means 100.
 
         under: Instead of account: the documents of all existing accounts at or below this path that the
         caller may Read, each once.
+
+        invoices: Instead of account: the invoices that Document returns to the caller, ordered by id. A page
+        may be short or empty, and still have a cursor.
         """
         return self._call(m.DocumentsResponse, "ledger/documents", {
             "account": account,
             "cursor": cursor,
             "limit": limit,
             "under": under,
+            "invoices": invoices,
         }, timeout)
 
     def iter_documents(
@@ -4635,6 +4647,7 @@ class LedgerService(Service):
         account: str = "",
         limit: int = 0,
         under: str = "",
+        invoices: t.Optional[m.InvoiceFilter] = None,
         timeout: t.Optional[float] = None,
     ) -> t.Iterator[m.DocumentResponse]:
         """Yields the documents of all pages of documents().
@@ -4643,11 +4656,15 @@ class LedgerService(Service):
 
         under: Instead of account: the documents of all existing accounts at or below this path that the
         caller may Read, each once.
+
+        invoices: Instead of account: the invoices that Document returns to the caller, ordered by id. A page
+        may be short or empty, and still have a cursor.
         """
         return self._pages(m.DocumentResponse, "documents", "ledger/documents", {
             "account": account,
             "limit": limit,
             "under": under,
+            "invoices": invoices,
         }, timeout)
 
     def document_keys(

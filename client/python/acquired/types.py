@@ -4239,12 +4239,17 @@ class OpenAccountRequest:
     hold_overdraft: bool = False
     """Whether holds may use the overdraft. Each hold keeps the setting that applied when it was placed."""
     owner: str = ""
-    """A principal, for information only. It grants no permissions."""
+    """A principal. It gets no permissions unless personal is set."""
     metadata: t.List[Metadatum] = dc.field(default_factory=builtins.list)
     """At most 16, keys of 1 to 64 bytes of a-z 0-9 . _ - and values of at most 512."""
     daily_limit: str = ""
     """The spending limit for each UTC day of log time. Transfers and exchanges count, and so do holds when
     placed or extended, even if later released. Refunds do not. Empty means no limit.
+    """
+    personal: bool = False
+    """Gives Read and Spend on this account to the owner alone, through a new role below
+    /role/account-owner. Also requires Write, UseRole and ApplyRole there, and Admin on the owner and the
+    account. It is refused if a clause above the account keeps the owner out.
     """
 
 
@@ -4667,6 +4672,18 @@ class DocumentsRequest:
     """Instead of account: the documents of all existing accounts at or below this path that the caller may
     Read, each once.
     """
+    invoices: t.Optional[InvoiceFilter] = None
+    """Instead of account: the invoices that Document returns to the caller, ordered by id. A page may be
+    short or empty, and still have a cursor.
+    """
+
+
+@dc.dataclass
+class InvoiceFilter:
+    mine: bool = False
+    """Only invoices whose payer is the caller, or an account from which the caller may Spend."""
+    unpaid: bool = False
+    """Only open and overdue invoices."""
 
 
 @dc.dataclass
@@ -5424,7 +5441,7 @@ class InvoiceLine:
 @dc.dataclass
 class PayInvoice:
     """PayInvoice pays at most the open amount of an invoice. Requires Spend on the paying account, and the
-    invoice's hash.
+    invoice's hash, which Document returns. Document also returns a receipt for the step's id.
     """
     id: str = ""
     invoice: str = ""

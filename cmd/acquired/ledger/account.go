@@ -70,6 +70,7 @@ func accountSetCommand(g *cli.Globals) *cobra.Command {
 	metadataFlag(cmd, &change.Metadata, "; KEY= removes it")
 	needOne(cmd, "nothing to set", "owner", "metadata")
 	takeNone(cmd, "owner")
+	acceptPersonName(g, cmd, "owner")
 	return cmd
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -169,17 +170,25 @@ func askDocument(ctx context.Context, c *client.Client, kind, id string) (*pb.Do
 	if err != nil {
 		return nil, cli.HintRead(err)
 	}
+	if kind == "receipt" && answer.Type == "invoice" {
+		err := fault.Invalid.New("%s is of the type invoice, not receipt", id)
+		return nil, cli.WithHint(err, "a receipt has the id of the payment: acquired ledger statement ACCOUNT lists those")
+	}
 	return answer, checkType(kind, id, answer.Type)
 }
 
 // showDocumentCommand is the verb show of the noun for a type of documents.
 func showDocumentCommand(g *cli.Globals, kind string) *cobra.Command {
-	return ShowDocument(g, kind, &cobra.Command{
+	cmd := ShowDocument(g, kind, &cobra.Command{
 		Use:   "show ID",
 		Short: "Print a signed " + kind + " and its current state",
 		Example: fmt.Sprintf(`  acquired ledger %[1]s show ID
   acquired ledger %[1]s show ID --save FILE`, kind),
 	}, func(_ context.Context, _ *client.Client, id string) (string, error) { return id, nil })
+	if kind == "invoice" || kind == "receipt" {
+		cmd.Annotations = help.Everyday()
+	}
+	return cmd
 }
 
 // ShowDocument makes a command with an argument print a document of a type, and save it if asked
@@ -260,23 +269,29 @@ func documentsCommand(g *cli.Globals) *cobra.Command {
 		Args:    cli.Arguments(1, 1, "ACCOUNT"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				documents, cursor, err := cli.Gather(&list, func(cursor string, limit uint32) ([]document, string, error) {
-					answer, err := c.Ledger.Documents(ctx, &pb.DocumentsRequest{Account: args[0], Cursor: cursor, Limit: limit})
-					if err != nil {
-						return nil, "", cli.HintRead(hintAccount(err))
-					}
-					page := make([]document, len(answer.Documents))
-					for i, d := range answer.Documents {
-						if page[i], err = describeDocument(d); err != nil {
-							return nil, "", err
-						}
-					}
-					return page, answer.Cursor, nil
-				})
+				documents, cursor, err := gatherDocuments(ctx, c, &list, &pb.DocumentsRequest{Account: args[0]})
 				return documentList{documents, cursor}, err
 			})
 		},
 	}
 	list.Register(cmd.Flags())
 	return cmd
+}
+
+// gatherDocuments reads the pages of a list, and returns the cursor after them.
+func gatherDocuments(ctx context.Context, c *client.Client, list *cli.ListFlags, req *pb.DocumentsRequest) ([]document, string, error) {
+	return cli.Gather(list, func(cursor string, limit uint32) ([]document, string, error) {
+		req.Cursor, req.Limit = cursor, limit
+		answer, err := c.Ledger.Documents(ctx, req)
+		if err != nil {
+			return nil, "", cli.HintRead(hintAccount(err))
+		}
+		page := make([]document, len(answer.Documents))
+		for i, d := range answer.Documents {
+			if page[i], err = describeDocument(d); err != nil {
+				return nil, "", err
+			}
+		}
+		return page, answer.Cursor, nil
+	})
 }

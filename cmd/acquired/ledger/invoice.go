@@ -12,7 +12,8 @@ import (
 )
 
 func invoiceCommand(g *cli.Globals) *cobra.Command {
-	return cli.Noun("invoice", "Issue, pay and correct invoices",
+	return cli.Noun("invoice", "Issue, list, pay and correct invoices",
+		invoiceListCommand(g),
 		invoiceIssueCommand(g),
 		invoicePayCommand(g),
 		creditInvoice.Command(g),
@@ -24,15 +25,16 @@ func invoiceCommand(g *cli.Globals) *cobra.Command {
 func invoiceIssueCommand(g *cli.Globals) *cobra.Command {
 	invoice := &pb.IssueInvoice{}
 	cmd := stepVerb{"issue_invoice", "invoice", true, cli.Verb{
-		Use:   "issue RECEIVABLE REVENUE --line DESCRIPTION=AMOUNT...",
-		Short: "Issue an invoice",
+		Use:      "issue RECEIVABLE REVENUE --line DESCRIPTION=AMOUNT...",
+		Short:    "Issue an invoice",
+		Everyday: true,
 		Long: `issue creates an invoice for the sum of its lines. It credits REVENUE and debits RECEIVABLE, which tracks
 the amount owed and needs an overdraft (open-account --overdraft). It requires Spend on RECEIVABLE.
-Anyone with the signed invoice can pay it.`,
+The payer finds it with "invoice list", and anyone with the signed invoice can pay it.`,
 		Example: `  acquired ledger invoice issue /account/centre/receivable /account/centre/revenue \
     --payer /user/physics --line "GPU hours, October=120.00" --line "storage=30.00" --due +30d --save invoice.note`,
 		Flags: map[string]string{
-			"payer":       "the principal or account that should pay, for information (default: none)",
+			"payer":       "the principal or account that it is addressed to (default: none)",
 			"due":         "when it is overdue: " + cli.WrittenInstantForm + datehelp.End + " (default: never)",
 			"effective":   effectiveHelp,
 			"description": descriptionHelp,
@@ -43,6 +45,7 @@ Anyone with the signed invoice can pay it.`,
 		invoice.Lines, err = parseInvoiceLines(*lines)
 		return err
 	})
+	acceptPersonName(g, cmd, "payer")
 	return cmd
 }
 
@@ -57,29 +60,4 @@ func parseInvoiceLines(lines []string) ([]*pb.InvoiceLine, error) {
 		parsed[i] = &pb.InvoiceLine{Description: line[:at], Amount: line[at+1:]}
 	}
 	return parsed, nil
-}
-
-func invoicePayCommand(g *cli.Globals) *cobra.Command {
-	var flags stepFlags
-	var from noteFlags
-	pay := &pb.PayInvoice{}
-	cmd := cli.Verb{
-		Use:   "pay FILE FROM [AMOUNT]",
-		Args:  "invoice debit amount",
-		Short: "Pay an invoice, or a part of it",
-		Long: `pay pays the invoice in FILE, as saved by its issuer; "-" is standard input. --key verifies the
-signature first. With --hash, FILE is the invoice's id instead. It requires Spend on FROM.`,
-		Example: "  acquired ledger invoice pay invoice.note /account/physics 50.00 --key keys",
-		Flags:   map[string]string{"effective": effectiveHelp, "description": descriptionHelp},
-	}.Fill(pay.ProtoReflect(), func(cmd *cobra.Command) error {
-		invoice, err := from.document(cmd, "invoice", pay.Invoice)
-		if err != nil {
-			return err
-		}
-		pay.Id, pay.Invoice, pay.Hash = flags.resolve(), invoice.ID, invoice.Hash
-		return flags.one(g, cmd, &pb.Step{Step: &pb.Step_PayInvoice{PayInvoice: pay}})
-	})
-	flags.register(cmd.Flags(), "payment")
-	from.register(cmd.Flags())
-	return cmd
 }

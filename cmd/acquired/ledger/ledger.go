@@ -36,7 +36,7 @@ func Command(g *cli.Globals, more ...*cobra.Command) *cobra.Command {
 		exchangeCommand(g),
 		chequeCommand(g),
 		invoiceCommand(g),
-		cli.Noun("receipt", "Issue, show and verify receipts for holds",
+		cli.Noun("receipt", "Issue, show and verify receipts for holds and invoice payments",
 			issueReceipt.Command(g), showDocumentCommand(g, "receipt"), verifyDocumentCommand(g, "receipt")),
 		documentCommand(g),
 		documentsCommand(g),
@@ -61,12 +61,19 @@ func openAccountCommand(g *cli.Globals) *cobra.Command {
 		Short:    "Open an account",
 		Everyday: true,
 		Says:     "Opened account {path} in {asset}",
+		SaysWith: map[string]string{"personal": "Opened account {path} in {asset} for {owner}"},
+		Warning:  warnOfOwner,
 		Long: `open-account opens an empty account. Amounts are in the unit of the asset.
 
   normal     stays until it is closed
   ephemeral  disappears when a command leaves it empty
-  transient  must be empty after every command`,
+  transient  must be empty after every command
+
+--for opens a personal account. In the same transaction, it gives the person a new role below
+/role/account-owner, and that role Read and Spend on this account. You need the permissions for
+those changes too.`,
 		Example: `  acquired ledger open-account /account/physics/alice --asset USD --overdraft 100.00
+  acquired ledger open-account /account/alice --asset USD --for alice
   acquired ledger open /account/physics/job-7 --asset USD --kind ephemeral --owner /user/alice`,
 		Flags: map[string]string{
 			"asset":          "the asset of the account",
@@ -82,6 +89,8 @@ func openAccountCommand(g *cli.Globals) *cobra.Command {
 	cmd.Flags().StringVar(&account.Kind, "kind", "normal", "normal, ephemeral or transient")
 	metadataFlag(cmd, &account.Metadata, "")
 	takeNone(cmd, "ceiling", "daily-limit", "owner")
+	acceptPersonName(g, cmd, "owner")
+	personalFlag(g, cmd, account)
 	return cmd
 }
 

@@ -117,6 +117,7 @@ var setAccount = cli.Verb{
 	Use:     "set PATH",
 	Short:   "Set the owner or the metadata of an account",
 	Says:    "Updated account {path} (version {version})",
+	Warning: warnOfOwner,
 	Example: "  acquired ledger account set /account/physics/alice --owner /user/alice --metadata cost-centre=4711",
 	Flags: map[string]string{
 		"owner":      `a principal, for information only, or "none" (default: unchanged)`,

@@ -136,13 +136,17 @@ type OpenAccountRequest struct {
 	// Whether holds may use the overdraft. Each hold keeps the setting that applied when it was
 	// placed.
 	HoldOverdraft bool `protobuf:"varint,6,opt,name=hold_overdraft,json=holdOverdraft,proto3" json:"hold_overdraft,omitempty"`
-	// A principal, for information only. It grants no permissions.
+	// A principal. It gets no permissions unless personal is set.
 	Owner string `protobuf:"bytes,7,opt,name=owner,proto3" json:"owner,omitempty"`
 	// At most 16, keys of 1 to 64 bytes of a-z 0-9 . _ - and values of at most 512.
 	Metadata []*Metadatum `protobuf:"bytes,8,rep,name=metadata,proto3" json:"metadata,omitempty"`
 	// The spending limit for each UTC day of log time. Transfers and exchanges count, and so do holds
 	// when placed or extended, even if later released. Refunds do not. Empty means no limit.
-	DailyLimit    string `protobuf:"bytes,9,opt,name=daily_limit,json=dailyLimit,proto3" json:"daily_limit,omitempty"`
+	DailyLimit string `protobuf:"bytes,9,opt,name=daily_limit,json=dailyLimit,proto3" json:"daily_limit,omitempty"`
+	// Gives Read and Spend on this account to the owner alone, through a new role below
+	// /role/account-owner. Also requires Write, UseRole and ApplyRole there, and Admin on the owner
+	// and the account. It is refused if a clause above the account keeps the owner out.
+	Personal      bool `protobuf:"varint,10,opt,name=personal,proto3" json:"personal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -238,6 +242,13 @@ func (x *OpenAccountRequest) GetDailyLimit() string {
 		return x.DailyLimit
 	}
 	return ""
+}
+
+func (x *OpenAccountRequest) GetPersonal() bool {
+	if x != nil {
+		return x.Personal
+	}
+	return false
 }
 
 type Metadatum struct {
@@ -2376,7 +2387,7 @@ const file_acquired_v1_ledger_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x14\n" +
 	"\x05scale\x18\x02 \x01(\rR\x05scale\"+\n" +
 	"\x13CreateAssetResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"\x9c\x02\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"\xb8\x02\n" +
 	"\x12OpenAccountRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05asset\x18\x02 \x01(\tR\x05asset\x12\x1c\n" +
@@ -2387,7 +2398,9 @@ const file_acquired_v1_ledger_proto_rawDesc = "" +
 	"\x05owner\x18\a \x01(\tR\x05owner\x122\n" +
 	"\bmetadata\x18\b \x03(\v2\x16.acquired.v1.MetadatumR\bmetadata\x12\x1f\n" +
 	"\vdaily_limit\x18\t \x01(\tR\n" +
-	"dailyLimit\"3\n" +
+	"dailyLimit\x12\x1a\n" +
+	"\bpersonal\x18\n" +
+	" \x01(\bR\bpersonal\"3\n" +
 	"\tMetadatum\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\"+\n" +

@@ -616,7 +616,10 @@ type DocumentsRequest struct {
 	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Instead of account: the documents of all existing accounts at or below this path that the
 	// caller may Read, each once.
-	Under         string `protobuf:"bytes,4,opt,name=under,proto3" json:"under,omitempty"`
+	Under string `protobuf:"bytes,4,opt,name=under,proto3" json:"under,omitempty"`
+	// Instead of account: the invoices that Document returns to the caller, ordered by id. A page may
+	// be short or empty, and still have a cursor.
+	Invoices      *InvoiceFilter `protobuf:"bytes,5,opt,name=invoices,proto3" json:"invoices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -679,6 +682,67 @@ func (x *DocumentsRequest) GetUnder() string {
 	return ""
 }
 
+func (x *DocumentsRequest) GetInvoices() *InvoiceFilter {
+	if x != nil {
+		return x.Invoices
+	}
+	return nil
+}
+
+type InvoiceFilter struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Only invoices whose payer is the caller, or an account from which the caller may Spend.
+	Mine bool `protobuf:"varint,1,opt,name=mine,proto3" json:"mine,omitempty"`
+	// Only open and overdue invoices.
+	Unpaid        bool `protobuf:"varint,2,opt,name=unpaid,proto3" json:"unpaid,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InvoiceFilter) Reset() {
+	*x = InvoiceFilter{}
+	mi := &file_acquired_v1_ledger_document_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InvoiceFilter) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InvoiceFilter) ProtoMessage() {}
+
+func (x *InvoiceFilter) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_ledger_document_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InvoiceFilter.ProtoReflect.Descriptor instead.
+func (*InvoiceFilter) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_ledger_document_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *InvoiceFilter) GetMine() bool {
+	if x != nil {
+		return x.Mine
+	}
+	return false
+}
+
+func (x *InvoiceFilter) GetUnpaid() bool {
+	if x != nil {
+		return x.Unpaid
+	}
+	return false
+}
+
 type DocumentsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Without notes. Call Document to get one.
@@ -690,7 +754,7 @@ type DocumentsResponse struct {
 
 func (x *DocumentsResponse) Reset() {
 	*x = DocumentsResponse{}
-	mi := &file_acquired_v1_ledger_document_proto_msgTypes[7]
+	mi := &file_acquired_v1_ledger_document_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -702,7 +766,7 @@ func (x *DocumentsResponse) String() string {
 func (*DocumentsResponse) ProtoMessage() {}
 
 func (x *DocumentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_document_proto_msgTypes[7]
+	mi := &file_acquired_v1_ledger_document_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -715,7 +779,7 @@ func (x *DocumentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DocumentsResponse.ProtoReflect.Descriptor instead.
 func (*DocumentsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_document_proto_rawDescGZIP(), []int{7}
+	return file_acquired_v1_ledger_document_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *DocumentsResponse) GetDocuments() []*DocumentResponse {
@@ -740,7 +804,7 @@ type DocumentKeysRequest struct {
 
 func (x *DocumentKeysRequest) Reset() {
 	*x = DocumentKeysRequest{}
-	mi := &file_acquired_v1_ledger_document_proto_msgTypes[8]
+	mi := &file_acquired_v1_ledger_document_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -752,7 +816,7 @@ func (x *DocumentKeysRequest) String() string {
 func (*DocumentKeysRequest) ProtoMessage() {}
 
 func (x *DocumentKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_document_proto_msgTypes[8]
+	mi := &file_acquired_v1_ledger_document_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -765,7 +829,7 @@ func (x *DocumentKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DocumentKeysRequest.ProtoReflect.Descriptor instead.
 func (*DocumentKeysRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_document_proto_rawDescGZIP(), []int{8}
+	return file_acquired_v1_ledger_document_proto_rawDescGZIP(), []int{9}
 }
 
 type DocumentKeysResponse struct {
@@ -777,7 +841,7 @@ type DocumentKeysResponse struct {
 
 func (x *DocumentKeysResponse) Reset() {
 	*x = DocumentKeysResponse{}
-	mi := &file_acquired_v1_ledger_document_proto_msgTypes[9]
+	mi := &file_acquired_v1_ledger_document_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -789,7 +853,7 @@ func (x *DocumentKeysResponse) String() string {
 func (*DocumentKeysResponse) ProtoMessage() {}
 
 func (x *DocumentKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_document_proto_msgTypes[9]
+	mi := &file_acquired_v1_ledger_document_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -802,7 +866,7 @@ func (x *DocumentKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DocumentKeysResponse.ProtoReflect.Descriptor instead.
 func (*DocumentKeysResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_document_proto_rawDescGZIP(), []int{9}
+	return file_acquired_v1_ledger_document_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DocumentKeysResponse) GetKeys() []*DocumentKey {
@@ -828,7 +892,7 @@ type DocumentKey struct {
 
 func (x *DocumentKey) Reset() {
 	*x = DocumentKey{}
-	mi := &file_acquired_v1_ledger_document_proto_msgTypes[10]
+	mi := &file_acquired_v1_ledger_document_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -840,7 +904,7 @@ func (x *DocumentKey) String() string {
 func (*DocumentKey) ProtoMessage() {}
 
 func (x *DocumentKey) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_document_proto_msgTypes[10]
+	mi := &file_acquired_v1_ledger_document_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -853,7 +917,7 @@ func (x *DocumentKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DocumentKey.ProtoReflect.Descriptor instead.
 func (*DocumentKey) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_document_proto_rawDescGZIP(), []int{10}
+	return file_acquired_v1_ledger_document_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *DocumentKey) GetVerifier() string {
@@ -892,7 +956,7 @@ type RotateDocumentKeyRequest struct {
 
 func (x *RotateDocumentKeyRequest) Reset() {
 	*x = RotateDocumentKeyRequest{}
-	mi := &file_acquired_v1_ledger_document_proto_msgTypes[11]
+	mi := &file_acquired_v1_ledger_document_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -904,7 +968,7 @@ func (x *RotateDocumentKeyRequest) String() string {
 func (*RotateDocumentKeyRequest) ProtoMessage() {}
 
 func (x *RotateDocumentKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_document_proto_msgTypes[11]
+	mi := &file_acquired_v1_ledger_document_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -917,7 +981,7 @@ func (x *RotateDocumentKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateDocumentKeyRequest.ProtoReflect.Descriptor instead.
 func (*RotateDocumentKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_document_proto_rawDescGZIP(), []int{11}
+	return file_acquired_v1_ledger_document_proto_rawDescGZIP(), []int{12}
 }
 
 type RotateDocumentKeyResponse struct {
@@ -932,7 +996,7 @@ type RotateDocumentKeyResponse struct {
 
 func (x *RotateDocumentKeyResponse) Reset() {
 	*x = RotateDocumentKeyResponse{}
-	mi := &file_acquired_v1_ledger_document_proto_msgTypes[12]
+	mi := &file_acquired_v1_ledger_document_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -944,7 +1008,7 @@ func (x *RotateDocumentKeyResponse) String() string {
 func (*RotateDocumentKeyResponse) ProtoMessage() {}
 
 func (x *RotateDocumentKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_ledger_document_proto_msgTypes[12]
+	mi := &file_acquired_v1_ledger_document_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -957,7 +1021,7 @@ func (x *RotateDocumentKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateDocumentKeyResponse.ProtoReflect.Descriptor instead.
 func (*RotateDocumentKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_ledger_document_proto_rawDescGZIP(), []int{12}
+	return file_acquired_v1_ledger_document_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RotateDocumentKeyResponse) GetVerifier() string {
@@ -1030,12 +1094,16 @@ const file_acquired_v1_ledger_document_proto_rawDesc = "" +
 	"unix_nanos\x18\x0e \x01(\x03R\tunixNanos\x12\x1a\n" +
 	"\bredacted\x18\x0f \x01(\bR\bredacted\x12\x1a\n" +
 	"\brefunded\x18\x10 \x01(\tR\brefunded\x12\x1a\n" +
-	"\boverpaid\x18\x11 \x01(\tR\boverpaid\"p\n" +
+	"\boverpaid\x18\x11 \x01(\tR\boverpaid\"\xa8\x01\n" +
 	"\x10DocumentsRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x14\n" +
-	"\x05under\x18\x04 \x01(\tR\x05under\"h\n" +
+	"\x05under\x18\x04 \x01(\tR\x05under\x126\n" +
+	"\binvoices\x18\x05 \x01(\v2\x1a.acquired.v1.InvoiceFilterR\binvoices\";\n" +
+	"\rInvoiceFilter\x12\x12\n" +
+	"\x04mine\x18\x01 \x01(\bR\x04mine\x12\x16\n" +
+	"\x06unpaid\x18\x02 \x01(\bR\x06unpaid\"h\n" +
 	"\x11DocumentsResponse\x12;\n" +
 	"\tdocuments\x18\x01 \x03(\v2\x1d.acquired.v1.DocumentResponseR\tdocuments\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x15\n" +
@@ -1064,7 +1132,7 @@ func file_acquired_v1_ledger_document_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_ledger_document_proto_rawDescData
 }
 
-var file_acquired_v1_ledger_document_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_acquired_v1_ledger_document_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_acquired_v1_ledger_document_proto_goTypes = []any{
 	(*HoldRequest)(nil),               // 0: acquired.v1.HoldRequest
 	(*HoldResponse)(nil),              // 1: acquired.v1.HoldResponse
@@ -1073,22 +1141,24 @@ var file_acquired_v1_ledger_document_proto_goTypes = []any{
 	(*DocumentRequest)(nil),           // 4: acquired.v1.DocumentRequest
 	(*DocumentResponse)(nil),          // 5: acquired.v1.DocumentResponse
 	(*DocumentsRequest)(nil),          // 6: acquired.v1.DocumentsRequest
-	(*DocumentsResponse)(nil),         // 7: acquired.v1.DocumentsResponse
-	(*DocumentKeysRequest)(nil),       // 8: acquired.v1.DocumentKeysRequest
-	(*DocumentKeysResponse)(nil),      // 9: acquired.v1.DocumentKeysResponse
-	(*DocumentKey)(nil),               // 10: acquired.v1.DocumentKey
-	(*RotateDocumentKeyRequest)(nil),  // 11: acquired.v1.RotateDocumentKeyRequest
-	(*RotateDocumentKeyResponse)(nil), // 12: acquired.v1.RotateDocumentKeyResponse
+	(*InvoiceFilter)(nil),             // 7: acquired.v1.InvoiceFilter
+	(*DocumentsResponse)(nil),         // 8: acquired.v1.DocumentsResponse
+	(*DocumentKeysRequest)(nil),       // 9: acquired.v1.DocumentKeysRequest
+	(*DocumentKeysResponse)(nil),      // 10: acquired.v1.DocumentKeysResponse
+	(*DocumentKey)(nil),               // 11: acquired.v1.DocumentKey
+	(*RotateDocumentKeyRequest)(nil),  // 12: acquired.v1.RotateDocumentKeyRequest
+	(*RotateDocumentKeyResponse)(nil), // 13: acquired.v1.RotateDocumentKeyResponse
 }
 var file_acquired_v1_ledger_document_proto_depIdxs = []int32{
 	1,  // 0: acquired.v1.HoldsResponse.holds:type_name -> acquired.v1.HoldResponse
-	5,  // 1: acquired.v1.DocumentsResponse.documents:type_name -> acquired.v1.DocumentResponse
-	10, // 2: acquired.v1.DocumentKeysResponse.keys:type_name -> acquired.v1.DocumentKey
-	3,  // [3:3] is the sub-list for method output_type
-	3,  // [3:3] is the sub-list for method input_type
-	3,  // [3:3] is the sub-list for extension type_name
-	3,  // [3:3] is the sub-list for extension extendee
-	0,  // [0:3] is the sub-list for field type_name
+	7,  // 1: acquired.v1.DocumentsRequest.invoices:type_name -> acquired.v1.InvoiceFilter
+	5,  // 2: acquired.v1.DocumentsResponse.documents:type_name -> acquired.v1.DocumentResponse
+	11, // 3: acquired.v1.DocumentKeysResponse.keys:type_name -> acquired.v1.DocumentKey
+	4,  // [4:4] is the sub-list for method output_type
+	4,  // [4:4] is the sub-list for method input_type
+	4,  // [4:4] is the sub-list for extension type_name
+	4,  // [4:4] is the sub-list for extension extendee
+	0,  // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_ledger_document_proto_init() }
@@ -1102,7 +1172,7 @@ func file_acquired_v1_ledger_document_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_ledger_document_proto_rawDesc), len(file_acquired_v1_ledger_document_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -108,10 +108,11 @@ type LedgerClient interface {
 	Holds(ctx context.Context, in *HoldsRequest, opts ...grpc.CallOption) (*HoldsResponse, error)
 	// Document returns a signed cheque, invoice, receipt, refund or exchange. Allowed for the
 	// principals that it names (not for later ones with the same name), and with Read or Spend on an
-	// account that it names. For other callers it is not found.
+	// account that it names. For other callers it is not found. The id of an invoice's payment returns
+	// its receipt, with Read or Spend on the paying or the receivable account.
 	Document(ctx context.Context, in *DocumentRequest, opts ...grpc.CallOption) (*DocumentResponse, error)
 	// Documents lists the documents that name an account. Requires Read on the account, or on the
-	// path in "under".
+	// path in "under". Listing the caller's invoices requires no permission.
 	Documents(ctx context.Context, in *DocumentsRequest, opts ...grpc.CallOption) (*DocumentsResponse, error)
 	// DocumentKeys returns the current and earlier keys that sign documents. Requires no permission.
 	DocumentKeys(ctx context.Context, in *DocumentKeysRequest, opts ...grpc.CallOption) (*DocumentKeysResponse, error)
@@ -490,10 +491,11 @@ type LedgerServer interface {
 	Holds(context.Context, *HoldsRequest) (*HoldsResponse, error)
 	// Document returns a signed cheque, invoice, receipt, refund or exchange. Allowed for the
 	// principals that it names (not for later ones with the same name), and with Read or Spend on an
-	// account that it names. For other callers it is not found.
+	// account that it names. For other callers it is not found. The id of an invoice's payment returns
+	// its receipt, with Read or Spend on the paying or the receivable account.
 	Document(context.Context, *DocumentRequest) (*DocumentResponse, error)
 	// Documents lists the documents that name an account. Requires Read on the account, or on the
-	// path in "under".
+	// path in "under". Listing the caller's invoices requires no permission.
 	Documents(context.Context, *DocumentsRequest) (*DocumentsResponse, error)
 	// DocumentKeys returns the current and earlier keys that sign documents. Requires no permission.
 	DocumentKeys(context.Context, *DocumentKeysRequest) (*DocumentKeysResponse, error)

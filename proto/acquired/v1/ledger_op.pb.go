@@ -1983,7 +1983,7 @@ func (x *InvoiceLine) GetAmount() string {
 }
 
 // PayInvoice pays at most the open amount of an invoice. Requires Spend on the paying account, and
-// the invoice's hash.
+// the invoice's hash, which Document returns. Document also returns a receipt for the step's id.
 type PayInvoice struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Id      string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`

@@ -1,0 +1,57 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+type invoiceList struct {
+	Invoices []document `json:"invoices"`
+	// Cursor is empty on the last page.
+	Cursor string `json:"cursor"`
+}
+
+func (l invoiceList) Table(w io.Writer) {
+	cli.Row(w, "ID", "STATE", "PAYER", "TOTAL", "OPEN", "ASSET", "DUE")
+	for _, d := range l.Invoices {
+		term := d.Terms.value
+		cli.Row(w, d.ID, d.State, cli.OrDash(term("payer")), term("total"), d.Open, term("asset"), cli.OrDash(wholeSeconds(term("due"))))
+	}
+	cli.RowCursor(w, l.Cursor)
+}
+
+func invoiceListCommand(g *cli.Globals) *cobra.Command {
+	var list cli.ListFlags
+	filter := &pb.InvoiceFilter{}
+	cmd := &cobra.Command{
+		Use:         "list",
+		Short:       "List your invoices",
+		Annotations: help.Everyday(),
+		Long: `list shows the invoices that are addressed to you, that you issued, or that name an account on
+which you have Read or Spend.`,
+		Example: "  acquired ledger invoice list --mine --unpaid",
+		Args:    cli.Arguments(0, 0, "no arguments"),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				invoices, cursor, err := gatherDocuments(ctx, c, &list, &pb.DocumentsRequest{Invoices: filter})
+				if errors.Is(err, fault.Invalid) && !cmd.Flags().Changed("cursor") {
+					err = cli.WithHint(err, "nodes of earlier releases list invoices only by account: acquired ledger documents ACCOUNT")
+				}
+				return invoiceList{invoices, cursor}, err
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&filter.Mine, "mine", false, "only invoices addressed to you, or to an account from which you may Spend")
+	cmd.Flags().BoolVar(&filter.Unpaid, "unpaid", false, "only open and overdue invoices")
+	list.Register(cmd.Flags())
+	return cmd
+}

@@ -1,0 +1,119 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// invoicePayment holds the arguments and flags of "invoice pay".
+type invoicePayment struct {
+	step  *pb.PayInvoice
+	flags documentFlags
+	note  noteFlags
+}
+
+func invoicePayCommand(g *cli.Globals) *cobra.Command {
+	p := &invoicePayment{step: &pb.PayInvoice{}}
+	cmd := cli.Verb{
+		Use:      "pay INVOICE [FROM] [AMOUNT]",
+		Args:     "invoice debit amount",
+		Short:    "Pay an invoice, or a part of it",
+		Everyday: true,
+		Long: `pay pays AMOUNT, or all that is open. INVOICE is a FILE saved by the issuer ("-" is standard input),
+or else an id from "invoice list". --key verifies a file's signature first.
+
+It requires Spend on FROM. By default, that is the account to which the invoice is addressed, or
+else your own account in its asset.
+
+--save writes the signed receipt. "acquired ledger receipt show" prints it later, given the payment's id.`,
+		Example: `  acquired ledger invoice pay invoice-7 --save receipt.note
+  acquired ledger invoice pay invoice.note /account/physics 50.00 --key keys`,
+		Flags: map[string]string{"effective": effectiveHelp, "description": descriptionHelp},
+	}.Fill(p.step.ProtoReflect(), func(cmd *cobra.Command) error { return p.run(g, cmd) })
+	p.flags.stepFlags.register(cmd.Flags(), "payment")
+	p.flags.save.register(cmd.Flags())
+	p.note.register(cmd.Flags())
+	return cmd
+}
+
+func (p *invoicePayment) run(g *cli.Globals, cmd *cobra.Command) (err error) {
+	if p.step.Amount == "" && strings.Trim(p.step.Debit, "0123456789.,") == "" {
+		p.step.Debit, p.step.Amount = "", p.step.Debit
+	}
+	var invoice *client.Document
+	byID := p.isByID()
+	if byID {
+		invoice, err = fetchInvoice(cmd.Context(), g, p.step.Invoice)
+	} else {
+		invoice, err = p.note.document(cmd, "invoice", p.step.Invoice)
+	}
+	if err != nil {
+		return err
+	}
+	if p.step.Debit == "" {
+		if p.step.Debit, err = defaultPayingAccount(cmd.Context(), g, invoice); err != nil {
+			return err
+		}
+	}
+	p.step.Id, p.step.Invoice, p.step.Hash = p.flags.resolve(), invoice.ID, invoice.Hash
+	err = p.flags.issue(g, cmd, &pb.Step{Step: &pb.Step_PayInvoice{PayInvoice: p.step}})
+	if err == nil && byID && p.flags.save.file == "" && g.Output == cli.FormatTable {
+		fmt.Fprintln(cmd.OutOrStdout(), "For the receipt: acquired ledger receipt show", p.step.Id)
+	}
+	return err
+}
+
+// isByID reports whether the invoice has to be fetched from the cluster.
+func (p *invoicePayment) isByID() bool {
+	if p.step.Invoice == "-" || p.note.hash != "" || len(p.note.keys.keys) > 0 {
+		return false
+	}
+	info, err := os.Stat(p.step.Invoice)
+	return err != nil || info.IsDir()
+}
+
+func fetchInvoice(ctx context.Context, g *cli.Globals, id string) (*client.Document, error) {
+	c, err := g.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	found, err := askDocument(ctx, c, "invoice", id)
+	if errors.Is(err, fault.NotFound) {
+		return nil, cli.WithHint(cli.Usage("%q is neither a file nor the id of one of your invoices", id), "acquired ledger invoice list")
+	}
+	if err != nil {
+		return nil, err
+	}
+	return client.ParseDocument(found.Text)
+}
+
+// defaultPayingAccount returns the account that an invoice is addressed to, or the caller's only one in its asset.
+func defaultPayingAccount(ctx context.Context, g *cli.Globals, invoice *client.Document) (string, error) {
+	if payer := invoice.Value("payer"); strings.HasPrefix(payer, AccountFolder) {
+		return payer, nil
+	}
+	asset := invoice.Value("asset")
+	if asset == "" {
+		return "", cli.Usage("--hash requires FROM, the account that pays")
+	}
+	own, err := ownAccounts(ctx, g, asset)
+	if err != nil {
+		return "", err
+	}
+	if len(own) != 1 {
+		err := cli.Usage("you own %s in %s: give the account that pays after the invoice", cli.Count(len(own), "account"), cli.Printable(asset))
+		return "", cli.WithHint(err, "acquired ledger accounts")
+	}
+	return own[0], nil
+}

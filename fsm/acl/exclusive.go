@@ -1,0 +1,39 @@
+package acl
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/path"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// GrantExclusively gives one principal operations on a new node, through a new role. The caller needs
+// the same permissions as with Change. The clauses are local, so no other node is affected.
+func GrantExclusively(tx *command.Tx, principal, role, at path.Path, operations ...command.Operation) error {
+	name := &pb.RoleName{Path: string(role)}
+	changes := []*pb.Change{
+		{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: string(role), Parents: true}}},
+		addAnnotation(principal, &pb.Annotation{Tag: tagRole, Content: &pb.Annotation_Role{Role: name}}),
+	}
+	for _, o := range operations {
+		clause := &pb.Clause{Operation: o.String(), Local: true, Sets: []*pb.RoleSet{{Roles: []*pb.RoleName{name}}}}
+		changes = append(changes, addAnnotation(at, &pb.Annotation{Tag: tagClause, Content: &pb.Annotation_Clause{Clause: clause}}))
+	}
+	for _, one := range changes { // singly, so that a refusal names no position in this list
+		if _, err := change(tx, &pb.ChangeRequest{Changes: []*pb.Change{one}}); err != nil {
+			return err
+		}
+	}
+	grantee := subjectOf(tx, tx.Time, &command.Caller{Principal: principal})
+	for _, o := range operations {
+		if !grantee.meets(o, at) {
+			return fault.Conflict.New("%s cannot get %s on %s: it must be enabled, and meet the clauses for View and %s above that path", principal, o, at, o).
+				With("path", string(at))
+		}
+	}
+	return nil
+}
+
+func addAnnotation(at path.Path, a *pb.Annotation) *pb.Change {
+	return &pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: string(at), Annotation: a}}}
+}

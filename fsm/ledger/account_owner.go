@@ -1,0 +1,31 @@
+package ledger
+
+import (
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/proto/fault"
+)
+
+// ownerRoles has a role for each personal account. It is named by the account's id, so it reveals
+// neither a hidden path nor a person.
+const ownerRoles path.Path = "/role/account-owner"
+
+// openPersonalNode creates the node of a new account, which only its owner may read and spend from.
+func openPersonalNode(tx *command.Tx, a *account) error {
+	if a.owner == "" || a.kind == ephemeral {
+		return fault.Invalid.New("a personal account requires an owner, and cannot be ephemeral")
+	}
+	if _, err := openBook(tx, 0).entrust(string(a.owner)); err != nil {
+		return fault.In("owner", err)
+	}
+	if tree.Find(tx, a.path) != nil {
+		return fault.Exists.New("%s exists: a personal account requires a new path", a.path).With("path", string(a.path))
+	}
+	if err := tree.OpenAccount(tx, a.path); err != nil {
+		return err
+	}
+	role := ownerRoles + "/" + path.Path(a.id.String())
+	return acl.GrantExclusively(tx, a.owner, role, a.path, command.Read, command.Spend)
+}
