@@ -27,6 +27,12 @@ import (
 type universeFlags struct {
 	format         string
 	merge, replace bool
+	// isDetected is set by read if there is no --format.
+	isDetected bool
+	// sample selects the built-in file.
+	sample bool
+	// replacesStarter is set by plan if the file takes the place of an unused starter tree.
+	replacesStarter bool
 }
 
 // The forms of a file.
@@ -42,8 +48,7 @@ func (f *universeFlags) register(flags *pflag.FlagSet) {
 }
 
 func (f *universeFlags) registerFormat(flags *pflag.FlagSet) {
-	f.format = ownUniverse
-	flags.Var(&cli.Choice[string]{Value: &f.format, Allowed: []string{ownUniverse, oldUniverse}}, "format", "format of the access tree file: acquired or access-manager")
+	flags.Var(&cli.Choice[string]{Value: &f.format, Allowed: []string{ownUniverse, oldUniverse}}, "format", "format of the access tree file: acquired or access-manager (default: detected)")
 }
 
 func (f *universeFlags) mode() (universe.Mode, error) {
@@ -60,14 +65,21 @@ func (f *universeFlags) mode() (universe.Mode, error) {
 
 // read reads the file of a universe; "-" is standard input.
 func (f *universeFlags) read(in io.Reader, name string) (universe.Universe, []universe.Note, error) {
+	if f.sample {
+		u, err := universe.Parse(sampleUniverse, "sample")
+		return u, nil, err
+	}
 	content, err := cli.ReadText(in, name, universe.MaxSize)
 	if err != nil {
 		return universe.Universe{}, nil, err
 	}
+	if f.format == "" {
+		f.format, f.isDetected = detectFormat(content), true
+	}
 	var u universe.Universe
 	var notes []universe.Note
 	if f.format == oldUniverse {
-		if u, notes, err = universe.ParseAccessManager(content); err != nil {
+		if u, notes, err = universe.ImportAccessManager(content); err != nil {
 			err = fmt.Errorf("%s: %w", name, err)
 		}
 	} else {
@@ -92,6 +104,11 @@ func (f *universeFlags) plan(ctx context.Context, c *client.Client, u universe.U
 	for _, n := range existing {
 		if n.Node.Kind == "leaf" && identity.IsPrincipalPath(path.Path(n.Node.Path)) && !unused(n) {
 			principals++
+		}
+	}
+	if f.sample || f.format == oldUniverse {
+		if mode, err = f.modeForWholeTree(ctx, c, existing, mode); err != nil {
+			return plan, 0, err
 		}
 	}
 	plan, err = u.Plan(existing, mode)
@@ -190,16 +207,24 @@ func (l loaded) Table(w io.Writer) {
 	}
 }
 
+// loadOptions are the flags of "acl load".
+type loadOptions struct {
+	request                  cli.RequestFlag
+	flags                    universeFlags
+	dryRun, demo, force, yes bool
+}
+
 func aclLoadCommand(g *cli.Globals) *cobra.Command {
-	var request cli.RequestFlag
-	var flags universeFlags
-	var dryRun, demo, force, yes bool
+	var o loadOptions
 	cmd := &cobra.Command{
-		Use:         "load FILE",
+		Use:         "load FILE | --sample",
 		Short:       "Load nodes, roles and clauses from a file",
 		Annotations: help.Everyday(),
 		Long: `load creates the nodes, roles, clauses and annotations in a file; see docs/reference/access-file.md. It fails
 if a node already exists, unless you give --merge or --replace. Use --dry-run to preview the changes.
+
+It also reads Access Manager's files. --sample loads a built-in tree with two companies and an identity
+plugin. If an operator loads either on an unused cluster, it replaces the starter tree.
 
 Up to 50,000 changes are applied atomically, and larger files in batches. Without Admin on /, the
 batches may be smaller. If such a load is interrupted, run it again with --merge or --replace.
@@ -208,51 +233,66 @@ batches may be smaller. If such a load is interrupted, run it again with --merge
 Never use it in production. --demo=false turns it off.`,
 		Example: `  acquired acl load universe.yaml --dry-run
   acquired acl load universe.yaml --merge
-  acquired acl load old.json --format access-manager --demo --force`,
-		Args: cli.Arguments(1, 1, "FILE"),
+  acquired acl load --sample --demo`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if o.flags.sample {
+				return cli.Arguments(0, 0, "no FILE with --sample")(cmd, args)
+			}
+			return cli.Arguments(1, 1, "FILE")(cmd, args)
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			u, notes, err := flags.read(cmd.InOrStdin(), args[0])
+			u, notes, err := o.flags.read(cmd.InOrStdin(), cli.Optional(args, 0))
 			if err != nil {
 				return err
 			}
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				plan, principals, err := flags.plan(ctx, c, u)
-				if err != nil {
-					return nil, err
-				}
-				if principals > 0 {
-					warnOfLosses(ctx, c, cmd.ErrOrStderr(), plan, force)
-				}
-				done := describePlan(plan, notes, dryRun)
-				if dryRun || len(plan.Changes) == 0 && !cmd.Flags().Changed("demo") {
-					return done, nil
-				}
-				if plan.Force && !force {
-					return nil, cli.WithHint(fault.Conflict.New("the file names roles that do not exist"), "--dry-run says which; operators may load it with --force")
-				}
-				at, err := g.LoadContext()
-				if err != nil {
-					return nil, err
-				}
-				if err := confirmLoad(cmd, at, principals, plan, flags.replace, demo, yes); err != nil {
-					return nil, err
-				}
-				last := &pb.ChangeRequest{Force: force}
-				if cmd.Flags().Changed("demo") {
-					last.Demo = &demo
-				}
-				done.Index, err = sendPlan(ctx, c, &request, cmd.ErrOrStderr(), plan, last)
-				return done, err
+				return o.load(ctx, g, cmd, c, u, notes)
 			})
 		},
 	}
-	request.Register(cmd.Flags())
-	flags.register(cmd.Flags())
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print the changes without applying them")
-	cmd.Flags().BoolVar(&demo, "demo", false, "turn on demo mode, in which principals without credentials need no login; requires Admin on /")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	forceFlag(cmd, &force)
+	o.request.Register(cmd.Flags())
+	o.flags.register(cmd.Flags())
+	cmd.Flags().BoolVar(&o.flags.sample, "sample", false, "load the built-in sample instead of a file")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "print the changes without applying them")
+	cmd.Flags().BoolVar(&o.demo, "demo", false, "turn on demo mode, in which principals without credentials need no login; requires Admin on /")
+	cmd.Flags().BoolVar(&o.yes, "yes", false, "do not ask for confirmation")
+	forceFlag(cmd, &o.force)
 	return cmd
+}
+
+// load plans the changes, and applies them unless this is a dry run.
+func (o *loadOptions) load(ctx context.Context, g *cli.Globals, cmd *cobra.Command, c *client.Client, u universe.Universe, notes []universe.Note) (cli.Shape, error) {
+	plan, principals, err := o.flags.plan(ctx, c, u)
+	if err != nil {
+		return nil, err
+	}
+	if o.flags.replacesStarter {
+		o.force = true // there is nobody to lock out
+		notes = append(notes, universe.Note{Path: path.Root, Text: "the cluster is unused, so this replaces its whole tree"})
+	}
+	if principals > 0 {
+		warnOfLosses(ctx, c, cmd.ErrOrStderr(), plan, o.force)
+	}
+	done := describePlan(plan, notes, o.dryRun)
+	if o.dryRun || len(plan.Changes) == 0 && !cmd.Flags().Changed("demo") {
+		return done, nil
+	}
+	if plan.Force && !o.force {
+		return nil, cli.WithHint(fault.Conflict.New("the file names roles that do not exist"), "--dry-run says which; operators may load it with --force")
+	}
+	at, err := g.LoadContext()
+	if err != nil {
+		return nil, err
+	}
+	if err := confirmLoad(cmd, at, principals, plan, o.flags.replace, o.demo, o.yes); err != nil {
+		return nil, err
+	}
+	last := &pb.ChangeRequest{Force: o.force}
+	if cmd.Flags().Changed("demo") {
+		last.Demo = &o.demo
+	}
+	done.Index, err = sendPlan(ctx, c, &o.request, cmd.ErrOrStderr(), plan, last)
+	return done, err
 }
 
 // maxPartBytes leaves room in the largest message.

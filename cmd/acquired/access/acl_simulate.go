@@ -80,7 +80,7 @@ principals would gain or lose access. With --universe, it previews an acl load o
 					if err != nil {
 						return nil, err
 					}
-					request.Change.Changes, request.Change.Force = plan.Changes, plan.Force || request.Change.Force
+					request.Change.Changes, request.Change.Force = plan.Changes, plan.Force || flags.replacesStarter || request.Change.Force
 					if len(plan.Changes) == 0 {
 						return simulation{Differences: []accessDifference{}}, nil
 					}

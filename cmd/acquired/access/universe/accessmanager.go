@@ -22,8 +22,9 @@ var openOperations = []command.Operation{
 	command.View, command.Read, command.Write, command.Admin, command.UseRole, command.ApplyRole, command.VouchFor,
 }
 
-// oldFile is what the store of Access Manager holds, as a file.
+// oldFile is what the store of Access Manager holds, as a list of nodes, or its boot file.
 type oldFile struct {
+	bootNode
 	Nodes []oldNode `json:"nodes"`
 }
 
@@ -51,6 +52,10 @@ type oldAnnotation struct {
 // is met by everybody is added to the root. The error is a fault.Invalid; what
 // was changed or is doubtful is noted.
 func ParseAccessManager(data []byte) (Universe, []Note, error) {
+	return new(converter).parse(data)
+}
+
+func (c *converter) parse(data []byte) (Universe, []Note, error) {
 	if len(data) > MaxSize {
 		return Universe{}, nil, fault.Invalid.New("the file has %d bytes, at most %d are read", len(data), MaxSize)
 	}
@@ -67,11 +72,14 @@ func ParseAccessManager(data []byte) (Universe, []Note, error) {
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return Universe{}, nil, fault.Invalid.New("line %d: there is more after the end", lineAt(data, d.InputOffset()))
 	}
-	if len(file.Nodes) >= MaxNodes {
-		return Universe{}, nil, fault.Invalid.New("%d nodes: a file has fewer than %d", len(file.Nodes), MaxNodes)
+	nodes, err := file.allNodes()
+	if err != nil {
+		return Universe{}, nil, err
 	}
-	var c converter
-	if err := c.convert(file.Nodes); err != nil {
+	if len(nodes) >= MaxNodes {
+		return Universe{}, nil, fault.Invalid.New("%d nodes: a file has fewer than %d", len(nodes), MaxNodes)
+	}
+	if err := c.convert(nodes); err != nil {
 		return Universe{}, nil, err
 	}
 	return c.universe, c.notes, nil
@@ -83,6 +91,8 @@ func lineAt(data []byte, offset int64) int { return 1 + bytes.Count(data[:offset
 type converter struct {
 	universe Universe
 	notes    []Note
+	// imports selects the rules of ImportAccessManager.
+	imports bool
 }
 
 func (c *converter) note(p path.Path, text string) {
@@ -97,7 +107,11 @@ func (c *converter) convert(nodes []oldNode) error {
 		}
 		c.universe.Nodes = append(c.universe.Nodes, n)
 	}
-	c.openRoot()
+	if c.imports {
+		c.openKnownDirectories()
+	} else {
+		c.openRoot()
+	}
 	sortNodes(c.universe.Nodes)
 	above := parents(c.universe.Nodes)
 	for i := range c.universe.Nodes {
@@ -105,8 +119,8 @@ func (c *converter) convert(nodes []oldNode) error {
 		if i > 0 && c.universe.Nodes[i-1].Path == n.Path {
 			return fault.Invalid.New("node %s is there twice", n.Path)
 		}
-		if n.Kind == Directory && !above[n.Path] && len(n.Roles) > 0 && n.Path.Depth() > 1 && inPrincipals(n.Path) {
-			c.note(n.Path, "holds a role and has nothing below it, and is no principal: it is not marked as a leaf")
+		if n.Kind == Directory && !above[n.Path] && n.Path.Depth() > 1 && inPrincipals(n.Path) {
+			c.classifyEmptyDirectory(n)
 		}
 		if n.Kind == Leaf && above[n.Path] {
 			n.Kind = Directory
@@ -116,7 +130,9 @@ func (c *converter) convert(nodes []oldNode) error {
 			return fault.Invalid.New("node %s: %s", n.Path, err)
 		}
 	}
-	c.noteDangling()
+	if !c.imports { // the plan of a load reports them, and knows the roles of the cluster
+		c.noteDangling()
+	}
 	return nil
 }
 
@@ -183,17 +199,12 @@ func (c *converter) roles(n *Node, names []string) error {
 
 // openRoot adds the clauses that allow what no other clause forbids.
 func (c *converter) openRoot() {
-	nodes := c.universe.Nodes
-	at := slices.IndexFunc(nodes, func(n Node) bool { return n.Path == path.Root })
-	if at < 0 {
-		at, nodes = len(nodes), append(nodes, Node{Path: path.Root})
-	}
+	root := c.ensureNode(path.Root)
 	var names []string
 	for i, o := range openOperations {
-		nodes[at].Clauses = append(nodes[at].Clauses, Clause{Unique: OpenUnique + uint64(i), Operation: o})
+		root.Clauses = append(root.Clauses, Clause{Unique: OpenUnique + uint64(i), Operation: o})
 		names = append(names, o.String())
 	}
-	c.universe.Nodes = nodes
 	c.note(path.Root, "gets clauses that allow "+strings.Join(names, ", ")+" to everyone, as Access Manager does where nothing forbids it")
 }
 

@@ -37,17 +37,18 @@ func TestAccessManagerUniverses(t *testing.T) {
 	for _, file := range files {
 		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) {
 			t.Parallel()
-			compareRecorded(t, file)
+			compareRecorded(t, file, universe.ParseAccessManager)
+			compareRecorded(t, file, universe.ImportAccessManager)
 		})
 	}
 }
 
-func compareRecorded(t *testing.T, file string) {
+func compareRecorded(t *testing.T, file string, parse func([]byte) (universe.Universe, []universe.Note, error)) {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	u, notes, err := universe.ParseAccessManager(data)
+	u, notes, err := parse(data)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -194,6 +195,7 @@ func TestParseAccessManagerRefuses(t *testing.T) {
 		`{"nodes":[{"path":"am://user/a","aces":[{"op":"INVALID","acls":[]}]}]}`:   `node "am://user/a": no operation "INVALID"`,
 		`{"nodes":[{"path":"am://user/a","aces":[{"op":"READ","acls":[["x"]]}]}]}`: `node "am://user/a": path "x" must begin`,
 		`{"nodes":[{"path":"am://user/a","annotations":[{"tag":"a_b"}]}]}`:         `node /user/a: tag "a_b"`,
+		`{"path":"am://user/a","meta":[{"tag":"ace","endMillis":"5"}]}`:            `node "am://user/a": startMillis and endMillis must be 0`,
 		`{"nodes":[{"path":"am://user","leaf":true}]}`:                             "node /user: it is a directory",
 	} {
 		_, _, err := universe.ParseAccessManager([]byte(file))
