@@ -24,6 +24,9 @@ func Open(ctx context.Context, name string) (*Client, error) {
 // context is meant, or else "acquired context use". It returns an Invalid fault if there is none
 // or it is damaged.
 //
+// A token in ACQUIRED_AUTH_TOKEN replaces the context's credential, unless the program names a
+// context that has one: that may belong to another cluster.
+//
 // The client reads the file again when it needs another certificate or token: one that is
 // replaced there counts without a restart. It also has its certificate renewed, and remembers the
 // members of the cluster. To call as somebody else than the context says, begin
@@ -42,7 +45,13 @@ func LoadContext(name string) (Config, error) {
 		return Config{}, fault.Invalid.New("context: %v", err)
 	}
 	config := Config{Addresses: file.Addresses, Cluster: file.Cluster, CA: []byte(file.CA), MembersDir: contextfile.MembersDir()}
+	if name == "" || file.Certificate+file.Token == "" {
+		if config.Token, err = contextfile.TokenFromEnvironment(); err != nil {
+			return Config{}, fault.Invalid.New("%v", err)
+		}
+	}
 	switch {
+	case config.Token != "": // from the environment
 	case file.Certificate != "":
 		config.RenewCertificate = true
 		config.GetCertificate = func() (certificate, key []byte, err error) {

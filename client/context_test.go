@@ -117,3 +117,27 @@ func TestContextIsReadAgain(t *testing.T) {
 		t.Errorf("a stranger is %v", config)
 	}
 }
+
+func TestLoadContextWithTokenVariable(t *testing.T) {
+	home := t.TempDir()
+	t.Setenv("ACQUIRED_HOME", home)
+	t.Setenv("ACQUIRED_CONTEXT", "own")
+	file := contextOf(operatorConfig(t))
+	writeContext(t, filepath.Join(home, "contexts", "bare.yaml"), file)
+	file.Token = "stored"
+	writeContext(t, filepath.Join(home, "contexts", "own.yaml"), file)
+
+	t.Setenv(contextfile.TokenVariable, "given\r\n")
+	for name, want := range map[string]string{"": "given", "bare": "given", "own": ""} {
+		c, err := LoadContext(name)
+		if err != nil || c.Token != want || (c.Renew != nil) != (want == "") {
+			t.Errorf("context %q: got the token %q, %v; want only %q", name, c.Token, err, want)
+		}
+	}
+	for _, value := range []string{"", "\n", "Bearer secret"} {
+		t.Setenv(contextfile.TokenVariable, value)
+		if _, err := LoadContext(""); fault.KindOf(err) != fault.Invalid || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%q: got %v, want a refusal that does not repeat it", value, err)
+		}
+	}
+}

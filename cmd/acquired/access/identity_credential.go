@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -124,10 +125,13 @@ func identityVouchCommand(g *cli.Globals) *cobra.Command {
 	var lifetime lifetimeFlag
 	var to destination
 	cmd := &cobra.Command{
-		Use:   "vouch PRINCIPAL",
-		Short: "Get a short-lived credential to act as another principal",
+		Use:         "vouch PRINCIPAL",
+		Short:       "Get a short-lived credential to act as another principal",
+		Annotations: help.Everyday(),
 		Long: `vouch prints a credential that acts as the principal for up to 30 minutes. It requires VouchFor
-on the principal. The credential expires, and is revoked, together with your own.`,
+on the principal. The credential expires, and is revoked, together with your own.
+
+To use it, put it in $ACQUIRED_AUTH_TOKEN, or save it in a context.`,
 		Example: "  acquired identity vouch /workload/scheduler --context-file scheduler.context",
 		Args:    cli.Arguments(1, 1, "PRINCIPAL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -170,8 +174,9 @@ func identityDelegateCommand(g *cli.Globals) *cobra.Command {
 	var operations []string
 	var lifetime lifetimeFlag
 	cmd := &cobra.Command{
-		Use:   "delegate PATH",
-		Short: "Get a token that proves your roles to a data service",
+		Use:         "delegate PATH",
+		Short:       "Get a token that proves your roles to a data service",
+		Annotations: help.Everyday(),
 		Long: `delegate prints a token that shows which of the roles in the path's data-info annotation you hold.
 The token cannot be used to act as you. If the annotation lists no roles, delegate prints the nearest
 data-credential-provider annotation at or above the path instead.`,

@@ -36,12 +36,14 @@ func identityLoginCommand(g *cli.Globals) *cobra.Command {
 		Long: `login prints a credential, or saves it in a context. There are three ways to log in:
 
   ssh key     The default. login tries the keys in your ssh agent, or the one in --key.
-  --password  login prompts for your password, or reads it from standard input. Add --code if
-              you use two-factor login.
+  --password  login prompts for your password and two-factor code. Without a terminal, it reads
+              the password from standard input, and the code from --code.
   --web       Device login: login prints an address and a code, and you approve it in a browser
               on another machine. You type no password here.
 
-It uses only the cluster id, the addresses and the CA of the current context. With --web and the
+To use a printed credential, put it in $ACQUIRED_AUTH_TOKEN.
+
+login uses only the cluster id, the addresses and the CA of the current context. With --web and the
 URL of the console it needs no context, and saves a new one named after the console's host.`,
 		Example: `  acquired identity login /user/alice --save alice
   acquired identity login /user/alice --key ~/.ssh/id_ed25519
@@ -68,7 +70,7 @@ func (o *loginOptions) register(cmd *cobra.Command) {
 	o.lifetime.longest = 12 * time.Hour
 	cmd.Flags().BoolVar(&o.web, "web", false, "approve the login in a browser")
 	cmd.Flags().BoolVar(&o.password, "password", false, "log in with your password")
-	cmd.Flags().StringVar(&o.code, "code", "", "two-factor code or recovery code, for --password")
+	cmd.Flags().StringVar(&o.code, "code", "", "two-factor code or recovery code, for --password (default: ask at a terminal)")
 	cmd.Flags().StringVar(&o.keyFile, "key", "", "private ssh key file, or the public key of one in the ssh agent (default: try all keys in the agent)")
 	cli.DurationVar(cmd.Flags(), &o.lifetime.d, "lifetime", time.Hour, "how long a login with a key or password is valid, up to 12h")
 	o.to.register(cmd.Flags())

@@ -49,7 +49,7 @@ func identityPasswordCommand(g *cli.Globals) *cobra.Command {
 	noun.Long = `Manage passwords and two-factor login (TOTP).
 
 To turn on two-factor login, log in to the console with your password and open your profile page.
-From then on, add --code to identity login --password.`
+A login at a terminal asks for the code. Scripts give it with --code.`
 	return noun
 }
 
@@ -121,6 +121,15 @@ func secretLines(cmd *cobra.Command) func(what string) (string, error) {
 func loginWithPassword(cmd *cobra.Command, c *client.Client, req *pb.LoginPasswordRequest) (credential *pb.Credential, err error) {
 	if req.Password, err = secretLines(cmd)("Password"); err != nil {
 		return nil, err
+	}
+	// Everybody is asked before the first attempt. An attempt without the code would count towards the
+	// lockout, and the cluster must not reveal who needs one.
+	if req.Code == "" && readsTerminal(cmd) {
+		code, err := secretLines(cmd)("Two-factor code (press Enter if you have none)")
+		if err != nil && !errors.Is(err, io.EOF) {
+			return nil, err
+		}
+		req.Code = strings.TrimSpace(code)
 	}
 	credential, err = c.Identity.LoginPassword(cmd.Context(), req)
 	if f, ok := errors.AsType[*fault.Fault](err); ok && f.Details["needs_codes"] != "" && readsTerminal(cmd) {

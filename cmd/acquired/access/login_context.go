@@ -9,6 +9,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"acquired/client/contextfile"
 	"acquired/cmd/acquired/cli"
 	"acquired/proto/fault"
 )
@@ -39,6 +40,9 @@ func (s *contextSwitcher) save(name string, login cli.ContextFile) (string, erro
 	}
 	if err := contexts.SetCurrent(name); err != nil {
 		return "", err
+	}
+	if os.Getenv(contextfile.TokenVariable) != "" {
+		fmt.Fprintf(s.notes, "warning: %[1]s overrides this login. To use it: unset %[1]s\n", contextfile.TokenVariable)
 	}
 	if override := os.Getenv("ACQUIRED_CONTEXT"); override != "" && override != name {
 		fmt.Fprintf(s.notes, "warning: ACQUIRED_CONTEXT selects another context. To use this login: export ACQUIRED_CONTEXT=%s\n", name)

@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 
 	"github.com/spf13/cobra"
 
+	"acquired/client/contextfile"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
@@ -56,6 +58,9 @@ func logout(ctx context.Context, g *cli.Globals) (cli.Shape, error) {
 	index, err := revokeOwnSession(ctx, g, at)
 	if err != nil && !errors.Is(err, fault.Unauthenticated) { // an expired or revoked login only needs removing
 		return nil, err
+	}
+	if os.Getenv(contextfile.TokenVariable) != "" { // the file holds another credential
+		return cli.Say(cli.Written{Index: index}, "Logged out %s. Now run: unset %s", cli.OneLine(subject), contextfile.TokenVariable), nil
 	}
 	content, err := at.Stranger().Encode()
 	if err != nil {

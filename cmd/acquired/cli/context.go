@@ -163,6 +163,9 @@ func contextShowCommand(g *Globals) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if c, err = g.withTokenVariable(c); err != nil {
+				return err
+			}
 			shown := shownContext{Name: name, File: path, Cluster: c.Cluster, Addresses: CurrentAddresses(c), Credential: credentialOf(c)}
 			if c.Certificate != "" {
 				if shown.Subject, shown.Expires, err = DescribeCertificate(c.Certificate); err != nil {

@@ -156,7 +156,7 @@ func (s ContextStore) load(value string) (ContextFile, error) {
 }
 
 // LoadContext reads the context that the flags, the environment or the user's
-// choice name.
+// choice name. A token in the environment replaces its credential.
 func (g *Globals) LoadContext() (ContextFile, error) {
 	contexts, err := OpenContexts()
 	if err != nil {
@@ -166,5 +166,5 @@ func (g *Globals) LoadContext() (ContextFile, error) {
 	if err != nil {
 		return ContextFile{}, fmt.Errorf("context: %w", err)
 	}
-	return c, nil
+	return g.withTokenVariable(c)
 }

@@ -36,6 +36,11 @@ type Globals struct {
 	errOut io.Writer
 	warned bool
 
+	// warnedOfToken is set after the warning about ACQUIRED_TOKEN.
+	warnedOfToken bool
+	// isPartner marks the connection to another cluster, which must not get the environment's token.
+	isPartner bool
+
 	// serviceLog is nil unless the command runs unattended.
 	serviceLog *slog.Logger
 

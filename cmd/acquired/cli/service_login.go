@@ -8,6 +8,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"acquired/client"
+	"acquired/client/contextfile"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -40,17 +41,25 @@ func (l *ServiceLogin) Connect(ctx context.Context, g *Globals, log *slog.Logger
 		return nil, nil, Usage("%s go together, and not with --as", l.flags())
 	}
 	g.RunAsService(log)
+	g.isPartner = l.prefix != ""
 	file, path, err := g.AwaitContextFile(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	if file.Key+file.Token != "" {
+	stored, err := ReadContextFile(path) // without the environment's token
+	if err != nil {
+		return nil, nil, err
+	}
+	if stored.Key+stored.Token != "" {
 		secrets = append(secrets, path)
 	}
 	switch {
 	case l.key != "":
 		c, err = l.dialWithKey(ctx, g, file)
 		return c, append(secrets, l.key), err
+	case g.usesTokenVariable():
+		log.WarnContext(ctx, "this process cannot renew the token in "+contextfile.TokenVariable+", and will stop working if it expires: use "+l.flags())
+		fallthrough
 	case g.As != "" || len(secrets) == 0:
 		c, err = g.Dial(ctx, file)
 		return c, secrets, err

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"acquired/client/contextfile"
 	"acquired/client/work"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/sbatch"
@@ -16,7 +17,7 @@ var (
 	// alwaysPassed are the worker's variables that every job gets.
 	alwaysPassed = []string{"PATH", "HOME", "USER", "LOGNAME", "LANG", "LC_ALL", "TZ", "TMPDIR"}
 	// credentialVariables lead to the worker's credential.
-	credentialVariables = []string{"ACQUIRED_CONTEXT", "ACQUIRED_HOME", "ACQUIRED_ACCESS_KEY", "SSH_AUTH_SOCK"}
+	credentialVariables = []string{"ACQUIRED_CONTEXT", "ACQUIRED_HOME", "ACQUIRED_ACCESS_KEY", contextfile.TokenVariable, "SSH_AUTH_SOCK"}
 )
 
 // renamedPrefix makes a job's variable harmless to a worker's fixed command.
