@@ -389,6 +389,9 @@ func documents(t *testing.T) (all []string) {
 // killedJobs is how people end what runs in the background.
 var killedJobs = regexp.MustCompile(`^kill( %\d)+$`)
 
+// exportedOutput is a command whose output goes into a variable. A script runs it, and then "capture".
+var exportedOutput = regexp.MustCompile(`^export \w+=\$\(((?:acquired|ssh) .*)\)$`)
+
 // documentCommands gives the lines of sh blocks, and of others those that begin
 // with a prompt. Whether a command runs in the background is left out.
 func documentCommands(t *testing.T, path string) (commands []string) {
@@ -396,6 +399,7 @@ func documentCommands(t *testing.T, path string) (commands []string) {
 	block := ""
 	for line := range strings.Lines(clitest.ReadFile(t, path)) {
 		line = killedJobs.ReplaceAllString(strings.TrimSpace(line), "kill -INT")
+		line = exportedOutput.ReplaceAllString(line, "$1")
 		fence, isFence := strings.CutPrefix(line, "```")
 		prompted, isPrompted := strings.CutPrefix(line, "$ ")
 		switch {
@@ -416,7 +420,7 @@ var (
 	scriptPrefix     = regexp.MustCompile(`^(\[\S+\] )*(! )?(exec |eventually |status \d+ )`)
 	scriptBackground = regexp.MustCompile(` &(\w+&)?$`)
 	// scriptWords are what a person types for what a script has.
-	scriptWords = strings.NewReplacer("$UNIX_USER", "rosa", " --interval 1s", "",
+	scriptWords = strings.NewReplacer("$UNIX_USER", "rosa", " --interval 1s", "", "$SSH_PORT -F ssh_config", "7403",
 		"$LDAP_URL", "ldaps://ldap.example.org", "$OPENID_URL", "https://login.example.org", "$SAML_URL", "https://federation.example.org/metadata.xml",
 		" --base-port $BASE_PORT", "", "$WORK", "$PWD", "$HTTP", "http://127.0.0.1:7402", "${:}", ":")
 )
