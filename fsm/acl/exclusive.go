@@ -25,13 +25,24 @@ func GrantExclusively(tx *command.Tx, principal, role, at path.Path, operations 
 		}
 	}
 	grantee := subjectOf(tx, tx.Time, &command.Caller{Principal: principal})
+	caller := subjectOf(tx, tx.Time, &tx.Caller)
 	for _, o := range operations {
 		if !grantee.meets(o, at) {
-			return fault.Conflict.New("%s cannot get %s on %s: it must be enabled, and meet the clauses for View and %s above that path", principal, o, at, o).
-				With("path", string(at))
+			return fault.Conflict.New("%s cannot get %s on %s: %s", principal, o, at, grantee.obstacle(&caller, o, at)).With("path", string(at))
 		}
 	}
 	return nil
+}
+
+// obstacle describes why the subject lacks an operation that a clause on the path itself allows.
+func (s *subject) obstacle(asker *subject, o command.Operation, at path.Path) string {
+	explained := s.explanation(asker, o, at)
+	for _, clause := range explained.Clauses {
+		if !clause.Met && explained.Reason == "clause" {
+			return "it does not meet a clause for " + clause.Operation + " on " + clause.At + ": grant it a role of that clause, or choose another path"
+		}
+	}
+	return "it must be enabled, and have View on that path"
 }
 
 func addAnnotation(at path.Path, a *pb.Annotation) *pb.Change {

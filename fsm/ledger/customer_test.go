@@ -144,8 +144,15 @@ func TestCustomerFindsAndPaysInvoices(t *testing.T) {
 		if err != nil || receipt.Redacted {
 			t.Fatalf("got the receipt %v, %v", receipt, err)
 		}
-		wantText(t, receipt, "acquired receipt v1", "id: p1", "time: "+plainInstant(receipt.UnixNanos),
-			"invoice: i1", "debit: /account/ann", "asset: USD", "amount: 30.00")
+		invoice, _ := fsmtest.Ask(party, ledger.Document, &pb.DocumentRequest{Id: "i1"})
+		want := []string{
+			"acquired receipt v1", "id: p1", "time: " + plainInstant(receipt.UnixNanos),
+			"invoice: i1", "invoice_hash: " + invoice.GetHash(), "debit: /account/ann",
+		}
+		if party == clerk {
+			want = append(want, "credit: /account/owed")
+		}
+		wantText(t, receipt, append(want, "revenue: /account/b", "asset: USD", "amount: 30.00")...)
 	}
 	if _, err := fsmtest.Ask(ben, ledger.Document, &pb.DocumentRequest{Id: "p1"}); !errors.Is(err, fault.NotFound) {
 		t.Errorf("somebody else's receipt: got %v, want it not found", err)

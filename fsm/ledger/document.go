@@ -25,7 +25,8 @@ import (
 //	            for each entry: entry
 //	            A receipt for several holds or bills has: asset, captured, description,
 //	            for each account that paid: from, for each that was paid: paid
-//	            A receipt for an invoice's payment has no by, and: invoice, debit, asset, amount
+//	            A receipt for an invoice's payment has no by, and: invoice, invoice_hash, debit,
+//	            [credit], [revenue], asset, amount
 //	refund      of, debit, credit, asset, amount, [description]
 //	exchange    debit, broker_credit, given_asset, given, broker_debit, credit, got_asset,
 //	            got, rate, remainder, [description]

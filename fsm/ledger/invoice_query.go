@@ -20,14 +20,18 @@ func listInvoices(v *command.Reading, req *pb.DocumentsRequest) (*pb.DocumentsRe
 	told, relation := namesFor(v), relatedTo(v, &v.Caller, v.Time)
 	scanned, size := 0, 0
 	for i := range invoices.From(v, start) {
-		d, _ := findDocument(v, i.name)
 		if len(res.Documents) == limit || scanned == maxScanned || size >= maxPageText {
-			res.Cursor = d.id.String()
+			next, _ := findDocument(v, i.name)
+			res.Cursor = next.id.String()
 			break
 		}
 		scanned++
+		if req.Invoices.Unpaid && i.open().IsZero() {
+			continue
+		}
+		d, _ := findDocument(v, i.name)
 		size += len(d.text)
-		if req.Invoices.Unpaid && i.open().IsZero() || req.Invoices.Mine && !isAddressee(v, &d) {
+		if req.Invoices.Mine && !isAddressee(v, &d) {
 			continue
 		}
 		if relation.toDocument(&d) && told.isTold(&d) {

@@ -8,8 +8,8 @@ import (
 )
 
 // showPaymentReceipt returns the receipt for the payment of an invoice. It is derived from the journal,
-// so every payment has one. It names only the paying account, because a document with a name that is
-// hidden from the payer would not be signed.
+// so every payment has one. It omits the payee's accounts if they are hidden from the reader, because a
+// redacted document would not be signed. The invoice's hash ties it to the issuer.
 func showPaymentReceipt(v *command.Reading, id string) (*pb.DocumentResponse, error) {
 	payment, _ := steps.Get(v, kv.StringKey(id))
 	if payment.kind != "pay_invoice" {
@@ -19,15 +19,24 @@ func showPaymentReceipt(v *command.Reading, id string) (*pb.DocumentResponse, er
 	if !relatedTo(v, &v.Caller, v.Time).toEntry(&e) {
 		return nil, noDocument(id)
 	}
+	told := namesFor(v)
+	paid, _ := findDocument(v, e.document)
 	debit := accountOf(v, e.debit)
 	t := newTerms(receiptDocument, id, e.time)
 	if e.at() != e.time {
 		t.line("effective", calendar.Format(e.at()))
 	}
 	t.line("invoice", e.document)
+	t.line("invoice_hash", told.hash(paid.name, paid.hash))
 	t.account("debit", &debit)
+	if credit := accountOf(v, e.credit); told.Known(credit.path) {
+		t.account("credit", &credit)
+	}
+	if revenue := accountOf(v, mustInvoice(v, paid.name).revenue); told.Known(revenue.path) {
+		t.account("revenue", &revenue)
+	}
 	t.line("asset", debit.asset)
 	t.line("amount", e.amount.Format(mustAsset(v, debit.asset).scale))
 	t.finish(e.id)
-	return describeDocument(v, namesFor(v), &t.document), nil
+	return describeDocument(v, told, &t.document), nil
 }

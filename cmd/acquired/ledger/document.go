@@ -237,6 +237,11 @@ func (d *documentFlags) issue(g *cli.Globals, cmd *cobra.Command, step *pb.Step)
 		if err == nil {
 			err = d.save.save(answer.Note)
 		}
+		if err != nil && step.GetPayInvoice() != nil {
+			// Exit status 1 would invite a second payment.
+			fmt.Fprintf(cmd.ErrOrStderr(), unsavedReceiptWarning, err, d.id)
+			return done[0], nil
+		}
 		if err != nil {
 			return nil, cli.WithHint(fmt.Errorf("%s was issued, but could not be saved: %w", d.id, err), "acquired ledger document show %s --save FILE", d.id)
 		}

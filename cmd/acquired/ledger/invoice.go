@@ -1,6 +1,9 @@
 package ledger
 
 import (
+	"context"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -46,7 +49,30 @@ The payer finds it with "invoice list", and anyone with the signed invoice can p
 		return err
 	})
 	acceptPersonName(g, cmd, "payer")
+	cmd.PostRun = func(cmd *cobra.Command, _ []string) {
+		if g.Output == cli.FormatTable && isHiddenFromPayer(cmd.Context(), g, invoice) {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s will not find this invoice without View on one of its accounts. Send it as a file: acquired ledger invoice show %s --save FILE\n",
+				invoice.Payer, invoice.Id)
+		}
+	}
 	return cmd
+}
+
+// isHiddenFromPayer reports whether the payer is a principal that may View neither account of an invoice.
+// It returns false if the caller may not ask about the payer.
+func isHiddenFromPayer(ctx context.Context, g *cli.Globals, invoice *pb.IssueInvoice) bool {
+	if invoice.Payer == "" || strings.HasPrefix(invoice.Payer, AccountFolder) {
+		return false
+	}
+	c, err := g.Connect(ctx)
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	checked, err := c.Acl.CheckMany(ctx, &pb.CheckManyRequest{
+		Principal: invoice.Payer, Paths: []string{invoice.Receivable, invoice.Revenue}, Operations: []string{"View"},
+	})
+	return err == nil && !slices.Contains(checked.Visible, true)
 }
 
 // parseInvoiceLines looks for the last "=" of each, which no amount has.

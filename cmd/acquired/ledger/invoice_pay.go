@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,6 +15,10 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
+
+const unsavedReceiptWarning = `warning: the payment was made, so do not repeat it, but its receipt was not saved: %v
+Nodes of earlier releases have no such receipts. To get it later: acquired ledger receipt show %s --save FILE
+`
 
 // invoicePayment holds the arguments and flags of "invoice pay".
 type invoicePayment struct {
@@ -32,8 +37,8 @@ func invoicePayCommand(g *cli.Globals) *cobra.Command {
 		Long: `pay pays AMOUNT, or all that is open. INVOICE is a FILE saved by the issuer ("-" is standard input),
 or else an id from "invoice list". --key verifies a file's signature first.
 
-It requires Spend on FROM. By default, that is the account to which the invoice is addressed, or
-else your own account in its asset.
+It requires Spend on FROM. You can omit FROM if the invoice is addressed to your personal account
+(open-account --for), or to you and you have exactly one in its asset.
 
 --save writes the signed receipt. "acquired ledger receipt show" prints it later, given the payment's id.`,
 		Example: `  acquired ledger invoice pay invoice-7 --save receipt.note
@@ -61,7 +66,7 @@ func (p *invoicePayment) run(g *cli.Globals, cmd *cobra.Command) (err error) {
 		return err
 	}
 	if p.step.Debit == "" {
-		if p.step.Debit, err = defaultPayingAccount(cmd.Context(), g, invoice); err != nil {
+		if p.step.Debit, err = p.defaultAccount(cmd.Context(), g, invoice); err != nil {
 			return err
 		}
 	}
@@ -98,22 +103,32 @@ func fetchInvoice(ctx context.Context, g *cli.Globals, id string) (*client.Docum
 	return client.ParseDocument(found.Text)
 }
 
-// defaultPayingAccount returns the account that an invoice is addressed to, or the caller's only one in its asset.
-func defaultPayingAccount(ctx context.Context, g *cli.Globals, invoice *client.Document) (string, error) {
-	if payer := invoice.Value("payer"); strings.HasPrefix(payer, AccountFolder) {
-		return payer, nil
-	}
-	asset := invoice.Value("asset")
+// defaultAccount returns the caller's personal account for an invoice that is addressed to the caller.
+func (p *invoicePayment) defaultAccount(ctx context.Context, g *cli.Globals, invoice *client.Document) (string, error) {
+	payer, asset := invoice.Value("payer"), invoice.Value("asset")
 	if asset == "" {
 		return "", cli.Usage("--hash requires FROM, the account that pays")
 	}
-	own, err := ownAccounts(ctx, g, asset)
+	mine, err := findCallerAccounts(ctx, g, asset)
 	if err != nil {
 		return "", err
 	}
-	if len(own) != 1 {
-		err := cli.Usage("you own %s in %s: give the account that pays after the invoice", cli.Count(len(own), "account"), cli.Printable(asset))
-		return "", cli.WithHint(err, "acquired ledger accounts")
+	switch {
+	case slices.Contains(mine.personal, payer):
+		return payer, nil
+	case payer != mine.principal:
+		err = cli.Usage("FROM is required: the invoice is not addressed to you or to your personal account")
+	case len(mine.personal) == 1:
+		return mine.personal[0], nil
+	default:
+		err = cli.Usage("FROM is required: you own %s in %s", cli.Count(len(mine.personal), "personal account"), cli.Printable(asset))
 	}
-	return own[0], nil
+	suggestion := "FROM"
+	if slices.Contains(mine.readable, payer) {
+		suggestion = payer
+	} else if len(mine.readable) == 1 {
+		suggestion = mine.readable[0]
+	}
+	arguments := strings.TrimSpace(p.step.Invoice + " " + suggestion + " " + p.step.Amount)
+	return "", cli.WithHint(err, `choose one from "ledger accounts": acquired ledger invoice pay %s`, arguments)
 }

@@ -3,6 +3,8 @@ package ledger
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -65,11 +67,37 @@ func warnOfOwner(ctx context.Context, c *client.Client, request, _ proto.Message
 	if err != nil || check.Allowed {
 		return ""
 	}
+	if role, _, _ := ownerRole(ctx, c, req.GetPath()); role != "" {
+		return fmt.Sprintf("--owner changes no permissions: to hand over this personal account, grant %s to %s and revoke it from the previous owner", role, req.GetOwner())
+	}
 	return fmt.Sprintf("%s may not Spend from %s: --owner changes no permissions. Use acl allow, or open an account with --for", req.GetOwner(), req.GetPath())
 }
 
-// ownAccounts returns the caller's accounts in an asset, except closed ones.
-func ownAccounts(ctx context.Context, g *cli.Globals, asset string) (paths []string, err error) {
+// ownerRole returns the role of a personal account, or "" for other accounts, and whether the caller holds it.
+func ownerRole(ctx context.Context, c *client.Client, account string) (role string, isHeld bool, err error) {
+	explained, err := c.Acl.Explain(ctx, &pb.ExplainRequest{Operation: "Spend", Path: account})
+	for _, clause := range explained.GetClauses() {
+		for _, set := range clause.Sets {
+			at := slices.IndexFunc(set.Roles, isOwnerRole)
+			if at >= 0 && clause.At == account {
+				return set.Roles[at].Path, slices.ContainsFunc(set.Held, isOwnerRole), nil
+			}
+		}
+	}
+	return "", false, err
+}
+
+func isOwnerRole(role *pb.RoleName) bool { return strings.HasPrefix(role.Path, "/role/account-owner/") }
+
+// callerAccounts lists the accounts in one asset that the caller may read, except closed ones.
+type callerAccounts struct {
+	principal string
+	readable  []string
+	// personal requires both the owner field and the role: the field is only a label, and the role can be shared.
+	personal []string
+}
+
+func findCallerAccounts(ctx context.Context, g *cli.Globals, asset string) (*callerAccounts, error) {
 	c, err := g.Connect(ctx)
 	if err != nil {
 		return nil, err
@@ -79,14 +107,29 @@ func ownAccounts(ctx context.Context, g *cli.Globals, asset string) (paths []str
 	if err != nil {
 		return nil, err
 	}
-	readable, _, err := cli.Gather(&cli.ListFlags{}, func(cursor string, limit uint32) ([]*pb.AccountResponse, string, error) {
+	all, _, err := cli.Gather(&cli.ListFlags{}, func(cursor string, limit uint32) ([]*pb.AccountResponse, string, error) {
 		page, err := c.Ledger.Accounts(ctx, &pb.AccountsRequest{Cursor: cursor, Limit: limit})
 		return page.GetAccounts(), page.GetCursor(), err
 	})
-	for _, a := range readable {
-		if a.Owner == me.Principal && a.Asset == asset && a.State != "closed" {
-			paths = append(paths, a.Path)
+	if err != nil {
+		return nil, err
+	}
+	found := &callerAccounts{principal: me.Principal}
+	for _, a := range all {
+		if a.Asset != asset || a.State == "closed" {
+			continue
+		}
+		found.readable = append(found.readable, a.Path)
+		if a.Owner != me.Principal {
+			continue
+		}
+		_, isHeld, err := ownerRole(ctx, c, a.Path)
+		if err != nil {
+			return nil, err
+		}
+		if isHeld {
+			found.personal = append(found.personal, a.Path)
 		}
 	}
-	return paths, err
+	return found, nil
 }
