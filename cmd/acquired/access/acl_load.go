@@ -27,11 +27,11 @@ import (
 type universeFlags struct {
 	format         string
 	merge, replace bool
-	// isDetected is set by read if there is no --format.
-	isDetected bool
+	// isWhole is set by read for the sample and for an imported Access Manager file.
+	isWhole bool
 	// sample selects the built-in file.
 	sample bool
-	// replacesStarter is set by plan if the file takes the place of an unused starter tree.
+	// replacesStarter is set by plan if --replace puts a whole tree in place of an unused starter tree.
 	replacesStarter bool
 }
 
@@ -66,6 +66,10 @@ func (f *universeFlags) mode() (universe.Mode, error) {
 // read reads the file of a universe; "-" is standard input.
 func (f *universeFlags) read(in io.Reader, name string) (universe.Universe, []universe.Note, error) {
 	if f.sample {
+		if f.merge || f.format != "" {
+			return universe.Universe{}, nil, cli.Usage("--sample cannot be combined with --merge or --format")
+		}
+		f.isWhole = true
 		u, err := universe.Parse(sampleUniverse, "sample")
 		return u, nil, err
 	}
@@ -73,13 +77,12 @@ func (f *universeFlags) read(in io.Reader, name string) (universe.Universe, []un
 	if err != nil {
 		return universe.Universe{}, nil, err
 	}
-	if f.format == "" {
-		f.format, f.isDetected = detectFormat(content), true
-	}
+	isBoot, isDump := detectAccessManager(content)
+	f.isWhole = isBoot && f.format != ownUniverse || isDump && f.format == ""
 	var u universe.Universe
 	var notes []universe.Note
-	if f.format == oldUniverse {
-		if u, notes, err = universe.ImportAccessManager(content); err != nil {
+	if f.isWhole || f.format == oldUniverse {
+		if u, notes, err = f.parseAccessManager(content); err != nil {
 			err = fmt.Errorf("%s: %w", name, err)
 		}
 	} else {
@@ -106,10 +109,9 @@ func (f *universeFlags) plan(ctx context.Context, c *client.Client, u universe.U
 			principals++
 		}
 	}
-	if f.sample || f.format == oldUniverse {
-		if mode, err = f.modeForWholeTree(ctx, c, existing, mode); err != nil {
-			return plan, 0, err
-		}
+	if f.isWhole {
+		plan, err = f.planWholeTree(ctx, c, u, existing, mode)
+		return plan, principals, err
 	}
 	plan, err = u.Plan(existing, mode)
 	if errors.Is(err, fault.Exists) {
@@ -224,7 +226,7 @@ func aclLoadCommand(g *cli.Globals) *cobra.Command {
 if a node already exists, unless you give --merge or --replace. Use --dry-run to preview the changes.
 
 It also reads Access Manager's files. --sample loads a built-in tree with two companies and an identity
-plugin. If an operator loads either on an unused cluster, it replaces the starter tree.
+plugin. Both describe a whole tree, so load them with --replace.
 
 Up to 50,000 changes are applied atomically, and larger files in batches. Without Admin on /, the
 batches may be smaller. If such a load is interrupted, run it again with --merge or --replace.
@@ -233,7 +235,7 @@ batches may be smaller. If such a load is interrupted, run it again with --merge
 Never use it in production. --demo=false turns it off.`,
 		Example: `  acquired acl load universe.yaml --dry-run
   acquired acl load universe.yaml --merge
-  acquired acl load --sample --demo`,
+  acquired acl load --sample --replace --demo`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if o.flags.sample {
 				return cli.Arguments(0, 0, "no FILE with --sample")(cmd, args)
@@ -268,7 +270,6 @@ func (o *loadOptions) load(ctx context.Context, g *cli.Globals, cmd *cobra.Comma
 	}
 	if o.flags.replacesStarter {
 		o.force = true // there is nobody to lock out
-		notes = append(notes, universe.Note{Path: path.Root, Text: "the cluster is unused, so this replaces its whole tree"})
 	}
 	if principals > 0 {
 		warnOfLosses(ctx, c, cmd.ErrOrStderr(), plan, o.force)

@@ -4,11 +4,13 @@ import (
 	"context"
 	_ "embed"
 	"encoding/json"
+	"errors"
 	"slices"
 
 	"acquired/client"
 	"acquired/cmd/acquired/access/universe"
 	"acquired/cmd/acquired/cli"
+	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -18,38 +20,48 @@ import (
 //go:embed sample.yaml
 var sampleUniverse []byte
 
-// detectFormat recognizes Access Manager's two layouts: a list of nodes, or a root with a path.
-func detectFormat(content []byte) string {
+// detectAccessManager recognizes Access Manager's two layouts: a root with a path, or a list of nodes.
+func detectAccessManager(content []byte) (isBoot, isDump bool) {
 	var top struct {
 		Path  string     `json:"path"`
 		Nodes []struct{} `json:"nodes"`
 	}
-	if json.Unmarshal(content, &top) == nil && (top.Path != "" || len(top.Nodes) > 0) {
-		return oldUniverse
+	if json.Unmarshal(content, &top) != nil {
+		return false, false
 	}
-	return ownUniverse
+	return top.Path != "", len(top.Nodes) > 0
 }
 
-// modeForWholeTree replaces an unused tree. A whole tree changes the clauses at the top, so a cluster
-// that is in use gets one only with a flag that asks for it.
-func (f *universeFlags) modeForWholeTree(ctx context.Context, c *client.Client, existing []*pb.ExportedNode, asked universe.Mode) (_ universe.Mode, err error) {
-	if asked == universe.Merge {
-		return asked, nil
+// parseAccessManager keeps the released meaning of a dump with --format, so that reloading it changes nothing.
+func (f *universeFlags) parseAccessManager(content []byte) (universe.Universe, []universe.Note, error) {
+	if f.isWhole {
+		return universe.ImportAccessManager(content)
 	}
-	f.replacesStarter, err = mayReplaceStarter(ctx, c, existing)
-	switch {
-	case err != nil:
-		return asked, err
-	case f.replacesStarter:
-		return universe.Replace, nil
-	case asked == universe.Add && (f.sample || f.isDetected):
-		err := fault.Conflict.New("this is a whole access tree, and the cluster is in use")
-		return asked, cli.WithHint(err, "load it on a new cluster as the operator, or preview what it would remove with --replace --dry-run")
-	}
-	return asked, nil
+	u, notes, err := universe.ParseAccessManager(content)
+	const advice = "to keep accounts, projects and drives closed, and to let plugins without a leaf mark log in, load the file without --format"
+	return u, append(notes, universe.Note{Path: path.Root, Text: advice}), err
 }
 
-// mayReplaceStarter reports whether replacing the tree loses nothing: it is empty or the unchanged
+// planWholeTree requires --replace or --merge, because a whole tree changes the clauses at the top.
+func (f *universeFlags) planWholeTree(ctx context.Context, c *client.Client, u universe.Universe, existing []*pb.ExportedNode, mode universe.Mode) (universe.Plan, error) {
+	if mode == universe.Add {
+		err := fault.Conflict.New("this is a whole access tree, and the cluster already has one")
+		return universe.Plan{}, cli.WithHint(err, "add --replace, which removes all other users, roles and clauses; preview that with --dry-run")
+	}
+	plan, err := u.Plan(existing, mode)
+	if conflict, ok := errors.AsType[*fault.Fault](err); ok && errors.Is(err, fault.Conflict) {
+		if mode == universe.Merge {
+			return plan, cli.WithHint(err, "use --replace, or --format access-manager if the file was first loaded with that flag")
+		}
+		return plan, cli.WithHint(err, "a load cannot change the kind of a node, so remove it first: acquired acl rm %s", conflict.Details["path"])
+	}
+	if err == nil && mode == universe.Replace {
+		f.replacesStarter, err = mayReplaceStarter(ctx, c, existing)
+	}
+	return plan, err
+}
+
+// mayReplaceStarter reports whether replacing the tree needs no --force: it is empty or the unchanged
 // starter tree, its user has no credentials, and the caller is an operator, who needs no rules.
 func mayReplaceStarter(ctx context.Context, c *client.Client, existing []*pb.ExportedNode) (bool, error) {
 	if !isStarter(existing) {

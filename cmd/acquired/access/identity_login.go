@@ -36,8 +36,8 @@ func identityLoginCommand(g *cli.Globals) *cobra.Command {
 		Long: `login prints a credential, or saves it in a context. There are three ways to log in:
 
   ssh key     The default. login tries the keys in your ssh agent, or the one in --key.
-  --password  login prompts for your password and two-factor code. Without a terminal, it reads
-              the password from standard input, and the code from --code.
+  --password  login prompts for your password, and for a two-factor code if needed. Without a
+              terminal, it reads the password from standard input, and the code from --code.
   --web       Device login: login prints an address and a code, and you approve it in a browser
               on another machine. You type no password here.
 
@@ -115,8 +115,8 @@ func (o *loginOptions) run(g *cli.Globals, cmd *cobra.Command, args []string) er
 	}
 	if o.password {
 		req := &pb.LoginPasswordRequest{Principal: principal, Code: o.code, LifetimeSeconds: int64(o.lifetime.d / time.Second)}
-		return keepLogin(g, cmd, o.to, func(c *client.Client, _ string) (*pb.Credential, error) {
-			return loginWithPassword(cmd, c, req)
+		return keepLogin(g, cmd, o.to, func(c *client.Client, cluster string) (*pb.Credential, error) {
+			return loginWithPassword(cmd, c, cluster, req)
 		})
 	}
 	signers, done, err := openSigners(cmd, o.keyFile)
@@ -131,7 +131,7 @@ func (o *loginOptions) run(g *cli.Globals, cmd *cobra.Command, args []string) er
 
 // keepLogin connects without a credential, logs in, and saves or prints the new credential.
 func keepLogin(g *cli.Globals, cmd *cobra.Command, to destination, logIn func(c *client.Client, cluster string) (*pb.Credential, error)) error {
-	at, err := g.LoadContext()
+	at, err := g.LoadStoredContext()
 	if err != nil {
 		return err
 	}

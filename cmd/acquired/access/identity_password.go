@@ -117,30 +117,6 @@ func secretLines(cmd *cobra.Command) func(what string) (string, error) {
 	}
 }
 
-// loginWithPassword asks for the password and logs in with it.
-func loginWithPassword(cmd *cobra.Command, c *client.Client, req *pb.LoginPasswordRequest) (credential *pb.Credential, err error) {
-	if req.Password, err = secretLines(cmd)("Password"); err != nil {
-		return nil, err
-	}
-	// Everybody is asked before the first attempt. An attempt without the code would count towards the
-	// lockout, and the cluster must not reveal who needs one.
-	if req.Code == "" && readsTerminal(cmd) {
-		code, err := secretLines(cmd)("Two-factor code (press Enter if you have none)")
-		if err != nil && !errors.Is(err, io.EOF) {
-			return nil, err
-		}
-		req.Code = strings.TrimSpace(code)
-	}
-	credential, err = c.Identity.LoginPassword(cmd.Context(), req)
-	if f, ok := errors.AsType[*fault.Fault](err); ok && f.Details["needs_codes"] != "" && readsTerminal(cmd) {
-		return loginWithFirstCode(cmd, c, req)
-	}
-	if errors.Is(err, fault.Unauthenticated) && req.Code == "" {
-		err = cli.WithHint(err, "if you use two-factor login, add --code CODE")
-	}
-	return credential, err
-}
-
 // askPause is how often a login that was asked for is looked after.
 const askPause = 2 * time.Second
 

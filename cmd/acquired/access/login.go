@@ -62,7 +62,7 @@ func isConsoleURL(arg string) bool {
 
 // runAsUser uses the method that the flags choose, or else the ssh agent and then a password.
 func (o *loginOptions) runAsUser(g *cli.Globals, cmd *cobra.Command, name string) error {
-	if _, err := g.LoadContext(); err != nil {
+	if _, err := g.LoadStoredContext(); err != nil {
 		return err
 	}
 	if !strings.HasPrefix(name, "/") && !strings.HasPrefix(name, "am://") {

@@ -158,6 +158,15 @@ func (s ContextStore) load(value string) (ContextFile, error) {
 // LoadContext reads the context that the flags, the environment or the user's
 // choice name. A token in the environment replaces its credential.
 func (g *Globals) LoadContext() (ContextFile, error) {
+	c, err := g.LoadStoredContext()
+	if err != nil {
+		return ContextFile{}, err
+	}
+	return g.withTokenVariable(c)
+}
+
+// LoadStoredContext is LoadContext without the environment's token.
+func (g *Globals) LoadStoredContext() (ContextFile, error) {
 	contexts, err := OpenContexts()
 	if err != nil {
 		return ContextFile{}, err
@@ -166,5 +175,5 @@ func (g *Globals) LoadContext() (ContextFile, error) {
 	if err != nil {
 		return ContextFile{}, fmt.Errorf("context: %w", err)
 	}
-	return g.withTokenVariable(c)
+	return c, nil
 }

@@ -38,6 +38,8 @@ type Globals struct {
 
 	// warnedOfToken is set after the warning about ACQUIRED_TOKEN.
 	warnedOfToken bool
+	// tookTokenVariable is set once the environment's token has replaced a credential.
+	tookTokenVariable bool
 	// isPartner marks the connection to another cluster, which must not get the environment's token.
 	isPartner bool
 

@@ -51,7 +51,7 @@ func Run(ctx context.Context, nouns func(g *Globals) []*cobra.Command, args []st
 		err = fmt.Errorf("interrupted: %w", err)
 	case g.As != "" && errors.Is(err, fault.Unauthenticated):
 		err = WithHint(err, "--as works only in demo mode, for principals without credentials: acquired acl load FILE --demo")
-	case g.usesTokenVariable() && errors.Is(err, fault.Unauthenticated):
+	case g.tookTokenVariable && errors.Is(err, fault.Unauthenticated):
 		err = WithHint(err, "the token comes from %s: set it to a new one, or unset it", contextfile.TokenVariable)
 	}
 	f := FailureOf(err)

@@ -5,7 +5,10 @@ import (
 	"os"
 	"strings"
 
+	"github.com/golang-jwt/jwt/v5"
+
 	"acquired/client/contextfile"
+	"acquired/server/token"
 )
 
 // usesTokenVariable reports whether the environment replaces the credential of the context.
@@ -20,13 +23,29 @@ func (g *Globals) withTokenVariable(c ContextFile) (ContextFile, error) {
 		g.warnOfIgnoredToken()
 		return c, nil
 	}
-	token, err := contextfile.TokenFromEnvironment()
+	value, err := contextfile.TokenFromEnvironment()
 	if err != nil {
 		return ContextFile{}, &UsageError{err}
 	}
+	if !g.maySendToken(value, c) {
+		err := Usage("the token in %s was not issued by cluster %s, so it was not sent", contextfile.TokenVariable, c.Cluster)
+		return ContextFile{}, WithHint(err, "unset %s, or select the token's cluster with ACQUIRED_CONTEXT", contextfile.TokenVariable)
+	}
+	g.tookTokenVariable = true
 	c = c.Stranger()
-	c.Token = token
+	c.Token = value
 	return c, nil
+}
+
+// maySendToken reports whether a token is meant for a context's cluster. An outside issuer's token names
+// no cluster, so it follows client.LoadContext: it does not replace the credential of a named context.
+func (g *Globals) maySendToken(value string, c ContextFile) bool {
+	var claims jwt.RegisteredClaims
+	_, _, err := jwt.NewParser().ParseUnverified(value, &claims)
+	if err == nil && strings.HasPrefix(claims.Issuer, token.Audience("")) {
+		return claims.Issuer == token.Audience(c.Cluster)
+	}
+	return g.Context == "" || c.Certificate+c.Token == ""
 }
 
 // warnOfIgnoredToken tells a person, once, that a credential is in the variable that only Python reads.
