@@ -218,6 +218,10 @@ func phraseFor(m proto.Message) string {
 		if m.EndUnixNanos != nil {
 			return "remove the end date of {principal}"
 		}
+	case *pb.OpenAccountRequest:
+		if m.Personal {
+			return "open account {path} in {asset}, and let {owner} alone read it and spend from it"
+		}
 	case *pb.Transfer:
 		if len(m.Shares) > 0 && m.Credit == "" {
 			return "transfer {amount} from {debit} to {shares}"

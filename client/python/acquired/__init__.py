@@ -40,7 +40,7 @@ class Client(Services):
 
     url           the HTTPS address of a node, or several to fail over between; default $ACQUIRED_URL, with commas.
                   The client also learns the addresses of the current members from the answers to its calls
-    token         a credential; default $ACQUIRED_TOKEN
+    token         a credential; default $ACQUIRED_AUTH_TOKEN, then $ACQUIRED_TOKEN
     access_key    (id, secret) or "id:secret", instead of a token; default $ACQUIRED_ACCESS_KEY
     ca            the file of the certificate authority, if it is not a public one
     server_name   the name in the nodes' certificates, if it differs from the host in url
@@ -210,6 +210,11 @@ class Client(Services):
 
 
 def _credentials_from_environment() -> tuple[str | None, list[str] | None]:
+    if "ACQUIRED_AUTH_TOKEN" in os.environ:
+        words = os.environ["ACQUIRED_AUTH_TOKEN"].split()
+        if len(words) != 1:  # after a failed login, another credential must not take its place
+            raise ValueError("ACQUIRED_AUTH_TOKEN must hold one token: set it to a token, or unset it")
+        return words[0], None
     token = os.environ.get("ACQUIRED_TOKEN", "")
     key = os.environ.get("ACQUIRED_ACCESS_KEY", "")
     # Inside a job, the worker sets ACQUIRED_TOKEN to the number of the run, which is not a credential.
