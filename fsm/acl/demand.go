@@ -1,9 +1,9 @@
 package acl
 
 import (
+	"cmp"
 	"iter"
 	"slices"
-	"strings"
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
@@ -113,17 +113,28 @@ func (d *demand) holders(set []path.Path) iter.Seq[*tree.Node] {
 	return func(yield func(*tree.Node) bool) {
 		for _, role := range set {
 			for p := range identity.AppliedTo(d.r, role) {
-				if !mayHold(p) {
-					continue
-				}
-				for n := range tree.Subtree(d.r, p, "") {
-					if !yield(n) {
-						return
-					}
+				if mayHold(p) && !d.yieldSubtree(p, yield) {
+					return
 				}
 			}
 		}
 	}
+}
+
+// yieldSubtree yields the nodes at and below a path, and reports whether to continue.
+func (d *demand) yieldSubtree(p path.Path, yield func(*tree.Node) bool) bool {
+	// A leaf needs no scan. Commands still make one, because their work is fixed by the format.
+	if isQuery(d.r) {
+		if n := tree.Find(d.r, p); identity.IsPrincipal(n) {
+			return yield(n)
+		}
+	}
+	for n := range tree.Subtree(d.r, p, "") {
+		if !yield(n) {
+			return false
+		}
+	}
+	return true
 }
 
 // mayHold says whether a role that is applied to the path is held by principals.
@@ -136,63 +147,45 @@ func (d *demand) principals(under, after path.Path) iter.Seq[path.Path] {
 		if slices.Contains(d.policies, nil) {
 			return
 		}
-		for _, top := range d.tops(under) {
-			behind := after
-			if top > after {
-				behind = "" // the top itself is still to come
-			}
-			for n := range tree.Subtree(d.r, top, behind) {
-				if d.metBy(n) && !yield(n.Path) {
-					return
-				}
+		for n := range d.candidates(under, after) {
+			if d.metBy(n) && !yield(n.Path) {
+				return
 			}
 		}
 	}
 }
 
-// tops gives paths at and below which all are that meet the demand. What is at and
-// below one comes before what is at and below the next, principals only.
-func (d *demand) tops(under path.Path) []path.Path {
-	all := []path.Path{tree.Users, tree.Workloads}
-	if set, ok := d.narrowest(); ok {
-		all = all[:0]
-		for _, role := range set {
-			for p := range identity.AppliedTo(d.r, role) {
-				if mayHold(p) {
-					all = append(all, p)
-				}
-			}
-		}
+// candidates returns nodes that include those of principals, with the same bounds and order.
+func (d *demand) candidates(under, after path.Path) iter.Seq[*tree.Node] {
+	_, holders, ok := d.narrowest()
+	if !ok {
+		return tree.SubtreeBut(d.r, under, after, func(p path.Path) bool { return !holdsPrincipals(p) })
 	}
-	all = narrowed(uncovered(all), under)
-	slices.SortFunc(all, func(a, b path.Path) int { return strings.Compare(d.firstOf(a), d.firstOf(b)) })
-	return all
+	holders = slices.DeleteFunc(holders, func(n *tree.Node) bool { return n.Path <= after || !under.Covers(n.Path) })
+	slices.SortFunc(holders, func(a, b *tree.Node) int { return cmp.Compare(a.Path, b.Path) })
+	holders = slices.CompactFunc(holders, func(a, b *tree.Node) bool { return a.Path == b.Path })
+	return slices.Values(holders)
 }
 
-// firstOf gives where the principals at and below the path begin: at a leaf
-// itself, but after a directory. "/a-b" is between "/a" and "/a/b".
-func (d *demand) firstOf(p path.Path) string {
-	if n := tree.Find(d.r, p); n != nil && n.Kind == tree.Leaf {
-		return string(p)
-	}
-	return string(p) + "/"
-}
+// usualHolders is more than most groups have, so that narrowest reads them only once.
+const usualHolders = 64
 
-// narrowest gives the set that is held by the fewest; ok is false when all are
+// narrowest returns a set that few hold, and its holders; ok is false when all are
 // held by so many that it is as well to ask everybody.
-func (d *demand) narrowest() (set []path.Path, ok bool) {
-	for most := fewHolders; most <= manyHolders; most *= 4 {
+func (d *demand) narrowest() (set []path.Path, holders []*tree.Node, ok bool) {
+	for most := usualHolders; most <= manyHolders; most *= 4 {
 		for _, set := range slices.Backward(d.sets) {
-			seen := 0
-			for range d.holders(set) {
-				if seen++; seen == most {
+			holders = holders[:0]
+			for n := range d.holders(set) {
+				holders = append(holders, n)
+				if len(holders) == most {
 					break
 				}
 			}
-			if seen < most {
-				return set, true
+			if len(holders) < most {
+				return set, holders, true
 			}
 		}
 	}
-	return nil, false
+	return nil, nil, false
 }

@@ -75,7 +75,7 @@ func (q *Requirement) MetBy(held *policy.Closure) bool {
 // do, so it chooses the set in the present, which is much cheaper to read.
 func (q *Requirement) Candidates(present, past kv.Reader) (paths []path.Path, ok bool) {
 	today := demand{r: present, sets: q.Sets}
-	set, ok := today.narrowest()
+	set, _, ok := today.narrowest()
 	then := demand{r: past}
 	for n := range then.holders(set) {
 		if paths = append(paths, n.Path); len(paths) > manyHolders {

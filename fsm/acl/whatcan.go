@@ -2,6 +2,7 @@ package acl
 
 import (
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -29,9 +30,22 @@ func answerWhatCan(v *command.Reading, req *pb.WhatCanRequest) (*pb.WhatCanRespo
 	if err != nil {
 		return nil, err
 	}
-	barren := func(p path.Path) bool { return q.barren(o, p) }
-	for n := range tree.SubtreeBut(v, page.under, page.after, barren) {
-		if allowed, _ := q.check(o, n.Path); allowed && !page.add(n.Path) {
+	search := tree.Search{
+		Operation: o, Under: page.under, After: page.after,
+		Exempt: q.about.isAuditor(),
+		Barren: func(p path.Path) bool { return q.barren(o, p) },
+		Allowed: func(p path.Path) bool {
+			allowed, _ := q.check(o, p)
+			return allowed
+		},
+	}
+	if req.Principal == "" {
+		search.Roles = identity.CallerRoles(v, &v.Caller, v.Time)
+	} else {
+		search.Roles = identity.HeldRoles(v, q.about.principal, v.Time)
+	}
+	for p := range search.Paths(v) {
+		if !page.add(p) {
 			break
 		}
 	}
