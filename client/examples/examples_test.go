@@ -211,6 +211,19 @@ func (w *world) watch() {
 	if got := line(t, news); !strings.HasSuffix(got, " created /data/watched/new") {
 		t.Errorf("watch prints %q, want that /data/watched/new was created", got)
 	}
+
+	access := w.start("watch", "/data/watched", "/user/ada")
+	line(t, access)
+	wantAccess := func(allowed bool) {
+		if got, want := line(t, access), fmt.Sprint("/user/ada may read: ", allowed); got != want {
+			t.Errorf("watch prints %q, want %q", got, want)
+		}
+	}
+	wantAccess(true)
+	w.acquired("identity disable /user/ada")
+	wantAccess(false)
+	w.acquired("identity enable /user/ada")
+	wantAccess(true)
 }
 
 func (w *world) worker() {

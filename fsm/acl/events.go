@@ -23,6 +23,9 @@ import (
 // Where changes are not kept any more it is refused with a fault.Conflict, whose
 // detail "after" is the first index that can be asked for. Who watches then has to
 // look at the tree again.
+//
+// CheckAgain only covers nodes that were created, removed or moved. The server adds
+// command.Reading.AccessChanged, which is no part of the state.
 var Watch = command.DefineQuery(&Commands, "acl.watch", command.Public[*pb.WatchRequest], answerWatch)
 
 // WatchPage is how many changes a page looks at before it ends with an index.
@@ -40,9 +43,10 @@ func answerWatch(v *command.Reading, req *pb.WatchRequest) (*pb.WatchResponse, e
 		return nil, fault.Conflict.New("changes after index %d were requested, but those up to %d are no longer kept", req.After, dropped).
 			With("after", strconv.FormatUint(dropped, 10))
 	}
-	w := watcher{subject: callerOf(v)}
+	w := watcher{subject: callerOf(v), hasScopes: len(v.Caller.Scopes) > 0}
 	res := &pb.WatchResponse{Index: max(req.After, v.Index)}
 	looked, last := 0, req.After
+	checkAgain := false
 	for e := range tree.Events(v, command.ID{Index: req.After, Counter: math.MaxUint32}) {
 		if looked >= WatchPage && e.ID.Index != last {
 			res.Index = last
@@ -52,16 +56,34 @@ func answerWatch(v *command.Reading, req *pb.WatchRequest) (*pb.WatchResponse, e
 		if (under.Covers(e.Path) || under.Covers(e.From)) && w.mayKnow(&e) {
 			res.Events = append(res.Events, shownEvent(&e))
 		}
+		checkAgain = checkAgain || w.outdatesChecks(&e, under)
 	}
+	res.CheckAgain = &checkAgain
 	return res, nil
 }
 
 // watcher is somebody to whom changes are shown.
 type watcher struct {
 	subject
+	// hasScopes is set if its token has scopes, which can grant a role as soon as that exists.
+	hasScopes bool
 	// sets are those of the event before, and needs the policy made of them.
 	sets  [][]path.Path
 	needs *policy.Policy
+}
+
+// outdatesChecks reports whether the event adds or removes a path or a principal that the watcher can
+// ask about. Hidden nodes do not count, or a watch on a guessed name would reveal that it exists.
+func (w *watcher) outdatesChecks(e *tree.Event, under path.Path) bool {
+	if e.What == tree.Annotated || e.What == tree.Unannotated {
+		return false
+	}
+	if w.hasScopes && tree.Roles.Covers(e.Path) {
+		return true
+	}
+	isRelevant := under.Covers(e.Path) || under.Covers(e.From) || mayHold(e.Path)
+	// An auditor, for one, may View nodes whose events it does not get.
+	return isRelevant && (w.mayKnow(e) || w.knows(e.Path))
 }
 
 // mayKnow says whether the watcher may know of the event. The name that a moved

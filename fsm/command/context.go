@@ -326,4 +326,7 @@ type Reading struct {
 	Hooks []Hooks
 	// Cancelled reports whether the caller has left, which stops a query. It may be nil.
 	Cancelled func() bool
+	// AccessChanged is an index after which no access rule, role or principal's status has changed in the
+	// view, by a write or by the passing of time. It is no part of the state, and differs between nodes.
+	AccessChanged uint64
 }

@@ -108,3 +108,16 @@ func ClosureOf(r kv.Reader, caller *command.Caller, now int64) *policy.Closure {
 	names := heldNames(r, n.Path, now, func(tree.Header) {})
 	return policy.NewClosure(append(names, given...))
 }
+
+// HeldChanged reports whether the transaction has changed a table that HeldAndDisabled or ClosureOf
+// reads, other than the tree. Undone changes do not count.
+func HeldChanged(tx *kv.Tx) bool {
+	return hasChanged(tx, roles) || hasChanged(tx, disabled) || hasChanged(tx, issuers)
+}
+
+func hasChanged[K kv.Key, V any](tx *kv.Tx, table *kv.Table[K, V]) bool {
+	for range table.ChangedSince(tx, 0) {
+		return true
+	}
+	return false
+}

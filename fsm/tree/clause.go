@@ -214,3 +214,11 @@ func clauseHeader(c *Clause) *Header { return &c.Header }
 
 // compareClauses orders by unique alone: there is one tag.
 func compareClauses(a, b *Clause) int { return cmp.Compare(a.Unique, b.Unique) }
+
+// ClausesChanged reports whether the transaction has changed a clause. Undone changes do not count.
+func ClausesChanged(tx *kv.Tx) bool {
+	for range clauseTable.ChangedSince(tx, 0) {
+		return true
+	}
+	return false
+}

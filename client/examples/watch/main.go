@@ -1,7 +1,8 @@
 // Watch prints every change of the access tree at and below a path, without a gap, for as long
-// as it runs.
+// as it runs. It also prints whether the given principals may read the path, at the start and
+// whenever the watch says to check again. That is when a service clears its cache of permissions.
 //
-//	watch /data/physics
+//	watch /data/physics /user/ada
 package main
 
 import (
@@ -18,17 +19,17 @@ import (
 )
 
 func main() {
-	if len(os.Args) != 2 {
-		log.Fatal("usage: watch PATH")
+	if len(os.Args) < 2 {
+		log.Fatal("usage: watch PATH [PRINCIPAL...]")
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	if err := run(ctx, os.Args[1]); err != nil && ctx.Err() == nil {
+	if err := run(ctx, os.Args[1], os.Args[2:]); err != nil && ctx.Err() == nil {
 		log.Fatal(err)
 	}
 }
 
-func run(ctx context.Context, path string) error {
+func run(ctx context.Context, path string, principals []string) error {
 	config, err := client.LoadContext("")
 	if err != nil {
 		return err
@@ -41,22 +42,25 @@ func run(ctx context.Context, path string) error {
 
 	for {
 		// A conflict means that changes were missed, or that a restore has undone some.
-		if err := watch(ctx, c, path); !errors.Is(err, fault.Conflict) {
+		if err := watch(ctx, c, path, principals); !errors.Is(err, fault.Conflict) {
 			return err
 		}
 	}
 }
 
 // watch prints the changes from now on.
-func watch(ctx context.Context, c *client.Client, path string) error {
+func watch(ctx context.Context, c *client.Client, path string, principals []string) error {
 	// Begin with what there is now. A program that keeps a copy would read it here.
 	if _, err := c.Acl.Describe(client.WithRead(ctx, client.Latest), &pb.DescribeRequest{Path: path}); err != nil {
 		return err
 	}
 	after := c.Index()
 	fmt.Println("watching", path)
+	if err := check(ctx, c, path, principals); err != nil {
+		return err
+	}
 	for {
-		seen, err := follow(ctx, c, path, after)
+		seen, err := follow(ctx, c, path, principals, after)
 		// A node that stops ends the stream, and so does the end of a credential. The next
 		// stream is opened at another node, with a new credential.
 		isOver := errors.Is(err, fault.Unavailable) || errors.Is(err, fault.Unauthenticated) && seen > after
@@ -69,7 +73,9 @@ func watch(ctx context.Context, c *client.Client, path string) error {
 
 // follow prints the changes after an index until the stream ends, and gives the index up to
 // which it did.
-func follow(ctx context.Context, c *client.Client, path string, after uint64) (uint64, error) {
+func follow(ctx context.Context, c *client.Client, path string, principals []string, after uint64) (uint64, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	stream, err := c.Acl.Watch(ctx, &pb.WatchRequest{Under: path, After: after})
 	for err == nil {
 		var news *pb.WatchResponse
@@ -79,7 +85,27 @@ func follow(ctx context.Context, c *client.Client, path string, after uint64) (u
 		for _, e := range news.Events {
 			fmt.Println(e.Index, e.What, e.Path, e.Tag)
 		}
+		// A node of an older release leaves the field unset, and cannot say that nothing has changed.
+		if news.CheckAgain == nil || *news.CheckAgain {
+			if err = check(ctx, c, path, principals); err != nil {
+				break
+			}
+		}
 		after = news.Index
 	}
 	return after, err
+}
+
+// check prints whether each principal may read the path. It reads the latest state, because the
+// node that answers may be behind the one that is watched.
+func check(ctx context.Context, c *client.Client, path string, principals []string) error {
+	for _, principal := range principals {
+		request := &pb.CheckRequest{Principal: principal, Operation: "Read", Path: path}
+		answer, err := c.Acl.Check(client.WithRead(ctx, client.Latest), request)
+		if err != nil && !errors.Is(err, fault.NotFound) {
+			return err
+		}
+		fmt.Println(principal, "may read:", answer.GetAllowed())
+	}
+	return nil
 }

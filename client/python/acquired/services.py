@@ -366,7 +366,7 @@ class AclService(Service):
         changes are kept. Asking for older ones is a conflict whose detail "after" is the first index that
         works: read the tree again and continue from there. Requires no permission. Whether the caller sees a
         change depends on the path's View clauses at the time of the change, and on the caller's current
-        roles.
+        roles. To keep a cache of permissions, follow check_again instead of the events.
 
         after: Changes after this index are sent.
 

@@ -387,6 +387,11 @@ class WatchResponse:
     index: int = 0
     """All changes up to this index have been sent. To resume, pass it as "after"."""
     events: t.List[Event] = dc.field(default_factory=builtins.list)
+    check_again: t.Optional[bool] = None
+    """True if Check may now answer differently for a path at or below "under", about any principal: clear
+    your cache of permissions. It also covers changes that have no event, such as an expired role or a
+    disabled user. Nodes of releases before format 6 leave it unset.
+    """
 
 
 @dc.dataclass

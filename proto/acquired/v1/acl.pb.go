@@ -2577,8 +2577,12 @@ func (x *WatchRequest) GetUnder() string {
 type WatchResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// All changes up to this index have been sent. To resume, pass it as "after".
-	Index         uint64   `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	Events        []*Event `protobuf:"bytes,2,rep,name=events,proto3" json:"events,omitempty"`
+	Index  uint64   `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Events []*Event `protobuf:"bytes,2,rep,name=events,proto3" json:"events,omitempty"`
+	// True if Check may now answer differently for a path at or below "under", about any principal:
+	// clear your cache of permissions. It also covers changes that have no event, such as an expired
+	// role or a disabled user. Nodes of releases before format 6 leave it unset.
+	CheckAgain    *bool `protobuf:"varint,3,opt,name=check_again,json=checkAgain,proto3,oneof" json:"check_again,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2625,6 +2629,13 @@ func (x *WatchResponse) GetEvents() []*Event {
 		return x.Events
 	}
 	return nil
+}
+
+func (x *WatchResponse) GetCheckAgain() bool {
+	if x != nil && x.CheckAgain != nil {
+		return *x.CheckAgain
+	}
+	return false
 }
 
 type Event struct {
@@ -2914,10 +2925,13 @@ const file_acquired_v1_acl_proto_rawDesc = "" +
 	"\vannotations\x18\x02 \x03(\v2\x17.acquired.v1.AnnotationR\vannotations\":\n" +
 	"\fWatchRequest\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05under\x18\x02 \x01(\tR\x05under\"Q\n" +
+	"\x05under\x18\x02 \x01(\tR\x05under\"\x87\x01\n" +
 	"\rWatchResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12*\n" +
-	"\x06events\x18\x02 \x03(\v2\x12.acquired.v1.EventR\x06events\"\xb4\x01\n" +
+	"\x06events\x18\x02 \x03(\v2\x12.acquired.v1.EventR\x06events\x12$\n" +
+	"\vcheck_again\x18\x03 \x01(\bH\x00R\n" +
+	"checkAgain\x88\x01\x01B\x0e\n" +
+	"\f_check_again\"\xb4\x01\n" +
 	"\x05Event\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1d\n" +
 	"\n" +
@@ -3080,6 +3094,7 @@ func file_acquired_v1_acl_proto_init() {
 		(*Annotation_Role)(nil),
 		(*Annotation_Text)(nil),
 	}
+	file_acquired_v1_acl_proto_msgTypes[39].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

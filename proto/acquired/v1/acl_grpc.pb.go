@@ -89,7 +89,8 @@ type AclClient interface {
 	// the first index that works: read the tree again and continue from there.
 	//
 	// Requires no permission. Whether the caller sees a change depends on the path's View clauses at
-	// the time of the change, and on the caller's current roles.
+	// the time of the change, and on the caller's current roles. To keep a cache of permissions, follow
+	// check_again instead of the events.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
 }
 
@@ -298,7 +299,8 @@ type AclServer interface {
 	// the first index that works: read the tree again and continue from there.
 	//
 	// Requires no permission. Whether the caller sees a change depends on the path's View clauses at
-	// the time of the change, and on the caller's current roles.
+	// the time of the change, and on the caller's current roles. To keep a cache of permissions, follow
+	// check_again instead of the events.
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
 	mustEmbedUnimplementedAclServer()
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	"acquired/fsm/acl"
+	"acquired/fsm/command"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/internal/rpc"
@@ -47,7 +48,10 @@ func (a *API) Watch(req *pb.WatchRequest, stream grpc.ServerStreamingServer[pb.W
 		if last := rpc.LastRestore(a.server); last != restored { // after the read, which may be of the restored state
 			return errRestored(last)
 		}
-		if len(page.Events) > 0 || time.Since(said) >= watchProgress {
+		if a.accessChangedAfter(next.After) {
+			page.CheckAgain = new(true)
+		}
+		if len(page.Events) > 0 || page.GetCheckAgain() || time.Since(said) >= watchProgress {
 			if err := sendInParts(stream, next.After, page); err != nil {
 				return err
 			}
@@ -56,6 +60,14 @@ func (a *API) Watch(req *pb.WatchRequest, stream grpc.ServerStreamingServer[pb.W
 		next.After = page.Index
 		a.waitPastIndex(ctx, page.Index, watchProgress-time.Since(said))
 	}
+}
+
+// accessChangedAfter reports whether roles, access rules or the status of a principal may have changed
+// after an index. Call it after reading a page, so that it covers at least that page.
+func (a *API) accessChangedAfter(index uint64) bool {
+	v := a.server.View(command.Caller{})
+	defer v.Close()
+	return v.AccessChanged > index
 }
 
 // errRestored ends a watch that has seen the tree before a restore. No events lead from that tree to
@@ -70,7 +82,7 @@ func errRestored(index uint64) error {
 // the last is that of before the page: whoever gets no more asks for all of it.
 func sendInParts(stream grpc.ServerStreamingServer[pb.WatchResponse], before uint64, page *pb.WatchResponse) error {
 	for len(page.Events) > maxWatchEvents {
-		if err := stream.Send(&pb.WatchResponse{Index: before, Events: page.Events[:maxWatchEvents]}); err != nil {
+		if err := stream.Send(&pb.WatchResponse{Index: before, Events: page.Events[:maxWatchEvents], CheckAgain: page.CheckAgain}); err != nil {
 			return err
 		}
 		page.Events = page.Events[maxWatchEvents:]
