@@ -179,7 +179,7 @@ fuzz: ## fuzz each target for FUZZTIME
 	sh .ci/fuzz $(FUZZTIME)
 
 ### Benchmarks
-.PHONY: bench bench-centre bench-etcd-postgres bench-plots bench-file-transfers bench-restart
+.PHONY: bench bench-centre bench-etcd-postgres bench-spicedb bench-plots bench-file-transfers bench-restart
 
 bench: ## benchmarks
 	go test -run '^$$' -bench . -benchmem ./...
@@ -193,6 +193,15 @@ bench-centre: build ## every page and everyday task on a centre with five millio
 bench-etcd-postgres: build ## the program beside etcd, which it builds, and Debian's postgresql
 	go -C jepsen/versus build -o ../../bin/etcd go.etcd.io/etcd/server/v3
 	cd jepsen/versus && go run . -acquired ../../bin/acquired -etcd $(CURDIR)/bin/etcd -to ../../docs/operate/performance && go run ./figures
+
+SPICEDB ?= bin/spicedb
+bench-spicedb: build $(SPICEDB) ## permission checks beside SpiceDB, which it builds, on Debian's postgresql: SPICEDB BENCH_FLAGS
+	cd jepsen/versus/spicedb && go run -mod=mod . -acquired $(CURDIR)/bin/acquired -spicedb $(abspath $(SPICEDB)) $(BENCH_FLAGS)
+
+# A temporary module gives SpiceDB the dependencies of its own release.
+bin/spicedb:
+	module=$$(mktemp -d) && trap 'rm -r "$$module"' EXIT && cd "$$module" && go mod init peer && \
+		go get -tool github.com/authzed/spicedb/cmd/spicedb@v1.56.2 && go build -o $(CURDIR)/$@ github.com/authzed/spicedb/cmd/spicedb
 
 bench-plots: build ## measure the program and draw the plots of docs/operate/performance.md
 	cd jepsen/versus && go run ./figures -acquired ../../bin/acquired

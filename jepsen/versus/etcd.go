@@ -8,11 +8,13 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"acquired/jepsen/versus/internal/harness"
 )
 
 // etcd has no TLS here, which acquired always has.
 type etcd struct {
-	*processes
+	*harness.Processes
 	// clients each have one connection to every node, and call the nodes in turn.
 	clients []*clientv3.Client
 	// barePut makes a write one put, instead of a transfer.
@@ -29,13 +31,13 @@ func startEtcdForTransfers(ctx context.Context, s settings) (peer, error) {
 func startEtcdForPuts(ctx context.Context, s settings) (peer, error) { return startEtcd(ctx, s, true) }
 
 func startEtcd(ctx context.Context, s settings, barePut bool) (peer, error) {
-	nodes, err := newProcesses()
+	nodes, err := harness.NewProcesses()
 	if err != nil {
 		return nil, err
 	}
-	e := &etcd{processes: nodes, barePut: barePut}
+	e := &etcd{Processes: nodes, barePut: barePut}
 	if err := e.begin(ctx, s); err != nil {
-		return nil, errors.Join(e.explain("start", err), e.stop())
+		return nil, errors.Join(e.Explain("start", err), e.stop())
 	}
 	return e, nil
 }
@@ -48,7 +50,7 @@ func (e *etcd) begin(ctx context.Context, s settings) error {
 		members = append(members, fmt.Sprintf("n%d=%s", i, address(2*i+1)))
 	}
 	for i := range 3 {
-		if err := e.start(ctx, s.etcd, "--name", fmt.Sprintf("n%d", i), "--data-dir", fmt.Sprintf("n%d", i),
+		if err := e.Start(ctx, s.etcd, "--name", fmt.Sprintf("n%d", i), "--data-dir", fmt.Sprintf("n%d", i),
 			"--listen-client-urls", address(2*i), "--advertise-client-urls", address(2*i),
 			"--listen-peer-urls", address(2*i+1), "--initial-advertise-peer-urls", address(2*i+1),
 			"--initial-cluster", strings.Join(members, ",")); err != nil {
@@ -62,7 +64,7 @@ func (e *etcd) begin(ctx context.Context, s settings) error {
 		}
 		e.clients = append(e.clients, client)
 	}
-	return await(ctx, func(ctx context.Context) error {
+	return harness.Await(ctx, func(ctx context.Context) error {
 		for i := range accounts {
 			if err := put(ctx, e.clients[i%etcdClients], i, 0); err != nil {
 				return err
@@ -77,7 +79,7 @@ func (e *etcd) stop() error {
 	for _, client := range e.clients {
 		err = errors.Join(err, client.Close())
 	}
-	return errors.Join(err, e.processes.stop())
+	return errors.Join(err, e.Stop())
 }
 
 // put writes as many bytes as a transfer has.
@@ -89,7 +91,7 @@ func put(ctx context.Context, client *clientv3.Client, account, n int) error {
 func key(account int) string { return fmt.Sprintf("/account/bench/%d", account) }
 
 func (e *etcd) rate(ctx context.Context, work string, callers int, duration time.Duration) (float64, error) {
-	return drive(ctx, callers, duration, func(ctx context.Context, caller, n int) error {
+	return harness.Drive(ctx, callers, duration, func(ctx context.Context, caller, n int) error {
 		account, other := pair(caller, n)
 		client := e.clients[caller%etcdClients]
 		if work == "write" && e.barePut {

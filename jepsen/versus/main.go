@@ -18,6 +18,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"acquired/jepsen/versus/internal/harness"
 )
 
 // settings are the flags.
@@ -161,7 +163,7 @@ func show(w io.Writer, s settings, rates map[row][][]float64) {
 			fmt.Fprintf(table, "\n%d\t", callers)
 			rounds := rates[row{work, callers}]
 			for _, all := range rounds {
-				fmt.Fprintf(table, "%.0f (%.2f)\t", median(all), median(rounds[plainAt])/median(all))
+				fmt.Fprintf(table, "%.0f (%.2f)\t", harness.Median(all), harness.Median(rounds[plainAt])/harness.Median(all))
 			}
 		}
 		fmt.Fprintln(table)
@@ -180,7 +182,7 @@ func save(s settings, rates map[row][][]float64) error {
 		for _, callers := range s.callers {
 			table += "\n" + strconv.Itoa(callers)
 			for _, all := range rates[row{work, callers}] {
-				table += fmt.Sprintf(",%.0f", median(all))
+				table += fmt.Sprintf(",%.0f", harness.Median(all))
 			}
 		}
 		if err := os.WriteFile(filepath.Join(s.to, work+"s.csv"), []byte(table+"\n"), 0o644); err != nil {
@@ -188,9 +190,4 @@ func save(s settings, rates map[row][][]float64) error {
 		}
 	}
 	return nil
-}
-
-func median(all []float64) float64 {
-	slices.Sort(all)
-	return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
 }

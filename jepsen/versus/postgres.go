@@ -4,21 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/user"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"acquired/jepsen/versus/internal/harness"
 )
 
 // postgres is a primary with two standbys, one of which must have a write on its disk before it is
 // answered. Its clients use a socket in the folder, without TLS.
 type postgres struct {
-	*processes
+	*harness.Processes
 	programs string
 	client   *pgxpool.Pool
 	// load counts the loads, so that ids of transfers are new.
@@ -42,33 +41,33 @@ const (
 )
 
 func startPostgres(ctx context.Context, s settings) (peer, error) {
-	nodes, err := newProcesses()
+	nodes, err := harness.NewProcesses()
 	if err != nil {
 		return nil, err
 	}
-	p := &postgres{processes: nodes, programs: s.postgres}
+	p := &postgres{Processes: nodes, programs: s.postgres}
 	if err := p.begin(ctx, s); err != nil {
-		return nil, errors.Join(p.explain("start", err), p.stop())
+		return nil, errors.Join(p.Explain("start", err), p.stop())
 	}
 	return p, nil
 }
 
 func (p *postgres) begin(ctx context.Context, s settings) (err error) {
-	if err := p.leaveRoot(); err != nil {
+	if err := p.LeaveRoot(); err != nil {
 		return err
 	}
-	if err := p.run(ctx, p.program("initdb"), "-D", "n0", "-U", "bench", "-A", "trust"); err != nil {
+	if err := p.Run(ctx, p.program("initdb"), "-D", "n0", "-U", "bench", "-A", "trust"); err != nil {
 		return err
 	}
 	port := func(node int) string { return strconv.Itoa(s.basePort + node) }
 	for i := range 3 {
 		data := fmt.Sprintf("n%d", i)
 		if i > 0 {
-			if err := p.run(ctx, p.program("pg_basebackup"), "-h", p.folder, "-p", port(0), "-U", "bench", "-D", data, "-R", "-c", "fast"); err != nil {
+			if err := p.Run(ctx, p.program("pg_basebackup"), "-h", p.Folder, "-p", port(0), "-U", "bench", "-D", data, "-R", "-c", "fast"); err != nil {
 				return err
 			}
 		}
-		if err := p.start(ctx, p.program("postgres"), "-D", data, "-k", p.folder, "-p", port(i),
+		if err := p.Start(ctx, p.program("postgres"), "-D", data, "-k", p.Folder, "-p", port(i),
 			"-c", "listen_addresses=", "-c", "max_connections=1100", "-c", "max_wal_size=4GB"); err != nil {
 			return err
 		}
@@ -86,31 +85,10 @@ func (p *postgres) begin(ctx context.Context, s settings) (err error) {
 	return nil
 }
 
-// leaveRoot has the nodes run as another user than root, with whom they do not start.
-func (p *postgres) leaveRoot() error {
-	if os.Getuid() != 0 {
-		return nil
-	}
-	other, err := user.Lookup("postgres")
-	if err != nil {
-		return err
-	}
-	uid, err := strconv.ParseUint(other.Uid, 10, 32)
-	if err != nil {
-		return err
-	}
-	gid, err := strconv.ParseUint(other.Gid, 10, 32)
-	if err != nil {
-		return err
-	}
-	p.user = &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
-	return os.Chown(p.folder, int(uid), int(gid))
-}
-
 func (p *postgres) program(name string) string { return filepath.Join(p.programs, name) }
 
 func (p *postgres) connect(ctx context.Context, port string, callers int) error {
-	config, err := pgxpool.ParseConfig(fmt.Sprintf("host=%s port=%s user=bench dbname=postgres", p.folder, port))
+	config, err := pgxpool.ParseConfig(fmt.Sprintf("host=%s port=%s user=bench dbname=postgres", p.Folder, port))
 	if err != nil {
 		return err
 	}
@@ -118,14 +96,14 @@ func (p *postgres) connect(ctx context.Context, port string, callers int) error 
 	if p.client, err = pgxpool.NewWithConfig(ctx, config); err != nil {
 		return err
 	}
-	return await(ctx, p.client.Ping)
+	return harness.Await(ctx, p.client.Ping)
 }
 
 func (p *postgres) stop() error {
 	if p.client != nil {
 		p.client.Close()
 	}
-	return p.processes.stop()
+	return p.Stop()
 }
 
 // warmUp opens a connection for each caller and prepares both queries on it. The pool would otherwise
@@ -161,7 +139,7 @@ func (p *postgres) rate(ctx context.Context, work string, callers int, duration 
 		return 0, err
 	}
 	p.load++
-	return drive(ctx, callers, duration, func(ctx context.Context, caller, n int) error {
+	return harness.Drive(ctx, callers, duration, func(ctx context.Context, caller, n int) error {
 		from, to := pair(caller, n)
 		if work == "write" {
 			_, err := p.client.Exec(ctx, transferQuery, fmt.Sprintf("%d:%d:%d", p.load, caller, n), from, to)
