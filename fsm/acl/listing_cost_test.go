@@ -16,7 +16,7 @@ import (
 type fileServer struct {
 	estate
 	folderLayout
-	groups, users int
+	groups, users, filesPerFolder int
 }
 
 // folderLayout is one of the usual ways to write such rules.
@@ -43,6 +43,7 @@ func fileUser(i int) string { return fmt.Sprintf("/user/u%d", i) }
 
 func newFileServer(layout folderLayout, groups, filesPerFolder int) *fileServer {
 	f := &fileServer{estate: estate{machine: fsm.New(kv.NewMemory())}, folderLayout: layout, groups: groups, users: groups * 15 / 2}
+	f.filesPerFolder = filesPerFolder
 	f.add(leafAt(fileService.path))
 	f.annotate(fileService.path, note{tag: "applied-role", role: "/role/service"})
 	restrict := func(p, role string, local bool, operations ...string) {
@@ -78,43 +79,151 @@ func (f *fileServer) changeMembership() {
 
 var listingNames = []string{"WhatCan", "WhoCan"}
 
-// list runs the i-th query of a listing, and returns its units of work.
-func (f *fileServer) list(t testing.TB, listing string, i int) int64 {
+// workOf returns the units of work of the service's queries.
+func (f *fileServer) workOf(queries func(*command.Reading)) int64 {
 	v := f.machine.View(fileService.caller())
 	defer v.Close()
 	counted := *v
 	counted.View = v.CountingWork()
-	var err error
-	if listing == "WhatCan" {
-		_, err = acl.WhatCan.Ask(&counted, &pb.WhatCanRequest{Principal: fileUser(i % f.users), Operation: "Read"})
-	} else {
-		_, err = acl.WhoCan.Ask(&counted, &pb.WhoCanRequest{Path: fmt.Sprintf(f.folder, i%f.groups), Operation: "Read"})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	queries(&counted)
 	return kv.MeterOf(counted.View).Used()
+}
+
+// whatCan checks the number of paths in a page, and returns its units of work.
+func (f *fileServer) whatCan(t testing.TB, req *pb.WhatCanRequest, want int) int64 {
+	return f.workOf(func(v *command.Reading) {
+		answer, err := acl.WhatCan.Ask(v, req)
+		res, _ := answer.(*pb.WhatCanResponse)
+		if err != nil || len(res.Paths) != want {
+			t.Fatalf("%s folders, %v: got %d paths, %v, want %d", f.name, req, len(res.GetPaths()), err, want)
+		}
+	})
+}
+
+// readable returns how many paths each user may read.
+func (f *fileServer) readable() int {
+	paths := 3
+	if !f.local {
+		paths += 3 * f.filesPerFolder
+	}
+	if f.isDataReadable() {
+		paths++
+	}
+	return paths
+}
+
+func (l *folderLayout) isDataReadable() bool { return slices.Contains(l.inherited, "Read") }
+
+// list runs the i-th query of a listing, and returns its units of work.
+func (f *fileServer) list(t testing.TB, listing string, i int) int64 {
+	if listing == "WhatCan" {
+		return f.whatCan(t, &pb.WhatCanRequest{Principal: fileUser(i % f.users), Operation: "Read"}, f.readable())
+	}
+	return f.workOf(func(v *command.Reading) {
+		answer, err := acl.WhoCan.Ask(v, &pb.WhoCanRequest{Path: fmt.Sprintf(f.folder, i%f.groups), Operation: "Read"})
+		res, _ := answer.(*pb.WhoCanResponse)
+		if got := len(res.GetPrincipals()); err != nil || got != 23 && got != 24 {
+			t.Fatalf("got %d readers, %v, want the service and 22 or 23 users", got, err)
+		}
+	})
 }
 
 // warmUpQueries is enough for WhatCan to index the tree. A process keeps the index of only one tree, so
 // the tests of this file are not parallel.
-const warmUpQueries = 20
+const warmUpQueries = 50
+
+// steadyWork returns the work of the last of many listings, each of which follows a change.
+func (f *fileServer) steadyWork(t *testing.T, listing string, change func(*fileServer)) (work int64) {
+	for range warmUpQueries {
+		change(f)
+		work = f.list(t, listing, 0)
+	}
+	return work
+}
+
+// createFile adds a file that the first user may not read.
+func (f *fileServer) createFile() {
+	f.add(leafAt(fmt.Sprintf(f.folder+"/new%d", 9, f.index)))
+	f.apply()
+}
+
+// addDepartment adds many folders that all require one role.
+func (f *fileServer) addDepartment(folder, role string) {
+	for i := range f.groups {
+		p := fmt.Sprintf(folder, i)
+		f.add(leafAt(p + "/file"))
+		for _, o := range f.restricted {
+			f.annotate(p, note{tag: "clause", operation: o, sets: [][]string{{role}}})
+		}
+	}
+	f.apply()
+}
 
 func TestListingCostFollowsTheAnswer(t *testing.T) {
 	for _, layout := range folderLayouts {
 		small, large := newFileServer(layout, 20, 3), newFileServer(layout, 200, 3)
-		for _, listing := range listingNames {
-			steadyWork := func(f *fileServer) (work int64) {
-				for i := range warmUpQueries {
-					f.changeMembership()
-					work = f.list(t, listing, i)
-				}
-				return work
-			}
-			if got, want := steadyWork(large), steadyWork(small); got > want*5/4 {
-				t.Errorf("%s, %s folders: got %d units of work at ten times the size, want about %d", listing, layout.name, got, want)
+		compare := func(listing, situation string, change func(*fileServer)) {
+			if got, want := large.steadyWork(t, listing, change), small.steadyWork(t, listing, change); got > want*5/4 {
+				t.Errorf("%s, %s folders, %s: got %d units of work at ten times the size, want about %d", listing, layout.name, situation, got, want)
 			}
 		}
+		for _, listing := range listingNames {
+			compare(listing, "changing memberships", (*fileServer).changeMembership)
+		}
+		// If /data is readable, a new file between any two folders would be too, so WhatCan must look there.
+		if !layout.isDataReadable() {
+			compare("WhatCan", "new files", (*fileServer).createFile)
+		}
+		small.addDepartment("/data/scan%d", "/role/radiology")
+		large.addDepartment("/data/scan%d", "/role/radiology")
+		compare("WhatCan", "a large group", (*fileServer).changeMembership)
+	}
+}
+
+func TestIndexCostsNoMoreThanWalking(t *testing.T) {
+	for _, layout := range folderLayouts {
+		f := newFileServer(layout, 200, 3)
+		f.addDepartment("/data/private/%d/shared", benchRole(0))
+		f.annotate("/data/private", note{tag: "clause", operation: "View", sets: [][]string{{"/role/member"}}})
+		f.apply()
+		costs := func() []int64 {
+			return []int64{
+				f.whatCan(t, &pb.WhatCanRequest{Principal: fileUser(0), Operation: "Read", Under: "/data/private"}, 0),
+				f.whatCan(t, &pb.WhatCanRequest{Operation: "Read", Under: "/data", Limit: 1}, 1),
+				f.whatCan(t, &pb.WhatCanRequest{Operation: "Read", Under: "/data", Limit: 150}, 150),
+				f.list(t, "WhatCan", 0),
+			}
+		}
+		walking := costs()
+		for range 2 * warmUpQueries {
+			f.list(t, "WhatCan", 0)
+		}
+		indexed := costs()
+		f.createFile()
+		afterCreation := costs()
+		for i, want := range walking {
+			if got := max(indexed[i], afterCreation[i]); got > want {
+				t.Errorf("%s folders, query %d: got %d units of work, want at most %d", layout.name, i, got, want)
+			}
+		}
+	}
+}
+
+func TestIndexFindsNewFiles(t *testing.T) {
+	f := newFileServer(folderLayouts[1], 200, 3)
+	walking := f.list(t, "WhatCan", 0)
+	for i, p := range []string{"/data/a", "/data/f7-b", "/data/f77.txt", "/data/f990", "/data/f0/new", "/data/z"} {
+		req := &pb.WhatCanRequest{Principal: fileUser(0), Operation: "Read"}
+		var work int64
+		for range warmUpQueries {
+			work = f.whatCan(t, req, f.readable()+i)
+		}
+		if work > walking/4 {
+			t.Fatalf("before %s: got %d units of work, want far less than the %d without an index", p, work, walking)
+		}
+		f.add(leafAt(p))
+		f.apply()
+		f.whatCan(t, req, f.readable()+i+1)
 	}
 }
 
@@ -134,8 +243,12 @@ func TestRepeatedWhatCanAgreesWithTheReference(t *testing.T) {
 				}
 				s.apply()
 				s.m.View(func(v *command.Reading) {
-					for range 4 * warmUpQueries {
+					for range 2 * warmUpQueries {
 						s.compareWhatCanWithReference(v, pick(s, asked))
+					}
+					at := moment{v: v, w: s.w, paths: s.ever}
+					for range 10 {
+						at.compareWhatCan(s, pick(s, asked))
 					}
 				})
 			}

@@ -38,11 +38,12 @@ func answerWhatCan(v *command.Reading, req *pb.WhatCanRequest) (*pb.WhatCanRespo
 			allowed, _ := q.check(o, p)
 			return allowed
 		},
-	}
-	if req.Principal == "" {
-		search.Roles = identity.CallerRoles(v, &v.Caller, v.Time)
-	} else {
-		search.Roles = identity.HeldRoles(v, q.about.principal, v.Time)
+		Roles: func() []path.Path {
+			if req.Principal == "" {
+				return identity.CallerRoles(v, &v.Caller, v.Time)
+			}
+			return identity.HeldRoles(v, q.about.principal, v.Time)
+		},
 	}
 	for p := range search.Paths(v) {
 		if !page.add(p) {

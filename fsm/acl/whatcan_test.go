@@ -26,7 +26,7 @@ func TestWhatCanIsWhatCheckSays(t *testing.T) {
 			s.m.View(func(v *command.Reading) {
 				at := moment{v: v, w: s.w, paths: s.ever}
 				for range 100 {
-					found += at.compareWhatCan(s)
+					found += at.compareWhatCan(s, pick(s, operations))
 				}
 			})
 		})
@@ -36,11 +36,11 @@ func TestWhatCanIsWhatCheckSays(t *testing.T) {
 	}
 }
 
-func (at *moment) compareWhatCan(s *workshop) int {
+func (at *moment) compareWhatCan(s *workshop, o string) int {
 	s.t.Helper()
 	who := at.anyAsker(s)
 	about := pick(s, append(at.w.holders(), "", "/user/none", who.path))
-	o, under := pick(s, operations), pick(s, append(at.paths, "", "", "/", "/data"))
+	under := pick(s, append(at.paths, "", "", "/", "/data"))
 	got, err := inPages(s.rand.IntN, func(cursor string, limit uint32) ([]string, string, error) {
 		res, err := ask(at.v, who, acl.WhatCan, &pb.WhatCanRequest{Principal: about, Operation: o, Under: under, Cursor: cursor, Limit: limit})
 		return res.GetPaths(), res.GetCursor(), err

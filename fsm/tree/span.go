@@ -2,57 +2,113 @@ package tree
 
 import (
 	"cmp"
-	"iter"
 	"math"
 	"slices"
-	"sort"
 
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 )
 
-// A span is a run of nodes, in the order of their paths, to which the same clauses apply. It starts at
-// the node first, and stops before end.
-type span struct{ first, end path.Path }
+// A span is a range of paths to which the same clauses apply. It stops before end.
+type span struct {
+	start, end path.Path
+	// wasEmpty is set if it had no node when the index was built.
+	wasEmpty bool
+}
 
 // spanIndex finds the spans in which some roles may allow an operation. The index of clauses by role
 // cannot do that: it does not lead to the few unrestricted nodes among many restricted siblings.
 type spanIndex struct {
-	// spans are in order. They leave out the root, and the nodes to which no clause gives access.
+	// spans are in order, and cover all paths except the root.
 	spans []span
-	// open has the positions of the spans that require no role. byRole has each other span under the
-	// roles of one of the sets that it requires.
-	open   []int
-	byRole map[path.Path][]int
+	// byRole has each accessible span under the roles of one of the sets that it requires, or under anyRole.
+	byRole map[path.Path]*roleSpans
+	// The empty spans are still empty while the nodes have this stamp.
+	nodesStamp uint64
 	// The same clauses are in force at all log times from from to before until.
 	from, until int64
+	// bytesLeft is how much more memory the index may use.
+	bytesLeft int
 }
 
-// newSpanIndex returns nil if more than limit nodes have clauses.
-func newSpanIndex(v *command.Reading, o command.Operation, limit int64) *spanIndex {
-	x := &spanIndex{byRole: make(map[path.Path][]int), until: math.MaxInt64}
-	x.limitPeriod(Clauses(v, path.Root), v.Time)
-	cuts := []path.Path{justAfter(path.Root), path.Path(behindBelow(path.Root))}
-	for p := range ClausesBelow(v, path.Root) {
-		if limit == 0 {
-			return nil
-		}
-		limit--
-		x.limitPeriod(Clauses(v, p), v.Time)
-		// A node and its descendants are two ranges, because "/a-b" sorts between "/a" and "/a/b".
-		cuts = append(cuts, p, justAfter(p), path.Path(below(p)), path.Path(behindBelow(p)))
+const anyRole path.Path = ""
+
+// roleSpans has the positions of a role's spans, in order.
+type roleSpans struct {
+	occupied, empty []int32
+	// uses counts the spans whose clauses name the role, and lastUse is the position of the last one.
+	uses, lastUse int
+}
+
+// The approximate memory of the parts of an index.
+const (
+	bytesPerSpan     = 40
+	bytesPerRole     = 112
+	bytesPerPosition = 8
+)
+
+// newSpanIndex returns nil if more than maxNodes nodes have clauses, or if it needs more than maxBytes.
+func newSpanIndex(v *command.Reading, o command.Operation, maxNodes int64, maxBytes int) *spanIndex {
+	x := &spanIndex{
+		byRole:     map[path.Path]*roleSpans{anyRole: {}},
+		nodesStamp: nodes.Stamp(v), until: math.MaxInt64, bytesLeft: maxBytes,
 	}
-	slices.Sort(cuts)
-	for i, end := range cuts[1:] {
-		for first := range nodes.Between(v, cuts[i], end) {
-			if sets, ok := requiredSets(v, v.Time, first.Path, o); ok {
-				x.add(span{first.Path, end}, sets)
-			}
-			break
+	cuts := x.findCuts(v, maxNodes)
+	if cuts == nil {
+		return nil
+	}
+	x.spans = make([]span, len(cuts)-1)
+	for i := 0; i < len(x.spans) && x.bytesLeft >= 0; i++ {
+		x.spans[i] = span{start: cuts[i], end: cuts[i+1]}
+		sets, _ := requiredSets(v, v.Time, cuts[i], o)
+		x.countUses(i, sets)
+	}
+	for i := 0; i < len(x.spans) && x.bytesLeft >= 0; i++ {
+		if sets, ok := requiredSets(v, v.Time, cuts[i], o); ok {
+			x.spans[i].wasEmpty = !hasNodeBetween(v, cuts[i], cuts[i+1])
+			x.add(i, sets)
 		}
+	}
+	if x.bytesLeft < 0 {
+		return nil
 	}
 	return x
+}
+
+// findCuts returns the sorted bounds of the spans, or nil if there are too many.
+func (x *spanIndex) findCuts(v *command.Reading, maxNodes int64) []path.Path {
+	var cuts []path.Path
+	addRange := func(start, end path.Path) {
+		cuts = append(cuts, start, end)
+		x.bytesLeft -= 2*bytesPerSpan + len(start) + len(end)
+	}
+	addRange(justAfter(path.Root), path.Path(behindBelow(path.Root)))
+	for c := range clauseTable.All(v) {
+		if maxNodes == 0 || x.bytesLeft < 0 {
+			return nil
+		}
+		maxNodes--
+		x.limitPeriod(c.all, v.Time)
+		if c.path == path.Root {
+			continue
+		}
+		// A node and its descendants are two ranges, because "/a-b" sorts between "/a" and "/a/b".
+		addRange(c.path, justAfter(c.path))
+		addRange(path.Path(below(c.path)), path.Path(behindBelow(c.path)))
+		if ProjectRoles.Covers(c.path) {
+			addRange(c.path+"/+", c.path+"/,") // the names that start with "+": see HasClausesOf
+		}
+	}
+	slices.Sort(cuts)
+	return slices.Compact(cuts)
+}
+
+func hasNodeBetween(r kv.Reader, start, end path.Path) bool {
+	for range nodes.Between(r, start, end) {
+		return true
+	}
+	return false
 }
 
 // justAfter returns a key between a path and all later ones.
@@ -90,51 +146,47 @@ func requiredSets(r kv.Reader, now int64, p path.Path, o command.Operation) (set
 	return sets, hasClause[o] && hasClause[command.View]
 }
 
-// add appends a span. Any of its sets would be correct as its key. The one with the least used role
-// keeps spans from piling up under a role that everybody holds.
-func (x *spanIndex) add(s span, sets [][]path.Path) {
-	position := len(x.spans)
-	x.spans = append(x.spans, s)
-	if len(sets) == 0 {
-		x.open = append(x.open, position)
-		return
-	}
-	rarest := slices.MinFunc(sets, func(a, b []path.Path) int { return cmp.Compare(x.leastUse(a), x.leastUse(b)) })
-	for _, role := range rarest {
-		x.byRole[role] = append(x.byRole[role], position)
-	}
-}
-
-// leastUse returns the smallest number of spans that a role of the set has, or 0 for an empty set.
-func (x *spanIndex) leastUse(set []path.Path) (least int) {
-	for i, role := range set {
-		if use := len(x.byRole[role]); i == 0 || use < least {
-			least = use
-		}
-	}
-	return least
-}
-
-// candidates returns the spans that overlap a range of paths and that the roles may open, in order.
-func (x *spanIndex) candidates(roles []path.Path, from, to path.Path) iter.Seq[span] {
-	positions := slices.Clone(x.overlapping(x.open, from, to))
-	for _, role := range roles {
-		positions = append(positions, x.overlapping(x.byRole[role], from, to)...)
-	}
-	slices.Sort(positions)
-	positions = slices.Compact(positions)
-	return func(yield func(span) bool) {
-		for _, position := range positions {
-			if !yield(x.spans[position]) {
+// countUses counts a span once for each role that it names.
+func (x *spanIndex) countUses(position int, sets [][]path.Path) {
+	for _, set := range sets {
+		for _, role := range set {
+			switch known := x.byRole[role]; {
+			case x.bytesLeft < 0:
 				return
+			case known == nil:
+				x.byRole[role] = &roleSpans{uses: 1, lastUse: position}
+				x.bytesLeft -= bytesPerRole
+			case known.lastUse != position:
+				known.uses++
+				known.lastUse = position
 			}
 		}
 	}
 }
 
-func (x *spanIndex) overlapping(positions []int, from, to path.Path) []int {
-	start := sort.Search(len(positions), func(i int) bool { return x.spans[positions[i]].end > from })
-	rest := positions[start:]
-	count := sort.Search(len(rest), func(i int) bool { return x.spans[rest[i]].first >= to })
-	return rest[:count]
+// add lists a span by role. Any of its sets would be correct as its key. The one with the least used role
+// keeps spans from piling up under a role that everybody holds.
+func (x *spanIndex) add(position int, sets [][]path.Path) {
+	rarest := []path.Path{anyRole}
+	if len(sets) > 0 {
+		rarest = slices.MinFunc(sets, func(a, b []path.Path) int { return cmp.Compare(x.leastUse(a), x.leastUse(b)) })
+	}
+	for _, role := range rarest {
+		list := &x.byRole[role].occupied
+		if x.spans[position].wasEmpty {
+			list = &x.byRole[role].empty
+		}
+		*list = append(*list, int32(position))
+		x.bytesLeft -= bytesPerPosition
+	}
+}
+
+// leastUse returns the smallest number of spans that name a role of the set, or 0 for an empty set.
+func (x *spanIndex) leastUse(set []path.Path) (least int) {
+	for i, role := range set {
+		if uses := x.byRole[role].uses; i == 0 || uses < least {
+			least = uses
+		}
+	}
+	return least
 }

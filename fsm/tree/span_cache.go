@@ -4,56 +4,70 @@ import (
 	"sync/atomic"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/budget"
 	"acquired/fsm/kv"
 )
 
-// spanCache holds the spanIndex of one version of the nodes and clauses. Applied roles are no part of
-// it, so it survives changes of membership.
+// Limits of the index of one operation. Beyond them, searches walk the tree.
+const (
+	maxIndexBytes = 32 << 20
+	maxIndexWork  = budget.Query
+)
+
+// visitsPerIndexedNode is several times the cost of indexing a node that has clauses.
+const visitsPerIndexedNode = 16
+
+// spanCaches are for one version of the clauses. They survive changes of nodes and of memberships.
+type spanCaches struct {
+	clausesStamp uint64
+	byOperation  [command.OperationCount]spanCache
+}
+
 type spanCache struct {
-	nodesStamp, clausesStamp uint64
-	index                    atomic.Pointer[spanIndex]
-	// wasted counts the nodes that searches have visited in vain, for lack of an index.
+	index atomic.Pointer[spanIndex]
+	// wasted counts the places that searches have visited in vain, for lack of a new index.
 	wasted atomic.Int64
 	// nextAttempt is the waste above which a search tries to build the index.
 	nextAttempt atomic.Int64
 }
 
-// spanCaches has, for each operation, the cache of the version that was searched last.
-var spanCaches [command.OperationCount]atomic.Pointer[spanCache]
+var (
+	// lastSearched has the only indexes that the process keeps.
+	lastSearched atomic.Pointer[spanCaches]
+	// isIndexing is set while a search builds an index. Other searches do not wait for it.
+	isIndexing atomic.Bool
+)
 
-func spanCacheOf(v *command.Reading, o command.Operation) *spanCache {
-	cache := spanCaches[o].Load()
-	if cache == nil || !cache.isFor(v) {
-		cache = &spanCache{nodesStamp: nodes.Stamp(v), clausesStamp: ClausesStamp(v)}
-		spanCaches[o].Store(cache)
+func spanCacheOf(r kv.Reader, o command.Operation) *spanCache {
+	caches, stamp := lastSearched.Load(), ClausesStamp(r)
+	if caches == nil || caches.clausesStamp != stamp {
+		caches = &spanCaches{clausesStamp: stamp}
+		lastSearched.Store(caches)
 	}
-	return cache
+	return &caches.byOperation[o]
 }
 
-func (c *spanCache) isFor(v *command.Reading) bool {
-	if index := c.index.Load(); index != nil && !index.holdsAt(v.Time) {
-		return false
+// buildIfWorthwhile builds an index only after searches have wasted more work than that takes, so
+// rules that change all the time are not indexed for every search.
+func (c *spanCache) buildIfWorthwhile(v *command.Reading, o command.Operation) {
+	if c.wasted.Load() <= c.nextAttempt.Load() || !isIndexing.CompareAndSwap(false, true) {
+		return
 	}
-	return c.nodesStamp == nodes.Stamp(v) && c.clausesStamp == ClausesStamp(v)
-}
+	defer isIndexing.Store(false)
+	wasted := c.wasted.Load()
+	c.nextAttempt.Store(2 * wasted)
 
-// visitsPerIndexedNode is about what it costs to index a node that has clauses.
-const visitsPerIndexedNode = 4
-
-// indexIfWorthwhile returns the index, or nil. It builds one only after searches have wasted as much work
-// as that takes, so a tree that changes all the time is not indexed for every search.
-func (c *spanCache) indexIfWorthwhile(v *command.Reading, o command.Operation) *spanIndex {
-	if index := c.index.Load(); index != nil && index.holdsAt(v.Time) {
-		return index
-	}
-	wasted, threshold := c.wasted.Load(), c.nextAttempt.Load()
-	if wasted <= threshold || !c.nextAttempt.CompareAndSwap(threshold, 2*wasted) {
-		return nil
-	}
+	// The build has its own budget, so that it cannot make the search exceed the caller's.
+	counted := *v
+	counted.View = v.CountingWork()
+	meter := kv.MeterOf(counted.View)
 	var index *spanIndex
-	kv.MeterOf(v).Uncounted(func() { index = newSpanIndex(v, o, wasted/visitsPerIndexedNode) })
+	meter.UnlessCancelled(v.Cancelled, func() {
+		meter.Within(maxIndexWork, func() { index = newSpanIndex(&counted, o, wasted/visitsPerIndexedNode, maxIndexBytes) })
+	})
 	if index != nil {
 		c.index.Store(index)
+		c.wasted.Store(0)
+		c.nextAttempt.Store(0)
 	}
-	return index
 }
