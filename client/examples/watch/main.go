@@ -76,7 +76,7 @@ func watch(ctx context.Context, c *client.Client, path string, principals []stri
 func follow(ctx context.Context, c *client.Client, path string, principals []string, after uint64) (uint64, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := c.Acl.Watch(ctx, &pb.WatchRequest{Under: path, After: after})
+	stream, err := c.Acl.Watch(ctx, &pb.WatchRequest{Under: path, After: after, Immediate: true})
 	for err == nil {
 		var news *pb.WatchResponse
 		if news, err = stream.Recv(); err != nil {

@@ -359,6 +359,7 @@ class AclService(Service):
         *,
         after: int = 0,
         under: str = "",
+        immediate: bool = False,
         timeout: t.Optional[float] = None,
     ) -> t.Iterator[m.WatchResponse]:
         """Watch streams the changes after an index, in order, with a message at least about every 5 seconds. A
@@ -371,10 +372,14 @@ class AclService(Service):
         after: Changes after this index are sent.
 
         under: Only changes at or below this path; empty means all.
+
+        immediate: Send check_again as soon as it is true, even without events. Otherwise it waits for the
+        next message, at most 5 seconds.
         """
         return self._stream(m.WatchResponse, "acl/watch", {
             "after": after,
             "under": under,
+            "immediate": immediate,
         }, timeout)
 
 

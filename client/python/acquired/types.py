@@ -380,6 +380,10 @@ class WatchRequest:
     """Changes after this index are sent."""
     under: str = ""
     """Only changes at or below this path; empty means all."""
+    immediate: bool = False
+    """Send check_again as soon as it is true, even without events. Otherwise it waits for the next message,
+    at most 5 seconds.
+    """
 
 
 @dc.dataclass

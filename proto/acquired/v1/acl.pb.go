@@ -2525,7 +2525,10 @@ type WatchRequest struct {
 	// Changes after this index are sent.
 	After uint64 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
 	// Only changes at or below this path; empty means all.
-	Under         string `protobuf:"bytes,2,opt,name=under,proto3" json:"under,omitempty"`
+	Under string `protobuf:"bytes,2,opt,name=under,proto3" json:"under,omitempty"`
+	// Send check_again as soon as it is true, even without events. Otherwise it waits for the next
+	// message, at most 5 seconds.
+	Immediate     bool `protobuf:"varint,3,opt,name=immediate,proto3" json:"immediate,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2572,6 +2575,13 @@ func (x *WatchRequest) GetUnder() string {
 		return x.Under
 	}
 	return ""
+}
+
+func (x *WatchRequest) GetImmediate() bool {
+	if x != nil {
+		return x.Immediate
+	}
+	return false
 }
 
 type WatchResponse struct {
@@ -2922,10 +2932,11 @@ const file_acquired_v1_acl_proto_rawDesc = "" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"p\n" +
 	"\fExportedNode\x12%\n" +
 	"\x04node\x18\x01 \x01(\v2\x11.acquired.v1.NodeR\x04node\x129\n" +
-	"\vannotations\x18\x02 \x03(\v2\x17.acquired.v1.AnnotationR\vannotations\":\n" +
+	"\vannotations\x18\x02 \x03(\v2\x17.acquired.v1.AnnotationR\vannotations\"X\n" +
 	"\fWatchRequest\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05under\x18\x02 \x01(\tR\x05under\"\x87\x01\n" +
+	"\x05under\x18\x02 \x01(\tR\x05under\x12\x1c\n" +
+	"\timmediate\x18\x03 \x01(\bR\timmediate\"\x87\x01\n" +
 	"\rWatchResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12*\n" +
 	"\x06events\x18\x02 \x03(\v2\x12.acquired.v1.EventR\x06events\x12$\n" +

@@ -37,6 +37,7 @@ func (a *API) Watch(req *pb.WatchRequest, stream grpc.ServerStreamingServer[pb.W
 	}
 	next := &pb.WatchRequest{After: req.After, Under: req.Under}
 	said := time.Now()
+	checkAgain := false // stays set until a message has carried it
 	for {
 		if err := a.server.CheckAccessStream(ctx); err != nil {
 			return err
@@ -48,14 +49,14 @@ func (a *API) Watch(req *pb.WatchRequest, stream grpc.ServerStreamingServer[pb.W
 		if last := rpc.LastRestore(a.server); last != restored { // after the read, which may be of the restored state
 			return errRestored(last)
 		}
-		if a.accessChangedAfter(next.After) {
-			page.CheckAgain = new(true)
-		}
-		if len(page.Events) > 0 || page.GetCheckAgain() || time.Since(said) >= watchProgress {
+		checkAgain = checkAgain || page.GetCheckAgain() || a.accessChangedAfter(next.After)
+		isUrgent := len(page.Events) > 0 || checkAgain && req.Immediate
+		if isUrgent || time.Since(said) >= watchProgress {
+			page.CheckAgain = new(checkAgain)
 			if err := sendInParts(stream, next.After, page); err != nil {
 				return err
 			}
-			said = time.Now()
+			said, checkAgain = time.Now(), false
 		}
 		next.After = page.Index
 		a.waitPastIndex(ctx, page.Index, watchProgress-time.Since(said))

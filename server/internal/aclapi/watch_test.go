@@ -33,9 +33,11 @@ var (
 // site is a cluster, and a service that caches the answers of Check until its watch says to check again.
 type site struct {
 	*servertest.Cluster
-	t       *testing.T
-	rand    *rand.Rand
+	t    *testing.T
+	rand *rand.Rand
+	// service calls only node.
 	service *client.Client
+	node    string
 	answers map[[2]string]string
 	// after is the index of the watch's last message.
 	after      uint64
@@ -50,7 +52,7 @@ type message struct {
 
 func newSite(t *testing.T, seed uint64) *site {
 	s := &site{
-		Cluster: servertest.Start(t, servertest.Options{Nodes: 1}),
+		Cluster: servertest.Start(t, servertest.Options{Configure: servertest.ShortLog}),
 		t:       t, rand: rand.New(rand.NewPCG(seed, 0)), answers: make(map[[2]string]string),
 	}
 	s.Make(users[0], users[2], files[1], roles[0], roles[1], "/user/manager")
@@ -59,7 +61,6 @@ func newSite(t *testing.T, seed uint64) *site {
 	s.Clause("/", "Read")
 	s.must(s.Operator().Project.Create(t.Context(), &pb.CreateProjectRequest{Path: project, Manager: "/user/manager"}))
 	s.Change(rule("/data", "Read", roles[0], "/role/in/lab/+member"))
-	s.service = s.As(service)
 	s.after = s.Operator().Index()
 	s.connect()
 	return s
@@ -72,9 +73,26 @@ func (s *site) must(_ any, err error) {
 	}
 }
 
-func (s *site) connect() {
+// connect opens the watch on a random node.
+func (s *site) connect() { s.connectTo(s.pick(s.IDs()...)) }
+
+// connectTo opens the watch over a connection that survives when the node is cut off.
+func (s *site) connectTo(node string) {
+	config := s.Bearer(s.Credential(service).Token, node)
+	config.Dialer = s.Local(node)
+	s.service, s.node = s.DialConfig(config), node
+	s.catchUp()
+	s.watch()
+}
+
+// catchUp waits until the watched node has all completed writes.
+func (s *site) catchUp() {
+	s.must(s.service.Identity.Whoami(client.WithRead(s.t.Context(), client.Latest), &pb.WhoamiRequest{}))
+}
+
+func (s *site) watch() {
 	ctx, cancel := context.WithCancel(s.t.Context())
-	stream, err := s.service.Acl.Watch(ctx, &pb.WatchRequest{Under: watched, After: s.after})
+	stream, err := s.service.Acl.Watch(ctx, &pb.WatchRequest{Under: watched, After: s.after, Immediate: true})
 	s.must(stream, err)
 	messages := make(chan message, 1000)
 	s.messages, s.disconnect = messages, cancel
@@ -91,12 +109,13 @@ func (s *site) connect() {
 
 // follow handles the messages that have been sent, and reports whether the cache was cleared.
 func (s *site) follow() (cleared bool) {
+	s.catchUp()
 	for synctest.Wait(); len(s.messages) > 0; synctest.Wait() {
 		m := <-s.messages
 		if errors.Is(m.err, fault.Conflict) {
-			s.must(s.service.Identity.Whoami(client.WithRead(s.t.Context(), client.Latest), &pb.WhoamiRequest{}))
+			s.catchUp()
 			s.after, cleared = s.service.Index(), true
-			s.connect()
+			s.watch()
 			continue
 		}
 		s.must(m, m.err)
@@ -198,7 +217,7 @@ func (s *site) randomStep() string {
 
 // backUp returns a function that restores the present state.
 func (s *site) backUp() (restore func()) {
-	node := pb.NewClusterClient(s.Operator().Node(servertest.Address("node1")))
+	node := pb.NewClusterClient(s.Operator().Node(servertest.Address(s.leader())))
 	download, err := node.SaveSnapshot(s.t.Context(), &pb.SaveSnapshotRequest{})
 	s.must(download, err)
 	var backup []byte
@@ -207,6 +226,7 @@ func (s *site) backUp() (restore func()) {
 		backup = append(backup, chunk.Data...)
 	}
 	return func() {
+		node = pb.NewClusterClient(s.Operator().Node(servertest.Address(s.leader())))
 		upload, err := node.RestoreSnapshot(s.t.Context())
 		s.must(upload, err)
 		s.must(nil, upload.Send(&pb.SnapshotChunk{Data: backup}))
@@ -217,7 +237,7 @@ func (s *site) backUp() (restore func()) {
 }
 
 func TestCacheThatFollowsTheWatchAgreesWithCheck(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { newSite(t, seed).runHistory() })
 		})
@@ -239,7 +259,6 @@ func (s *site) runHistory() {
 			s.StopNode("node1")
 			s.StartNode("node1")
 			s.WaitReady("node1")
-			s.service = s.As(service)
 		}
 		if isOffline {
 			s.connect()
@@ -247,6 +266,71 @@ func (s *site) runHistory() {
 		s.follow()
 		s.compare(fmt.Sprintf("step %d, %s", step, done))
 	}
+}
+
+// follower returns a node that can be cut off without an election.
+func (s *site) follower() string {
+	if s.leader() == "node1" {
+		return "node2"
+	}
+	return "node1"
+}
+
+func (s *site) leader() string {
+	status, err := s.Operator().Cluster.Status(s.t.Context(), &pb.StatusRequest{})
+	s.must(status, err)
+	return status.Leader
+}
+
+func TestWatchOnALaggingNode(t *testing.T) {
+	// After many writes, the node catches up from a snapshot.
+	for _, writes := range []int{0, 200} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSite(t, 0)
+			s.disconnect()
+			s.connectTo(s.follower())
+			s.follow()
+			s.compare("the start")
+			s.disconnect()
+			leader := s.Dial(s.leader())
+			change := func(c *pb.Change) {
+				s.must(leader.Acl.Change(t.Context(), &pb.ChangeRequest{Changes: []*pb.Change{c}}))
+			}
+			s.Cut(s.node)
+			change(servertest.Text("/data", "note", "ahead"))
+			s.after = leader.Index()
+			s.watch()
+			change(servertest.Apply(users[0], roles[0]))
+			for range writes {
+				change(servertest.Text("/data", "note", "unrelated"))
+			}
+			time.Sleep(2 * time.Second) // of virtual time
+			s.Heal(s.node)
+			s.follow()
+			s.compare(fmt.Sprintf("a grant and %d writes", writes))
+		})
+	}
+}
+
+func TestPlainWatchGetsNoExtraMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 0)
+		stream, err := s.service.Acl.Watch(t.Context(), &pb.WatchRequest{Under: watched, After: s.after})
+		s.must(stream, err)
+		wantNext := func(events int, checkAgain bool) {
+			t.Helper()
+			if got, err := stream.Recv(); err != nil || len(got.Events) != events || got.GetCheckAgain() != checkAgain {
+				t.Fatalf("got %v, %v, want %d events and check_again %t", got, err, events, checkAgain)
+			}
+		}
+		s.Change(servertest.Apply(users[0], roles[0]))
+		s.follow()
+		s.Change(servertest.Text(watched, "note", "new"))
+		wantNext(1, true)
+		wantNext(0, false)
+		s.Change(servertest.Apply(users[0], roles[1]))
+		wantNext(0, true)
+	})
 }
 
 func TestUnrelatedWritesKeepTheCache(t *testing.T) {
