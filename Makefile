@@ -86,6 +86,7 @@ vet: ## vet and staticcheck
 	$(TOOL) go vet server/race_test.go
 	$(TOOL) go run honnef.co/go/tools/cmd/staticcheck server/race_test.go
 	cd jepsen/versus && $(TOOL) go vet ./...
+	cd jepsen/versus/spicedb && $(TOOL) go vet ./...
 
 generate: ## generate the protobuf code, and the API and command references
 	cd proto && go run ./generate
@@ -196,7 +197,7 @@ bench-etcd-postgres: build ## the program beside etcd, which it builds, and Debi
 
 SPICEDB ?= bin/spicedb
 bench-spicedb: build $(SPICEDB) ## permission checks beside SpiceDB, which it builds, on Debian's postgresql: SPICEDB BENCH_FLAGS
-	cd jepsen/versus/spicedb && go run -mod=mod . -acquired $(CURDIR)/bin/acquired -spicedb $(abspath $(SPICEDB)) $(BENCH_FLAGS)
+	cd jepsen/versus/spicedb && go run . -acquired $(CURDIR)/bin/acquired -spicedb $(abspath $(SPICEDB)) $(BENCH_FLAGS)
 
 # A temporary module gives SpiceDB the dependencies of its own release.
 bin/spicedb:

@@ -121,6 +121,12 @@ func (a *acquired) readersOf(ctx context.Context, file int) ([]int, error) {
 	return numbersOf(res.Principals)
 }
 
+func (a *acquired) createFile(ctx context.Context, file int) error {
+	change := create(inbox + "/" + strconv.Itoa(file))
+	_, err := a.acl().Change(ctx, &pb.ChangeRequest{Changes: []*pb.Change{change}})
+	return err
+}
+
 func (a *acquired) setMember(ctx context.Context, user, group int, isMember bool) error {
 	change := revokeOnlyRole(userPath(user))
 	if isMember {

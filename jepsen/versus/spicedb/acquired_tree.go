@@ -13,6 +13,9 @@ const (
 	serviceRole = "/role/files"
 )
 
+// inbox is the folder in which the caller creates files.
+const inbox = "/data/inbox"
+
 func userPath(user int) string    { return "/user/" + strconv.Itoa(user) }
 func groupPath(group int) string  { return "/role/group/" + strconv.Itoa(group) }
 func folderPath(group int) string { return "/data/" + strconv.Itoa(group) }
@@ -47,6 +50,8 @@ func treeOf(w *world) []*pb.Change {
 	}
 	return append(changes,
 		rule("/", "View"),
+		create(inbox+"/first"),
+		rule(inbox, "Write", serviceRole),
 		rule("/user", "Read", serviceRole),
 		rule("/user", "Admin", serviceRole),
 		rule("/role/group", "ApplyRole", serviceRole),

@@ -1,5 +1,5 @@
 // Spicedb measures permission checks and listings beside SpiceDB on PostgreSQL, and prints a Markdown
-// table. docs/operate/performance.md describes the method. It is a separate module, so that no other build
+// table. docs/operate/performance.md describes the method. It is a separate module, so that no other module
 // needs SpiceDB's client.
 package main
 
@@ -36,7 +36,7 @@ func main() {
 	flag.StringVar(&s.postgres, "postgres", "/usr/lib/postgresql/15/bin", "the folder with PostgreSQL's binaries")
 	flag.Float64Var(&s.scale, "scale", 1, "multiplies the 3,000 users, 400 groups and 100,000 files")
 	flag.IntVar(&s.rounds, "rounds", 3, "how often to measure each figure")
-	flag.DurationVar(&s.duration, "duration", 5*time.Second, "the length of each measurement")
+	flag.DurationVar(&s.duration, "duration", 20*time.Second, "the length of each measurement")
 	flag.IntVar(&s.basePort, "base-port", 7600, "the first of 30 ports on loopback")
 	flag.Parse()
 	if err := s.resolve(); err != nil {

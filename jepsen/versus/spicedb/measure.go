@@ -16,9 +16,21 @@ type row struct {
 	name    string
 	callers int
 	// ask makes one call, and verifies its answer.
-	ask      func(context.Context, *world, side, *rand.Rand) error
-	changing bool
+	ask func(context.Context, *world, side, *rand.Rand) error
+	// during is nil if nothing is written.
+	during *writer
 }
+
+// A writer changes the world during a measurement.
+type writer struct {
+	name  string
+	write func(ctx context.Context, w *world, s side, step int) error
+}
+
+var (
+	memberships = &writer{"memberships change", changeMembership}
+	newFiles    = &writer{"files are created", createFile}
+)
 
 var rows = []row{
 	{name: "check", callers: 1, ask: checkRandom},
@@ -28,15 +40,16 @@ var rows = []row{
 	{name: "repeated check", callers: 16, ask: checkRepeated},
 	{name: "a user's files", callers: 4, ask: listFiles},
 	{name: "a file's readers", callers: 4, ask: listReaders},
-	{name: "check", callers: 16, ask: checkRandom, changing: true},
-	{name: "consistent check", callers: 16, ask: checkConsistent, changing: true},
-	{name: "a user's files", callers: 4, ask: listFiles, changing: true},
-	{name: "a file's readers", callers: 4, ask: listReaders, changing: true},
+	{name: "check", callers: 16, ask: checkRandom, during: memberships},
+	{name: "consistent check", callers: 16, ask: checkConsistent, during: memberships},
+	{name: "a user's files", callers: 4, ask: listFiles, during: memberships},
+	{name: "a file's readers", callers: 4, ask: listReaders, during: memberships},
+	{name: "a user's files", callers: 4, ask: listFiles, during: newFiles},
 }
 
 func (r row) title() string {
-	if r.changing {
-		return r.name + ", while memberships change"
+	if r.during != nil {
+		return r.name + ", while " + r.during.name
 	}
 	return r.name
 }
@@ -64,9 +77,9 @@ func measureAll(ctx context.Context, s settings, w *world, sides [2]side) ([][2]
 
 // measure returns calls per second after a warm-up. The seed decides the questions.
 func (r row) measure(ctx context.Context, w *world, s side, seed uint64, duration time.Duration) (rate float64, err error) {
-	if r.changing {
+	if r.during != nil {
 		stop, result := make(chan struct{}), make(chan error)
-		go func() { result <- changeMemberships(ctx, w, s, stop) }()
+		go func() { result <- r.during.run(ctx, w, s, stop) }()
 		defer func() {
 			close(stop)
 			err = errors.Join(err, <-result)
@@ -85,25 +98,39 @@ func (r row) measure(ctx context.Context, w *world, s side, seed uint64, duratio
 
 const changeInterval = 100 * time.Millisecond
 
-// changeMemberships has the guest of one group after another join and leave, and verifies each change.
-func changeMemberships(ctx context.Context, w *world, s side, stop <-chan struct{}) error {
+// run writes until it is stopped, and logs its rate. It writes in pairs, so that no guest remains in a group.
+func (wr *writer) run(ctx context.Context, w *world, s side, stop <-chan struct{}) error {
 	ticker := time.NewTicker(changeInterval)
 	defer ticker.Stop()
-	for group := 0; ; group = (group + 1) % w.groups() {
-		for _, isMember := range []bool{true, false} {
-			q := question{user: w.guestOf(group), file: group * filesPerFolder, allowed: isMember}
-			if err := s.setMember(ctx, q.user, group, isMember); err != nil {
+	start, steps := time.Now(), 0
+	for {
+		for range 2 {
+			if err := wr.write(ctx, w, s, steps); err != nil {
 				return err
 			}
-			if err := q.verify(ctx, s, true); err != nil {
-				return err
-			}
+			steps++
 			<-ticker.C
 		}
 		select {
 		case <-stop:
+			log.Printf("%s: %s %.1f times a second", s, wr.name, float64(steps)/time.Since(start).Seconds())
 			return nil
 		default:
 		}
 	}
+}
+
+// changeMembership has the guest of one group after another join and leave, and verifies each change.
+func changeMembership(ctx context.Context, w *world, s side, step int) error {
+	group, isMember := step/2%w.groups(), step%2 == 0
+	q := question{user: w.guestOf(group), file: group * filesPerFolder, allowed: isMember}
+	if err := s.setMember(ctx, q.user, group, isMember); err != nil {
+		return err
+	}
+	return q.verify(ctx, s, true)
+}
+
+func createFile(ctx context.Context, w *world, s side, _ int) error {
+	w.created++
+	return s.createFile(ctx, w.files()+w.created)
 }

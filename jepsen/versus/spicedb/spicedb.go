@@ -120,6 +120,11 @@ func (db *spiceDB) write(ctx context.Context, updates ...*v1.RelationshipUpdate)
 	return err
 }
 
+func (db *spiceDB) createFile(ctx context.Context, file int) error {
+	folder := &v1.SubjectReference{Object: &v1.ObjectReference{ObjectType: "folder", ObjectId: "inbox"}}
+	return db.write(ctx, relate(object("file", file), "parent", folder))
+}
+
 func (db *spiceDB) setMember(ctx context.Context, user, group int, isMember bool) error {
 	update := relate(object("group", group), "member", subject("user", user))
 	if !isMember {

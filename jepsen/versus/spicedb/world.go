@@ -21,6 +21,8 @@ type side interface {
 	filesOf(ctx context.Context, user int) ([]int, error)
 	readersOf(ctx context.Context, file int) ([]int, error)
 	setMember(ctx context.Context, user, group int, isMember bool) error
+	// createFile adds a file to a folder that no group may read.
+	createFile(ctx context.Context, file int) error
 }
 
 // world knows the correct answers. Each group may read the folder with its number.
@@ -28,6 +30,8 @@ type world struct {
 	// groupsOf is by user, and membersOf by group. Their lists are sorted.
 	groupsOf, membersOf [][]int
 	repeated            []question
+	// created counts the files that were added during measurements.
+	created int
 }
 
 type question struct {
