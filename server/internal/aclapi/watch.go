@@ -50,7 +50,7 @@ func (a *API) Watch(req *pb.WatchRequest, stream grpc.ServerStreamingServer[pb.W
 			return errRestored(last)
 		}
 		checkAgain = checkAgain || page.GetCheckAgain() || a.accessChangedAfter(next.After)
-		isUrgent := len(page.Events) > 0 || checkAgain && req.Immediate
+		isUrgent := len(page.Events) > 0 || checkAgain && req.GetImmediate()
 		if isUrgent || time.Since(said) >= watchProgress {
 			page.CheckAgain = new(checkAgain)
 			if err := sendInParts(stream, next.After, page); err != nil {
