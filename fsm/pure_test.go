@@ -203,7 +203,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/usage/internal/meter", billing("schema", "posting", "plan", "funds", "bill", "daily", "format4", "fill", "item", "convert", "settle"), billingRule},
 	{"fsm/usage/internal/admin", billing("schema", "posting", "plan", "funds", "bill", "format4", "fill", "item", "convert", "settle", "meter"), billingRule},
 	{"fsm/usage/internal/slurm", billing("schema", "posting", "plan", "funds", "bill", "format4", "fill", "item", "convert", "settle", "daily", "meter"), billingRule},
-	{"fsm/usage/internal/sale", billing("schema", "plan", "funds", "bill", "meter") + "fsm/internal/logged", billingRule},
+	{"fsm/usage/internal/sale", billing("schema", "plan", "funds", "bill", "settle", "meter") + "fsm/internal/logged", billingRule},
 	{"fsm/usage/internal/report", billing("sale", "schema", "posting", "plan", "funds", "bill", "daily", "format4", "fill", "item", "convert", "settle", "meter"), billingRule},
 	{"fsm/usage", billingBase + "fsm/usage/internal/...", domainRule},
 	{"fsm/bucket", base + "fsm/tree fsm/identity fsm/acl", domainRule},

@@ -121,6 +121,7 @@ var phrases = map[protoreflect.Name]string{
 	"ImportLabel":             "label the records as the import {name}",
 	"RetryUsageRequest":       "retry failed usage records of {resource}",
 	"DiscardUsageRequest":     "discard usage records {ids} of {resource}",
+	"ReleaseSaleRequest":      "release {id} of {resource}",
 	"SettleUsageRequest":      "pay the usage bills of {project}",
 	"SetUsageTermsRequest":    "set the terms for usage records",
 	"VoidUsageRequest":        "void usage records {ids} of {resource}",

@@ -159,4 +159,8 @@ var (
 	Reserve = sale.Reserve
 	// Finish charges for what a sale used, and releases the rest of its reservation.
 	Finish = sale.Finish
+	// ReleaseSale lets an administrator free the money of an open sale.
+	ReleaseSale = sale.Release
+	// Sales lists open sales.
+	Sales = sale.List
 )

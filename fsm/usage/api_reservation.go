@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/settle"
 )
 
 // Purchase is what another domain pays for from holds instead of a bill: jobs, or a prepaid term.
@@ -97,8 +98,10 @@ func (res *Reservation) FirstAccount() path.Path { return res.internal().FirstAc
 // Holds returns what is reserved, for the hook of that name.
 func (res *Reservation) Holds() (all []command.Hold) { return res.internal().Holds() }
 
-// Reserve reserves exactly an amount more for a project's use of a resource, or nothing.
+// Reserve reserves exactly an amount more for a project's use of a resource, or nothing. The funds first
+// pay what finished sales have left due.
 func (res *Reservation) Reserve(tx *command.Tx, f *Funds, project, resource path.Path, amount money.Amount, description string) error {
+	settle.BeforePurchase(tx, f.internal())
 	return res.internal().Reserve(tx, f.internal(), project, resource, amount, description)
 }
 

@@ -230,7 +230,7 @@ func TestAnOverrunThatExceedsTheFundsStopsSales(t *testing.T) {
 	s := newShop(t, "0.01")
 	s.finish(s.reserve("", 100), 0)
 	s.finish(s.reserve("", 100), 6000)
-	s.wantFunds("1.00", "0.00")
+	s.wantFunds("60.00", "0.00")
 	s.finish(s.reserve("", 0), 6000)
 	_, err := fsmtest.Do(s.cloud, usage.Reserve, s.order(bo, "", 100))
 	wantRefusal(t, err, fault.Insufficient, "0.00 is available")
@@ -249,9 +249,7 @@ func TestARefusalExplainsMoneyThatCannotBeUsed(t *testing.T) {
 
 func TestAnAuditorCanFollowASale(t *testing.T) {
 	s := newShop(t, "0.01")
-	auditor := s.Principal("/user/auditor", "/role/auditor")
-	s.LocalClause("/", command.View, "/role/auditor")
-	s.Clause("/", command.Audit, "/role/auditor")
+	auditor := s.auditor()
 	sale := s.finish(s.reserve("", 500), 100)
 	for name, about := range map[string]string{"usage.reserve": s.allocations()[0].Account, "usage.finish": physics} {
 		lines := ask(s.estate, auditor, ledger.Audit, &pb.AuditRequest{Account: about, All: true}).Lines

@@ -129,6 +129,7 @@ READS = {
     "source/list",
     "source/try",
     "source/links",
+    "usage/sales",
     "usage/imports",
     "usage/slurm-jobs",
     "usage/preview-reassign",

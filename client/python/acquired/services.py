@@ -6712,21 +6712,97 @@ class UsageService(Service):
         *,
         id: str = "",
         measures: t.Sequence[m.SaleMeasure] = (),
+        abandon: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.FinishResponse:
         """Finish counts what a sale used, pays for it from the reservation, and releases the rest. Usage above
-        the maximum or after the expiry is counted too, and stays due on the project's bill. Requires Meter
-        on the resource.
+        the maximum or after the expiry is paid from the project's free money, and stays due if there is too
+        little. Requires Meter on the resource.
 
         id: The id of the sale, from the response of Reserve.
 
         measures: What the work used. Without measures, the reservation is released and nothing is charged.
+
+        abandon: The work never began, so release the reservation and let the user repeat the order with the
+        same id. It cannot be combined with measures.
         """
         return self._call(m.FinishResponse, "usage/finish", {
             "id": id,
             "measures": measures,
+            "abandon": abandon,
         }, timeout, idempotency_key)
+
+    def release_sale(
+        self,
+        *,
+        resource: str = "",
+        id: str = "",
+        reason: str = "",
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.ReleaseSaleResponse:
+        """ReleaseSale frees the money of an open sale. If the service finishes the sale later, its usage is
+        still charged. Requires Admin on the resource.
+
+        id: The id of the sale.
+
+        reason: Why, for the audit log: 1 to 255 bytes.
+        """
+        return self._call(m.ReleaseSaleResponse, "usage/release-sale", {
+            "resource": resource,
+            "id": id,
+            "reason": reason,
+        }, timeout, idempotency_key)
+
+    def sales(
+        self,
+        *,
+        project: str = "",
+        resource: str = "",
+        limit: int = 0,
+        cursor: str = "",
+        timeout: t.Optional[float] = None,
+    ) -> m.SalesResponse:
+        """Sales lists open sales, in the order in which they expire. It returns the caller's own purchases, and
+        the sales for which it has Read on the project, or Read, Meter or Admin on the resource.
+
+        project: Only the sales of this project and its subprojects.
+
+        resource: Only the sales of this resource and those below it.
+
+        limit: Up to 1000. 0 means 100.
+
+        cursor: From the previous page.
+        """
+        return self._call(m.SalesResponse, "usage/sales", {
+            "project": project,
+            "resource": resource,
+            "limit": limit,
+            "cursor": cursor,
+        }, timeout)
+
+    def iter_sales(
+        self,
+        *,
+        project: str = "",
+        resource: str = "",
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> t.Iterator[m.Sale]:
+        """Yields the sales of all pages of sales().
+
+        project: Only the sales of this project and its subprojects.
+
+        resource: Only the sales of this resource and those below it.
+
+        limit: Up to 1000. 0 means 100.
+        """
+        return self._pages(m.Sale, "sales", "usage/sales", {
+            "project": project,
+            "resource": resource,
+            "limit": limit,
+        }, timeout)
 
     def retry(
         self,
@@ -7474,7 +7550,8 @@ class UsageService(Service):
     ) -> m.UsageReceiptResponse:
         """Receipt issues signed receipts for a month. Requires Read on the project or on the resource, and
         either Admin on the project or View on the accounts that they name. The receipt for a sale requires
-        Meter on the resource or Admin on the project, unless the caller is its user.
+        Meter on the resource or Admin on the project, unless the caller is its user. Auditors get both
+        kinds.
 
         month_unix_nanos: A time in the month; 0 is now.
 

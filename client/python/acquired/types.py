@@ -9040,6 +9040,10 @@ class FinishRequest:
     """The id of the sale, from the response of Reserve."""
     measures: t.List[SaleMeasure] = dc.field(default_factory=builtins.list)
     """What the work used. Without measures, the reservation is released and nothing is charged."""
+    abandon: bool = False
+    """The work never began, so release the reservation and let the user repeat the order with the same id.
+    It cannot be combined with measures.
+    """
 
 
 @dc.dataclass
@@ -9048,6 +9052,40 @@ class FinishResponse:
     sale: t.Optional[Sale] = None
     repeated: bool = False
     """An earlier call had ended the sale, and this one changed nothing."""
+
+
+@dc.dataclass
+class ReleaseSaleRequest:
+    resource: str = ""
+    id: str = ""
+    """The id of the sale."""
+    reason: str = ""
+    """Why, for the audit log: 1 to 255 bytes."""
+
+
+@dc.dataclass
+class ReleaseSaleResponse:
+    index: int = 0
+    sale: t.Optional[Sale] = None
+
+
+@dc.dataclass
+class SalesRequest:
+    project: str = ""
+    """Only the sales of this project and its subprojects."""
+    resource: str = ""
+    """Only the sales of this resource and those below it."""
+    limit: int = 0
+    """Up to 1000. 0 means 100."""
+    cursor: str = ""
+    """From the previous page."""
+
+
+@dc.dataclass
+class SalesResponse:
+    sales: t.List[Sale] = dc.field(default_factory=builtins.list)
+    cursor: str = ""
+    """Empty on the last page."""
 
 
 @dc.dataclass

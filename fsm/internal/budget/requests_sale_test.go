@@ -19,6 +19,8 @@ func saleRequests(w *world) {
 	sale := fits(w, "the most measures", member, usage.Reserve, order).Sale
 	fits(w, "the most measures", member, usage.Finish, &pb.FinishRequest{Id: sale.Id, Measures: measures})
 	fits(w, "of a sale", member, usage.Receipt, &pb.UsageReceiptRequest{Id: sale.Id})
+	sale = prepare(w, member, usage.Reserve, order).Sale
+	fits(w, "an open sale", member, usage.ReleaseSale, &pb.ReleaseSaleRequest{Resource: vm, Id: sale.Id, Reason: "stuck"})
 
 	order.Plan, order.AtMost = "basic", []*pb.SaleMeasure{{Name: "calls", Quantity: "1"}}
 	for range w.most(2000) {

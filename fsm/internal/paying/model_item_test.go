@@ -30,6 +30,8 @@ type bill struct {
 	next hours
 	// firstReport is when the gauge was first reported for this month, or 0 if it ran into it.
 	firstReport hours
+	// unpaidSales has the funds of each sale that left a debt.
+	unpaidSales []funds
 }
 
 type chargeKey struct {

@@ -30,7 +30,7 @@ func (m *model) start(r *reservation) bool {
 			f.payer = nil
 		}
 	}
-	if f.asset == "" || m.available(f) < cost {
+	if f.asset == "" || !m.admits(f, cost) {
 		return false
 	}
 	m.reservations = append(m.reservations, r)

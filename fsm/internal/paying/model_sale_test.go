@@ -56,9 +56,51 @@ func (m *model) paySale(s *sale, r *record) {
 	}
 	r.bill.setCosts() // the payment may have closed an item, which rounding does not reopen
 	s.ended, s.completed = true, true
-	if due > m.availableFor(f, &account{}) { // whether or not the revenue account is frozen
-		m.settle(r.bill)
+	if due <= 0 {
+		return
 	}
+	m.settle(r.bill)
+	if r.bill.hasDebt() {
+		r.bill.unpaidSales = append(r.bill.unpaidSales, f)
+	}
+}
+
+func (b *bill) hasDebt() bool {
+	return slices.ContainsFunc(b.items, func(it *item) bool { return it.due() > 0 })
+}
+
+// collectSales settles the bills with unpaid sales that compete with a purchase for some funds.
+func (m *model) collectSales(f funds) {
+	if f.owner == nil {
+		return
+	}
+	unpaid := filter(m.bills, func(b *bill) bool { return len(b.unpaidSales) > 0 })
+	unpaid = reversed(sorted(unpaid, func(a, b *bill) int { return cmp.Compare(a.month, b.month) }))
+	bills := filter(unpaid, func(b *bill) bool { return b.project == f.owner || b.project.path == team && f.owner.path == lab })
+	if f.payer != nil {
+		for _, a := range f.payer.accounts {
+			bills = append(bills, filter(unpaid, func(b *bill) bool {
+				return !slices.Contains(bills, b) && slices.ContainsFunc(b.unpaidSales, func(own funds) bool { return own.has(a) })
+			})...)
+		}
+	}
+	for _, b := range bills {
+		if b.next != 0 {
+			m.settle(b)
+		}
+		if !b.hasDebt() {
+			b.unpaidSales = nil
+		}
+	}
+}
+
+// admits reports whether funds have an amount, also after they have paid for finished sales.
+func (m *model) admits(f funds, amount cents) bool {
+	if m.available(f) < amount {
+		return false
+	}
+	m.collectSales(f)
+	return m.available(f) >= amount
 }
 
 func (m *model) sourceOf(h *hold, f funds) (from source, isOwn bool) {

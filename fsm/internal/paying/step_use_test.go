@@ -145,6 +145,7 @@ func (s claimPorts) apply(c *centre, _ *model) error {
 
 func (s claimPorts) predict(m *model) bool {
 	p, fee := m.project(s.Project), &record{span: span{m.now, m.now}, amount: s.Ports}
+	m.collectSales(m.fundsDuring(p, ports, fee.span))
 	m.count(p, ports, fee)
 	m.recount(p, ports)
 	m.settle(fee.bill)

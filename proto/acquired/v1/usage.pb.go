@@ -3050,12 +3050,14 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\arecords\x18\x02 \x01(\x04R\arecords\x12\x14\n" +
 	"\x05lines\x18\x03 \x01(\x04R\x05lines\x12\x1a\n" +
-	"\bfindings\x18\x04 \x03(\tR\bfindings2\x9f#\n" +
+	"\bfindings\x18\x04 \x03(\tR\bfindings2\xb6$\n" +
 	"\x05Usage\x12D\n" +
 	"\aPutPlan\x12\x1b.acquired.v1.PutPlanRequest\x1a\x1c.acquired.v1.PutPlanResponse\x12K\n" +
 	"\x06Submit\x12\x1f.acquired.v1.SubmitUsageRequest\x1a .acquired.v1.SubmitUsageResponse\x12L\n" +
 	"\aReserve\x12\x1b.acquired.v1.ReserveRequest\x1a\x1c.acquired.v1.ReserveResponse\"\x06\xfa\xa5&\x02\b\x01\x12A\n" +
-	"\x06Finish\x12\x1a.acquired.v1.FinishRequest\x1a\x1b.acquired.v1.FinishResponse\x12H\n" +
+	"\x06Finish\x12\x1a.acquired.v1.FinishRequest\x1a\x1b.acquired.v1.FinishResponse\x12P\n" +
+	"\vReleaseSale\x12\x1f.acquired.v1.ReleaseSaleRequest\x1a .acquired.v1.ReleaseSaleResponse\x12C\n" +
+	"\x05Sales\x12\x19.acquired.v1.SalesRequest\x1a\x1a.acquired.v1.SalesResponse\"\x03\x90\x02\x01\x12H\n" +
 	"\x05Retry\x12\x1e.acquired.v1.RetryUsageRequest\x1a\x1f.acquired.v1.RetryUsageResponse\x12N\n" +
 	"\aDiscard\x12 .acquired.v1.DiscardUsageRequest\x1a!.acquired.v1.DiscardUsageResponse\x12K\n" +
 	"\x06Settle\x12\x1f.acquired.v1.SettleUsageRequest\x1a .acquired.v1.SettleUsageResponse\x12Q\n" +
@@ -3170,80 +3172,84 @@ var file_acquired_v1_usage_proto_goTypes = []any{
 	(*PutPlanRequest)(nil),            // 42: acquired.v1.PutPlanRequest
 	(*ReserveRequest)(nil),            // 43: acquired.v1.ReserveRequest
 	(*FinishRequest)(nil),             // 44: acquired.v1.FinishRequest
-	(*VoidUsageRequest)(nil),          // 45: acquired.v1.VoidUsageRequest
-	(*StopUsageRequest)(nil),          // 46: acquired.v1.StopUsageRequest
-	(*UndoImportRequest)(nil),         // 47: acquired.v1.UndoImportRequest
-	(*UsageImportsRequest)(nil),       // 48: acquired.v1.UsageImportsRequest
-	(*ReportQueueRequest)(nil),        // 49: acquired.v1.ReportQueueRequest
-	(*SlurmJobsRequest)(nil),          // 50: acquired.v1.SlurmJobsRequest
-	(*RefundSlurmJobsRequest)(nil),    // 51: acquired.v1.RefundSlurmJobsRequest
-	(*MoveSlurmJobsRequest)(nil),      // 52: acquired.v1.MoveSlurmJobsRequest
-	(*WithdrawPlanRequest)(nil),       // 53: acquired.v1.WithdrawPlanRequest
-	(*CorrectPriceRequest)(nil),       // 54: acquired.v1.CorrectPriceRequest
-	(*WriteOffRequest)(nil),           // 55: acquired.v1.WriteOffRequest
-	(*HoldMonthRequest)(nil),          // 56: acquired.v1.HoldMonthRequest
-	(*CreditRequest)(nil),             // 57: acquired.v1.CreditRequest
-	(*PayDebtsRequest)(nil),           // 58: acquired.v1.PayDebtsRequest
-	(*ReassignRequest)(nil),           // 59: acquired.v1.ReassignRequest
-	(*SetClassRequest)(nil),           // 60: acquired.v1.SetClassRequest
-	(*UsageReceiptRequest)(nil),       // 61: acquired.v1.UsageReceiptRequest
-	(*ClassesRequest)(nil),            // 62: acquired.v1.ClassesRequest
-	(*RechargesRequest)(nil),          // 63: acquired.v1.RechargesRequest
-	(*RunningUsageRequest)(nil),       // 64: acquired.v1.RunningUsageRequest
-	(*PlansRequest)(nil),              // 65: acquired.v1.PlansRequest
-	(*UsageStatementRequest)(nil),     // 66: acquired.v1.UsageStatementRequest
-	(*UnixNamesRequest)(nil),          // 67: acquired.v1.UnixNamesRequest
-	(*PinUnixNamesRequest)(nil),       // 68: acquired.v1.PinUnixNamesRequest
-	(*SetMemberCapRequest)(nil),       // 69: acquired.v1.SetMemberCapRequest
-	(*RemoveMemberCapRequest)(nil),    // 70: acquired.v1.RemoveMemberCapRequest
-	(*MemberCapsRequest)(nil),         // 71: acquired.v1.MemberCapsRequest
-	(*DropAllowancesRequest)(nil),     // 72: acquired.v1.DropAllowancesRequest
-	(*BindAccountRequest)(nil),        // 73: acquired.v1.BindAccountRequest
-	(*EnforceProjectRequest)(nil),     // 74: acquired.v1.EnforceProjectRequest
-	(*SchedulerAccountsRequest)(nil),  // 75: acquired.v1.SchedulerAccountsRequest
-	(*SaveAssociationsRequest)(nil),   // 76: acquired.v1.SaveAssociationsRequest
-	(*SavedAssociationsRequest)(nil),  // 77: acquired.v1.SavedAssociationsRequest
-	(*ConfirmHeldRequest)(nil),        // 78: acquired.v1.ConfirmHeldRequest
-	(*RosterRequest)(nil),             // 79: acquired.v1.RosterRequest
-	(*AllowancesRequest)(nil),         // 80: acquired.v1.AllowancesRequest
-	(*PutPlanResponse)(nil),           // 81: acquired.v1.PutPlanResponse
-	(*ReserveResponse)(nil),           // 82: acquired.v1.ReserveResponse
-	(*FinishResponse)(nil),            // 83: acquired.v1.FinishResponse
-	(*VoidUsageResponse)(nil),         // 84: acquired.v1.VoidUsageResponse
-	(*StopUsageResponse)(nil),         // 85: acquired.v1.StopUsageResponse
-	(*UndoImportResponse)(nil),        // 86: acquired.v1.UndoImportResponse
-	(*UsageImportsResponse)(nil),      // 87: acquired.v1.UsageImportsResponse
-	(*ReportQueueResponse)(nil),       // 88: acquired.v1.ReportQueueResponse
-	(*SlurmJobsResponse)(nil),         // 89: acquired.v1.SlurmJobsResponse
-	(*CorrectSlurmJobsResponse)(nil),  // 90: acquired.v1.CorrectSlurmJobsResponse
-	(*WithdrawPlanResponse)(nil),      // 91: acquired.v1.WithdrawPlanResponse
-	(*CorrectPriceResponse)(nil),      // 92: acquired.v1.CorrectPriceResponse
-	(*WriteOffResponse)(nil),          // 93: acquired.v1.WriteOffResponse
-	(*HoldMonthResponse)(nil),         // 94: acquired.v1.HoldMonthResponse
-	(*CreditResponse)(nil),            // 95: acquired.v1.CreditResponse
-	(*PayDebtsResponse)(nil),          // 96: acquired.v1.PayDebtsResponse
-	(*ReassignResponse)(nil),          // 97: acquired.v1.ReassignResponse
-	(*SetClassResponse)(nil),          // 98: acquired.v1.SetClassResponse
-	(*UsageReceiptResponse)(nil),      // 99: acquired.v1.UsageReceiptResponse
-	(*ClassesResponse)(nil),           // 100: acquired.v1.ClassesResponse
-	(*RechargesResponse)(nil),         // 101: acquired.v1.RechargesResponse
-	(*RunningUsageResponse)(nil),      // 102: acquired.v1.RunningUsageResponse
-	(*PlansResponse)(nil),             // 103: acquired.v1.PlansResponse
-	(*UsageStatementResponse)(nil),    // 104: acquired.v1.UsageStatementResponse
-	(*UnixNamesResponse)(nil),         // 105: acquired.v1.UnixNamesResponse
-	(*PinUnixNamesResponse)(nil),      // 106: acquired.v1.PinUnixNamesResponse
-	(*SetMemberCapResponse)(nil),      // 107: acquired.v1.SetMemberCapResponse
-	(*RemoveMemberCapResponse)(nil),   // 108: acquired.v1.RemoveMemberCapResponse
-	(*MemberCapsResponse)(nil),        // 109: acquired.v1.MemberCapsResponse
-	(*DropAllowancesResponse)(nil),    // 110: acquired.v1.DropAllowancesResponse
-	(*BindAccountResponse)(nil),       // 111: acquired.v1.BindAccountResponse
-	(*EnforceProjectResponse)(nil),    // 112: acquired.v1.EnforceProjectResponse
-	(*SchedulerAccountsResponse)(nil), // 113: acquired.v1.SchedulerAccountsResponse
-	(*SaveAssociationsResponse)(nil),  // 114: acquired.v1.SaveAssociationsResponse
-	(*SavedAssociationsResponse)(nil), // 115: acquired.v1.SavedAssociationsResponse
-	(*ConfirmHeldResponse)(nil),       // 116: acquired.v1.ConfirmHeldResponse
-	(*RosterResponse)(nil),            // 117: acquired.v1.RosterResponse
-	(*AllowancesResponse)(nil),        // 118: acquired.v1.AllowancesResponse
+	(*ReleaseSaleRequest)(nil),        // 45: acquired.v1.ReleaseSaleRequest
+	(*SalesRequest)(nil),              // 46: acquired.v1.SalesRequest
+	(*VoidUsageRequest)(nil),          // 47: acquired.v1.VoidUsageRequest
+	(*StopUsageRequest)(nil),          // 48: acquired.v1.StopUsageRequest
+	(*UndoImportRequest)(nil),         // 49: acquired.v1.UndoImportRequest
+	(*UsageImportsRequest)(nil),       // 50: acquired.v1.UsageImportsRequest
+	(*ReportQueueRequest)(nil),        // 51: acquired.v1.ReportQueueRequest
+	(*SlurmJobsRequest)(nil),          // 52: acquired.v1.SlurmJobsRequest
+	(*RefundSlurmJobsRequest)(nil),    // 53: acquired.v1.RefundSlurmJobsRequest
+	(*MoveSlurmJobsRequest)(nil),      // 54: acquired.v1.MoveSlurmJobsRequest
+	(*WithdrawPlanRequest)(nil),       // 55: acquired.v1.WithdrawPlanRequest
+	(*CorrectPriceRequest)(nil),       // 56: acquired.v1.CorrectPriceRequest
+	(*WriteOffRequest)(nil),           // 57: acquired.v1.WriteOffRequest
+	(*HoldMonthRequest)(nil),          // 58: acquired.v1.HoldMonthRequest
+	(*CreditRequest)(nil),             // 59: acquired.v1.CreditRequest
+	(*PayDebtsRequest)(nil),           // 60: acquired.v1.PayDebtsRequest
+	(*ReassignRequest)(nil),           // 61: acquired.v1.ReassignRequest
+	(*SetClassRequest)(nil),           // 62: acquired.v1.SetClassRequest
+	(*UsageReceiptRequest)(nil),       // 63: acquired.v1.UsageReceiptRequest
+	(*ClassesRequest)(nil),            // 64: acquired.v1.ClassesRequest
+	(*RechargesRequest)(nil),          // 65: acquired.v1.RechargesRequest
+	(*RunningUsageRequest)(nil),       // 66: acquired.v1.RunningUsageRequest
+	(*PlansRequest)(nil),              // 67: acquired.v1.PlansRequest
+	(*UsageStatementRequest)(nil),     // 68: acquired.v1.UsageStatementRequest
+	(*UnixNamesRequest)(nil),          // 69: acquired.v1.UnixNamesRequest
+	(*PinUnixNamesRequest)(nil),       // 70: acquired.v1.PinUnixNamesRequest
+	(*SetMemberCapRequest)(nil),       // 71: acquired.v1.SetMemberCapRequest
+	(*RemoveMemberCapRequest)(nil),    // 72: acquired.v1.RemoveMemberCapRequest
+	(*MemberCapsRequest)(nil),         // 73: acquired.v1.MemberCapsRequest
+	(*DropAllowancesRequest)(nil),     // 74: acquired.v1.DropAllowancesRequest
+	(*BindAccountRequest)(nil),        // 75: acquired.v1.BindAccountRequest
+	(*EnforceProjectRequest)(nil),     // 76: acquired.v1.EnforceProjectRequest
+	(*SchedulerAccountsRequest)(nil),  // 77: acquired.v1.SchedulerAccountsRequest
+	(*SaveAssociationsRequest)(nil),   // 78: acquired.v1.SaveAssociationsRequest
+	(*SavedAssociationsRequest)(nil),  // 79: acquired.v1.SavedAssociationsRequest
+	(*ConfirmHeldRequest)(nil),        // 80: acquired.v1.ConfirmHeldRequest
+	(*RosterRequest)(nil),             // 81: acquired.v1.RosterRequest
+	(*AllowancesRequest)(nil),         // 82: acquired.v1.AllowancesRequest
+	(*PutPlanResponse)(nil),           // 83: acquired.v1.PutPlanResponse
+	(*ReserveResponse)(nil),           // 84: acquired.v1.ReserveResponse
+	(*FinishResponse)(nil),            // 85: acquired.v1.FinishResponse
+	(*ReleaseSaleResponse)(nil),       // 86: acquired.v1.ReleaseSaleResponse
+	(*SalesResponse)(nil),             // 87: acquired.v1.SalesResponse
+	(*VoidUsageResponse)(nil),         // 88: acquired.v1.VoidUsageResponse
+	(*StopUsageResponse)(nil),         // 89: acquired.v1.StopUsageResponse
+	(*UndoImportResponse)(nil),        // 90: acquired.v1.UndoImportResponse
+	(*UsageImportsResponse)(nil),      // 91: acquired.v1.UsageImportsResponse
+	(*ReportQueueResponse)(nil),       // 92: acquired.v1.ReportQueueResponse
+	(*SlurmJobsResponse)(nil),         // 93: acquired.v1.SlurmJobsResponse
+	(*CorrectSlurmJobsResponse)(nil),  // 94: acquired.v1.CorrectSlurmJobsResponse
+	(*WithdrawPlanResponse)(nil),      // 95: acquired.v1.WithdrawPlanResponse
+	(*CorrectPriceResponse)(nil),      // 96: acquired.v1.CorrectPriceResponse
+	(*WriteOffResponse)(nil),          // 97: acquired.v1.WriteOffResponse
+	(*HoldMonthResponse)(nil),         // 98: acquired.v1.HoldMonthResponse
+	(*CreditResponse)(nil),            // 99: acquired.v1.CreditResponse
+	(*PayDebtsResponse)(nil),          // 100: acquired.v1.PayDebtsResponse
+	(*ReassignResponse)(nil),          // 101: acquired.v1.ReassignResponse
+	(*SetClassResponse)(nil),          // 102: acquired.v1.SetClassResponse
+	(*UsageReceiptResponse)(nil),      // 103: acquired.v1.UsageReceiptResponse
+	(*ClassesResponse)(nil),           // 104: acquired.v1.ClassesResponse
+	(*RechargesResponse)(nil),         // 105: acquired.v1.RechargesResponse
+	(*RunningUsageResponse)(nil),      // 106: acquired.v1.RunningUsageResponse
+	(*PlansResponse)(nil),             // 107: acquired.v1.PlansResponse
+	(*UsageStatementResponse)(nil),    // 108: acquired.v1.UsageStatementResponse
+	(*UnixNamesResponse)(nil),         // 109: acquired.v1.UnixNamesResponse
+	(*PinUnixNamesResponse)(nil),      // 110: acquired.v1.PinUnixNamesResponse
+	(*SetMemberCapResponse)(nil),      // 111: acquired.v1.SetMemberCapResponse
+	(*RemoveMemberCapResponse)(nil),   // 112: acquired.v1.RemoveMemberCapResponse
+	(*MemberCapsResponse)(nil),        // 113: acquired.v1.MemberCapsResponse
+	(*DropAllowancesResponse)(nil),    // 114: acquired.v1.DropAllowancesResponse
+	(*BindAccountResponse)(nil),       // 115: acquired.v1.BindAccountResponse
+	(*EnforceProjectResponse)(nil),    // 116: acquired.v1.EnforceProjectResponse
+	(*SchedulerAccountsResponse)(nil), // 117: acquired.v1.SchedulerAccountsResponse
+	(*SaveAssociationsResponse)(nil),  // 118: acquired.v1.SaveAssociationsResponse
+	(*SavedAssociationsResponse)(nil), // 119: acquired.v1.SavedAssociationsResponse
+	(*ConfirmHeldResponse)(nil),       // 120: acquired.v1.ConfirmHeldResponse
+	(*RosterResponse)(nil),            // 121: acquired.v1.RosterResponse
+	(*AllowancesResponse)(nil),        // 122: acquired.v1.AllowancesResponse
 }
 var file_acquired_v1_usage_proto_depIdxs = []int32{
 	1,   // 0: acquired.v1.UsageRecord.measures:type_name -> acquired.v1.UsageMeasure
@@ -3272,114 +3278,118 @@ var file_acquired_v1_usage_proto_depIdxs = []int32{
 	2,   // 23: acquired.v1.Usage.Submit:input_type -> acquired.v1.SubmitUsageRequest
 	43,  // 24: acquired.v1.Usage.Reserve:input_type -> acquired.v1.ReserveRequest
 	44,  // 25: acquired.v1.Usage.Finish:input_type -> acquired.v1.FinishRequest
-	8,   // 26: acquired.v1.Usage.Retry:input_type -> acquired.v1.RetryUsageRequest
-	11,  // 27: acquired.v1.Usage.Discard:input_type -> acquired.v1.DiscardUsageRequest
-	13,  // 28: acquired.v1.Usage.Settle:input_type -> acquired.v1.SettleUsageRequest
-	15,  // 29: acquired.v1.Usage.SetTerms:input_type -> acquired.v1.SetUsageTermsRequest
-	45,  // 30: acquired.v1.Usage.Void:input_type -> acquired.v1.VoidUsageRequest
-	46,  // 31: acquired.v1.Usage.Stop:input_type -> acquired.v1.StopUsageRequest
-	3,   // 32: acquired.v1.Usage.Import:input_type -> acquired.v1.ImportUsageRequest
-	47,  // 33: acquired.v1.Usage.UndoImport:input_type -> acquired.v1.UndoImportRequest
-	48,  // 34: acquired.v1.Usage.Imports:input_type -> acquired.v1.UsageImportsRequest
-	49,  // 35: acquired.v1.Usage.ReportQueue:input_type -> acquired.v1.ReportQueueRequest
-	50,  // 36: acquired.v1.Usage.SlurmJobs:input_type -> acquired.v1.SlurmJobsRequest
-	51,  // 37: acquired.v1.Usage.RefundSlurmJobs:input_type -> acquired.v1.RefundSlurmJobsRequest
-	52,  // 38: acquired.v1.Usage.MoveSlurmJobs:input_type -> acquired.v1.MoveSlurmJobsRequest
-	53,  // 39: acquired.v1.Usage.WithdrawPlan:input_type -> acquired.v1.WithdrawPlanRequest
-	54,  // 40: acquired.v1.Usage.CorrectPrice:input_type -> acquired.v1.CorrectPriceRequest
-	55,  // 41: acquired.v1.Usage.WriteOff:input_type -> acquired.v1.WriteOffRequest
-	56,  // 42: acquired.v1.Usage.HoldMonth:input_type -> acquired.v1.HoldMonthRequest
-	57,  // 43: acquired.v1.Usage.Credit:input_type -> acquired.v1.CreditRequest
-	58,  // 44: acquired.v1.Usage.PayDebts:input_type -> acquired.v1.PayDebtsRequest
-	59,  // 45: acquired.v1.Usage.Reassign:input_type -> acquired.v1.ReassignRequest
-	60,  // 46: acquired.v1.Usage.SetClass:input_type -> acquired.v1.SetClassRequest
-	61,  // 47: acquired.v1.Usage.Receipt:input_type -> acquired.v1.UsageReceiptRequest
-	59,  // 48: acquired.v1.Usage.PreviewReassign:input_type -> acquired.v1.ReassignRequest
-	62,  // 49: acquired.v1.Usage.Classes:input_type -> acquired.v1.ClassesRequest
-	63,  // 50: acquired.v1.Usage.Recharges:input_type -> acquired.v1.RechargesRequest
-	54,  // 51: acquired.v1.Usage.PreviewPrice:input_type -> acquired.v1.CorrectPriceRequest
-	64,  // 52: acquired.v1.Usage.Running:input_type -> acquired.v1.RunningUsageRequest
-	65,  // 53: acquired.v1.Usage.Plans:input_type -> acquired.v1.PlansRequest
-	19,  // 54: acquired.v1.Usage.Report:input_type -> acquired.v1.UsageReportRequest
-	22,  // 55: acquired.v1.Usage.ByDepartment:input_type -> acquired.v1.UsageByDepartmentRequest
-	23,  // 56: acquired.v1.Usage.Bills:input_type -> acquired.v1.UsageBillsRequest
-	66,  // 57: acquired.v1.Usage.Statement:input_type -> acquired.v1.UsageStatementRequest
-	27,  // 58: acquired.v1.Usage.Records:input_type -> acquired.v1.UsageRecordsRequest
-	30,  // 59: acquired.v1.Usage.Failed:input_type -> acquired.v1.FailedUsageRequest
-	17,  // 60: acquired.v1.Usage.Terms:input_type -> acquired.v1.UsageTermsRequest
-	33,  // 61: acquired.v1.Usage.Verify:input_type -> acquired.v1.VerifyUsageRequest
-	67,  // 62: acquired.v1.Usage.UnixNames:input_type -> acquired.v1.UnixNamesRequest
-	68,  // 63: acquired.v1.Usage.PinUnixNames:input_type -> acquired.v1.PinUnixNamesRequest
-	69,  // 64: acquired.v1.Usage.SetMemberCap:input_type -> acquired.v1.SetMemberCapRequest
-	70,  // 65: acquired.v1.Usage.RemoveMemberCap:input_type -> acquired.v1.RemoveMemberCapRequest
-	71,  // 66: acquired.v1.Usage.MemberCaps:input_type -> acquired.v1.MemberCapsRequest
-	6,   // 67: acquired.v1.Usage.Allow:input_type -> acquired.v1.AllowRequest
-	72,  // 68: acquired.v1.Usage.DropAllowances:input_type -> acquired.v1.DropAllowancesRequest
-	73,  // 69: acquired.v1.Usage.BindAccount:input_type -> acquired.v1.BindAccountRequest
-	74,  // 70: acquired.v1.Usage.EnforceProject:input_type -> acquired.v1.EnforceProjectRequest
-	75,  // 71: acquired.v1.Usage.SchedulerAccounts:input_type -> acquired.v1.SchedulerAccountsRequest
-	76,  // 72: acquired.v1.Usage.SaveAssociations:input_type -> acquired.v1.SaveAssociationsRequest
-	77,  // 73: acquired.v1.Usage.SavedAssociations:input_type -> acquired.v1.SavedAssociationsRequest
-	78,  // 74: acquired.v1.Usage.ConfirmHeld:input_type -> acquired.v1.ConfirmHeldRequest
-	79,  // 75: acquired.v1.Usage.Roster:input_type -> acquired.v1.RosterRequest
-	80,  // 76: acquired.v1.Usage.Allowances:input_type -> acquired.v1.AllowancesRequest
-	81,  // 77: acquired.v1.Usage.PutPlan:output_type -> acquired.v1.PutPlanResponse
-	4,   // 78: acquired.v1.Usage.Submit:output_type -> acquired.v1.SubmitUsageResponse
-	82,  // 79: acquired.v1.Usage.Reserve:output_type -> acquired.v1.ReserveResponse
-	83,  // 80: acquired.v1.Usage.Finish:output_type -> acquired.v1.FinishResponse
-	9,   // 81: acquired.v1.Usage.Retry:output_type -> acquired.v1.RetryUsageResponse
-	12,  // 82: acquired.v1.Usage.Discard:output_type -> acquired.v1.DiscardUsageResponse
-	14,  // 83: acquired.v1.Usage.Settle:output_type -> acquired.v1.SettleUsageResponse
-	16,  // 84: acquired.v1.Usage.SetTerms:output_type -> acquired.v1.SetUsageTermsResponse
-	84,  // 85: acquired.v1.Usage.Void:output_type -> acquired.v1.VoidUsageResponse
-	85,  // 86: acquired.v1.Usage.Stop:output_type -> acquired.v1.StopUsageResponse
-	4,   // 87: acquired.v1.Usage.Import:output_type -> acquired.v1.SubmitUsageResponse
-	86,  // 88: acquired.v1.Usage.UndoImport:output_type -> acquired.v1.UndoImportResponse
-	87,  // 89: acquired.v1.Usage.Imports:output_type -> acquired.v1.UsageImportsResponse
-	88,  // 90: acquired.v1.Usage.ReportQueue:output_type -> acquired.v1.ReportQueueResponse
-	89,  // 91: acquired.v1.Usage.SlurmJobs:output_type -> acquired.v1.SlurmJobsResponse
-	90,  // 92: acquired.v1.Usage.RefundSlurmJobs:output_type -> acquired.v1.CorrectSlurmJobsResponse
-	90,  // 93: acquired.v1.Usage.MoveSlurmJobs:output_type -> acquired.v1.CorrectSlurmJobsResponse
-	91,  // 94: acquired.v1.Usage.WithdrawPlan:output_type -> acquired.v1.WithdrawPlanResponse
-	92,  // 95: acquired.v1.Usage.CorrectPrice:output_type -> acquired.v1.CorrectPriceResponse
-	93,  // 96: acquired.v1.Usage.WriteOff:output_type -> acquired.v1.WriteOffResponse
-	94,  // 97: acquired.v1.Usage.HoldMonth:output_type -> acquired.v1.HoldMonthResponse
-	95,  // 98: acquired.v1.Usage.Credit:output_type -> acquired.v1.CreditResponse
-	96,  // 99: acquired.v1.Usage.PayDebts:output_type -> acquired.v1.PayDebtsResponse
-	97,  // 100: acquired.v1.Usage.Reassign:output_type -> acquired.v1.ReassignResponse
-	98,  // 101: acquired.v1.Usage.SetClass:output_type -> acquired.v1.SetClassResponse
-	99,  // 102: acquired.v1.Usage.Receipt:output_type -> acquired.v1.UsageReceiptResponse
-	97,  // 103: acquired.v1.Usage.PreviewReassign:output_type -> acquired.v1.ReassignResponse
-	100, // 104: acquired.v1.Usage.Classes:output_type -> acquired.v1.ClassesResponse
-	101, // 105: acquired.v1.Usage.Recharges:output_type -> acquired.v1.RechargesResponse
-	92,  // 106: acquired.v1.Usage.PreviewPrice:output_type -> acquired.v1.CorrectPriceResponse
-	102, // 107: acquired.v1.Usage.Running:output_type -> acquired.v1.RunningUsageResponse
-	103, // 108: acquired.v1.Usage.Plans:output_type -> acquired.v1.PlansResponse
-	20,  // 109: acquired.v1.Usage.Report:output_type -> acquired.v1.UsageReportResponse
-	20,  // 110: acquired.v1.Usage.ByDepartment:output_type -> acquired.v1.UsageReportResponse
-	24,  // 111: acquired.v1.Usage.Bills:output_type -> acquired.v1.UsageBillsResponse
-	104, // 112: acquired.v1.Usage.Statement:output_type -> acquired.v1.UsageStatementResponse
-	28,  // 113: acquired.v1.Usage.Records:output_type -> acquired.v1.UsageRecordsResponse
-	31,  // 114: acquired.v1.Usage.Failed:output_type -> acquired.v1.FailedUsageResponse
-	18,  // 115: acquired.v1.Usage.Terms:output_type -> acquired.v1.UsageTermsResponse
-	34,  // 116: acquired.v1.Usage.Verify:output_type -> acquired.v1.VerifyUsageResponse
-	105, // 117: acquired.v1.Usage.UnixNames:output_type -> acquired.v1.UnixNamesResponse
-	106, // 118: acquired.v1.Usage.PinUnixNames:output_type -> acquired.v1.PinUnixNamesResponse
-	107, // 119: acquired.v1.Usage.SetMemberCap:output_type -> acquired.v1.SetMemberCapResponse
-	108, // 120: acquired.v1.Usage.RemoveMemberCap:output_type -> acquired.v1.RemoveMemberCapResponse
-	109, // 121: acquired.v1.Usage.MemberCaps:output_type -> acquired.v1.MemberCapsResponse
-	7,   // 122: acquired.v1.Usage.Allow:output_type -> acquired.v1.AllowResponse
-	110, // 123: acquired.v1.Usage.DropAllowances:output_type -> acquired.v1.DropAllowancesResponse
-	111, // 124: acquired.v1.Usage.BindAccount:output_type -> acquired.v1.BindAccountResponse
-	112, // 125: acquired.v1.Usage.EnforceProject:output_type -> acquired.v1.EnforceProjectResponse
-	113, // 126: acquired.v1.Usage.SchedulerAccounts:output_type -> acquired.v1.SchedulerAccountsResponse
-	114, // 127: acquired.v1.Usage.SaveAssociations:output_type -> acquired.v1.SaveAssociationsResponse
-	115, // 128: acquired.v1.Usage.SavedAssociations:output_type -> acquired.v1.SavedAssociationsResponse
-	116, // 129: acquired.v1.Usage.ConfirmHeld:output_type -> acquired.v1.ConfirmHeldResponse
-	117, // 130: acquired.v1.Usage.Roster:output_type -> acquired.v1.RosterResponse
-	118, // 131: acquired.v1.Usage.Allowances:output_type -> acquired.v1.AllowancesResponse
-	77,  // [77:132] is the sub-list for method output_type
-	22,  // [22:77] is the sub-list for method input_type
+	45,  // 26: acquired.v1.Usage.ReleaseSale:input_type -> acquired.v1.ReleaseSaleRequest
+	46,  // 27: acquired.v1.Usage.Sales:input_type -> acquired.v1.SalesRequest
+	8,   // 28: acquired.v1.Usage.Retry:input_type -> acquired.v1.RetryUsageRequest
+	11,  // 29: acquired.v1.Usage.Discard:input_type -> acquired.v1.DiscardUsageRequest
+	13,  // 30: acquired.v1.Usage.Settle:input_type -> acquired.v1.SettleUsageRequest
+	15,  // 31: acquired.v1.Usage.SetTerms:input_type -> acquired.v1.SetUsageTermsRequest
+	47,  // 32: acquired.v1.Usage.Void:input_type -> acquired.v1.VoidUsageRequest
+	48,  // 33: acquired.v1.Usage.Stop:input_type -> acquired.v1.StopUsageRequest
+	3,   // 34: acquired.v1.Usage.Import:input_type -> acquired.v1.ImportUsageRequest
+	49,  // 35: acquired.v1.Usage.UndoImport:input_type -> acquired.v1.UndoImportRequest
+	50,  // 36: acquired.v1.Usage.Imports:input_type -> acquired.v1.UsageImportsRequest
+	51,  // 37: acquired.v1.Usage.ReportQueue:input_type -> acquired.v1.ReportQueueRequest
+	52,  // 38: acquired.v1.Usage.SlurmJobs:input_type -> acquired.v1.SlurmJobsRequest
+	53,  // 39: acquired.v1.Usage.RefundSlurmJobs:input_type -> acquired.v1.RefundSlurmJobsRequest
+	54,  // 40: acquired.v1.Usage.MoveSlurmJobs:input_type -> acquired.v1.MoveSlurmJobsRequest
+	55,  // 41: acquired.v1.Usage.WithdrawPlan:input_type -> acquired.v1.WithdrawPlanRequest
+	56,  // 42: acquired.v1.Usage.CorrectPrice:input_type -> acquired.v1.CorrectPriceRequest
+	57,  // 43: acquired.v1.Usage.WriteOff:input_type -> acquired.v1.WriteOffRequest
+	58,  // 44: acquired.v1.Usage.HoldMonth:input_type -> acquired.v1.HoldMonthRequest
+	59,  // 45: acquired.v1.Usage.Credit:input_type -> acquired.v1.CreditRequest
+	60,  // 46: acquired.v1.Usage.PayDebts:input_type -> acquired.v1.PayDebtsRequest
+	61,  // 47: acquired.v1.Usage.Reassign:input_type -> acquired.v1.ReassignRequest
+	62,  // 48: acquired.v1.Usage.SetClass:input_type -> acquired.v1.SetClassRequest
+	63,  // 49: acquired.v1.Usage.Receipt:input_type -> acquired.v1.UsageReceiptRequest
+	61,  // 50: acquired.v1.Usage.PreviewReassign:input_type -> acquired.v1.ReassignRequest
+	64,  // 51: acquired.v1.Usage.Classes:input_type -> acquired.v1.ClassesRequest
+	65,  // 52: acquired.v1.Usage.Recharges:input_type -> acquired.v1.RechargesRequest
+	56,  // 53: acquired.v1.Usage.PreviewPrice:input_type -> acquired.v1.CorrectPriceRequest
+	66,  // 54: acquired.v1.Usage.Running:input_type -> acquired.v1.RunningUsageRequest
+	67,  // 55: acquired.v1.Usage.Plans:input_type -> acquired.v1.PlansRequest
+	19,  // 56: acquired.v1.Usage.Report:input_type -> acquired.v1.UsageReportRequest
+	22,  // 57: acquired.v1.Usage.ByDepartment:input_type -> acquired.v1.UsageByDepartmentRequest
+	23,  // 58: acquired.v1.Usage.Bills:input_type -> acquired.v1.UsageBillsRequest
+	68,  // 59: acquired.v1.Usage.Statement:input_type -> acquired.v1.UsageStatementRequest
+	27,  // 60: acquired.v1.Usage.Records:input_type -> acquired.v1.UsageRecordsRequest
+	30,  // 61: acquired.v1.Usage.Failed:input_type -> acquired.v1.FailedUsageRequest
+	17,  // 62: acquired.v1.Usage.Terms:input_type -> acquired.v1.UsageTermsRequest
+	33,  // 63: acquired.v1.Usage.Verify:input_type -> acquired.v1.VerifyUsageRequest
+	69,  // 64: acquired.v1.Usage.UnixNames:input_type -> acquired.v1.UnixNamesRequest
+	70,  // 65: acquired.v1.Usage.PinUnixNames:input_type -> acquired.v1.PinUnixNamesRequest
+	71,  // 66: acquired.v1.Usage.SetMemberCap:input_type -> acquired.v1.SetMemberCapRequest
+	72,  // 67: acquired.v1.Usage.RemoveMemberCap:input_type -> acquired.v1.RemoveMemberCapRequest
+	73,  // 68: acquired.v1.Usage.MemberCaps:input_type -> acquired.v1.MemberCapsRequest
+	6,   // 69: acquired.v1.Usage.Allow:input_type -> acquired.v1.AllowRequest
+	74,  // 70: acquired.v1.Usage.DropAllowances:input_type -> acquired.v1.DropAllowancesRequest
+	75,  // 71: acquired.v1.Usage.BindAccount:input_type -> acquired.v1.BindAccountRequest
+	76,  // 72: acquired.v1.Usage.EnforceProject:input_type -> acquired.v1.EnforceProjectRequest
+	77,  // 73: acquired.v1.Usage.SchedulerAccounts:input_type -> acquired.v1.SchedulerAccountsRequest
+	78,  // 74: acquired.v1.Usage.SaveAssociations:input_type -> acquired.v1.SaveAssociationsRequest
+	79,  // 75: acquired.v1.Usage.SavedAssociations:input_type -> acquired.v1.SavedAssociationsRequest
+	80,  // 76: acquired.v1.Usage.ConfirmHeld:input_type -> acquired.v1.ConfirmHeldRequest
+	81,  // 77: acquired.v1.Usage.Roster:input_type -> acquired.v1.RosterRequest
+	82,  // 78: acquired.v1.Usage.Allowances:input_type -> acquired.v1.AllowancesRequest
+	83,  // 79: acquired.v1.Usage.PutPlan:output_type -> acquired.v1.PutPlanResponse
+	4,   // 80: acquired.v1.Usage.Submit:output_type -> acquired.v1.SubmitUsageResponse
+	84,  // 81: acquired.v1.Usage.Reserve:output_type -> acquired.v1.ReserveResponse
+	85,  // 82: acquired.v1.Usage.Finish:output_type -> acquired.v1.FinishResponse
+	86,  // 83: acquired.v1.Usage.ReleaseSale:output_type -> acquired.v1.ReleaseSaleResponse
+	87,  // 84: acquired.v1.Usage.Sales:output_type -> acquired.v1.SalesResponse
+	9,   // 85: acquired.v1.Usage.Retry:output_type -> acquired.v1.RetryUsageResponse
+	12,  // 86: acquired.v1.Usage.Discard:output_type -> acquired.v1.DiscardUsageResponse
+	14,  // 87: acquired.v1.Usage.Settle:output_type -> acquired.v1.SettleUsageResponse
+	16,  // 88: acquired.v1.Usage.SetTerms:output_type -> acquired.v1.SetUsageTermsResponse
+	88,  // 89: acquired.v1.Usage.Void:output_type -> acquired.v1.VoidUsageResponse
+	89,  // 90: acquired.v1.Usage.Stop:output_type -> acquired.v1.StopUsageResponse
+	4,   // 91: acquired.v1.Usage.Import:output_type -> acquired.v1.SubmitUsageResponse
+	90,  // 92: acquired.v1.Usage.UndoImport:output_type -> acquired.v1.UndoImportResponse
+	91,  // 93: acquired.v1.Usage.Imports:output_type -> acquired.v1.UsageImportsResponse
+	92,  // 94: acquired.v1.Usage.ReportQueue:output_type -> acquired.v1.ReportQueueResponse
+	93,  // 95: acquired.v1.Usage.SlurmJobs:output_type -> acquired.v1.SlurmJobsResponse
+	94,  // 96: acquired.v1.Usage.RefundSlurmJobs:output_type -> acquired.v1.CorrectSlurmJobsResponse
+	94,  // 97: acquired.v1.Usage.MoveSlurmJobs:output_type -> acquired.v1.CorrectSlurmJobsResponse
+	95,  // 98: acquired.v1.Usage.WithdrawPlan:output_type -> acquired.v1.WithdrawPlanResponse
+	96,  // 99: acquired.v1.Usage.CorrectPrice:output_type -> acquired.v1.CorrectPriceResponse
+	97,  // 100: acquired.v1.Usage.WriteOff:output_type -> acquired.v1.WriteOffResponse
+	98,  // 101: acquired.v1.Usage.HoldMonth:output_type -> acquired.v1.HoldMonthResponse
+	99,  // 102: acquired.v1.Usage.Credit:output_type -> acquired.v1.CreditResponse
+	100, // 103: acquired.v1.Usage.PayDebts:output_type -> acquired.v1.PayDebtsResponse
+	101, // 104: acquired.v1.Usage.Reassign:output_type -> acquired.v1.ReassignResponse
+	102, // 105: acquired.v1.Usage.SetClass:output_type -> acquired.v1.SetClassResponse
+	103, // 106: acquired.v1.Usage.Receipt:output_type -> acquired.v1.UsageReceiptResponse
+	101, // 107: acquired.v1.Usage.PreviewReassign:output_type -> acquired.v1.ReassignResponse
+	104, // 108: acquired.v1.Usage.Classes:output_type -> acquired.v1.ClassesResponse
+	105, // 109: acquired.v1.Usage.Recharges:output_type -> acquired.v1.RechargesResponse
+	96,  // 110: acquired.v1.Usage.PreviewPrice:output_type -> acquired.v1.CorrectPriceResponse
+	106, // 111: acquired.v1.Usage.Running:output_type -> acquired.v1.RunningUsageResponse
+	107, // 112: acquired.v1.Usage.Plans:output_type -> acquired.v1.PlansResponse
+	20,  // 113: acquired.v1.Usage.Report:output_type -> acquired.v1.UsageReportResponse
+	20,  // 114: acquired.v1.Usage.ByDepartment:output_type -> acquired.v1.UsageReportResponse
+	24,  // 115: acquired.v1.Usage.Bills:output_type -> acquired.v1.UsageBillsResponse
+	108, // 116: acquired.v1.Usage.Statement:output_type -> acquired.v1.UsageStatementResponse
+	28,  // 117: acquired.v1.Usage.Records:output_type -> acquired.v1.UsageRecordsResponse
+	31,  // 118: acquired.v1.Usage.Failed:output_type -> acquired.v1.FailedUsageResponse
+	18,  // 119: acquired.v1.Usage.Terms:output_type -> acquired.v1.UsageTermsResponse
+	34,  // 120: acquired.v1.Usage.Verify:output_type -> acquired.v1.VerifyUsageResponse
+	109, // 121: acquired.v1.Usage.UnixNames:output_type -> acquired.v1.UnixNamesResponse
+	110, // 122: acquired.v1.Usage.PinUnixNames:output_type -> acquired.v1.PinUnixNamesResponse
+	111, // 123: acquired.v1.Usage.SetMemberCap:output_type -> acquired.v1.SetMemberCapResponse
+	112, // 124: acquired.v1.Usage.RemoveMemberCap:output_type -> acquired.v1.RemoveMemberCapResponse
+	113, // 125: acquired.v1.Usage.MemberCaps:output_type -> acquired.v1.MemberCapsResponse
+	7,   // 126: acquired.v1.Usage.Allow:output_type -> acquired.v1.AllowResponse
+	114, // 127: acquired.v1.Usage.DropAllowances:output_type -> acquired.v1.DropAllowancesResponse
+	115, // 128: acquired.v1.Usage.BindAccount:output_type -> acquired.v1.BindAccountResponse
+	116, // 129: acquired.v1.Usage.EnforceProject:output_type -> acquired.v1.EnforceProjectResponse
+	117, // 130: acquired.v1.Usage.SchedulerAccounts:output_type -> acquired.v1.SchedulerAccountsResponse
+	118, // 131: acquired.v1.Usage.SaveAssociations:output_type -> acquired.v1.SaveAssociationsResponse
+	119, // 132: acquired.v1.Usage.SavedAssociations:output_type -> acquired.v1.SavedAssociationsResponse
+	120, // 133: acquired.v1.Usage.ConfirmHeld:output_type -> acquired.v1.ConfirmHeldResponse
+	121, // 134: acquired.v1.Usage.Roster:output_type -> acquired.v1.RosterResponse
+	122, // 135: acquired.v1.Usage.Allowances:output_type -> acquired.v1.AllowancesResponse
+	79,  // [79:136] is the sub-list for method output_type
+	22,  // [22:79] is the sub-list for method input_type
 	22,  // [22:22] is the sub-list for extension type_name
 	22,  // [22:22] is the sub-list for extension extendee
 	0,   // [0:22] is the sub-list for field type_name

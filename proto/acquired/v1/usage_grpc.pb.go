@@ -23,6 +23,8 @@ const (
 	Usage_Submit_FullMethodName            = "/acquired.v1.Usage/Submit"
 	Usage_Reserve_FullMethodName           = "/acquired.v1.Usage/Reserve"
 	Usage_Finish_FullMethodName            = "/acquired.v1.Usage/Finish"
+	Usage_ReleaseSale_FullMethodName       = "/acquired.v1.Usage/ReleaseSale"
+	Usage_Sales_FullMethodName             = "/acquired.v1.Usage/Sales"
 	Usage_Retry_FullMethodName             = "/acquired.v1.Usage/Retry"
 	Usage_Discard_FullMethodName           = "/acquired.v1.Usage/Discard"
 	Usage_Settle_FullMethodName            = "/acquired.v1.Usage/Settle"
@@ -98,9 +100,15 @@ type UsageClient interface {
 	// authorization. Requires Meter on the resource.
 	Reserve(ctx context.Context, in *ReserveRequest, opts ...grpc.CallOption) (*ReserveResponse, error)
 	// Finish counts what a sale used, pays for it from the reservation, and releases the rest. Usage
-	// above the maximum or after the expiry is counted too, and stays due on the project's bill.
-	// Requires Meter on the resource.
+	// above the maximum or after the expiry is paid from the project's free money, and stays due if
+	// there is too little. Requires Meter on the resource.
 	Finish(ctx context.Context, in *FinishRequest, opts ...grpc.CallOption) (*FinishResponse, error)
+	// ReleaseSale frees the money of an open sale. If the service finishes the sale later, its usage
+	// is still charged. Requires Admin on the resource.
+	ReleaseSale(ctx context.Context, in *ReleaseSaleRequest, opts ...grpc.CallOption) (*ReleaseSaleResponse, error)
+	// Sales lists open sales, in the order in which they expire. It returns the caller's own purchases,
+	// and the sales for which it has Read on the project, or Read, Meter or Admin on the resource.
+	Sales(ctx context.Context, in *SalesRequest, opts ...grpc.CallOption) (*SalesResponse, error)
 	// Retry tries again to count failed records. Requires Admin on the resource.
 	Retry(ctx context.Context, in *RetryUsageRequest, opts ...grpc.CallOption) (*RetryUsageResponse, error)
 	// Discard deletes failed records. Requires Admin on the resource.
@@ -155,7 +163,7 @@ type UsageClient interface {
 	SetClass(ctx context.Context, in *SetClassRequest, opts ...grpc.CallOption) (*SetClassResponse, error)
 	// Receipt issues signed receipts for a month. Requires Read on the project or on the resource, and
 	// either Admin on the project or View on the accounts that they name. The receipt for a sale requires
-	// Meter on the resource or Admin on the project, unless the caller is its user.
+	// Meter on the resource or Admin on the project, unless the caller is its user. Auditors get both kinds.
 	Receipt(ctx context.Context, in *UsageReceiptRequest, opts ...grpc.CallOption) (*UsageReceiptResponse, error)
 	// PreviewReassign returns what Reassign would change, and requires the same permissions.
 	PreviewReassign(ctx context.Context, in *ReassignRequest, opts ...grpc.CallOption) (*ReassignResponse, error)
@@ -275,6 +283,26 @@ func (c *usageClient) Finish(ctx context.Context, in *FinishRequest, opts ...grp
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(FinishResponse)
 	err := c.cc.Invoke(ctx, Usage_Finish_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *usageClient) ReleaseSale(ctx context.Context, in *ReleaseSaleRequest, opts ...grpc.CallOption) (*ReleaseSaleResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReleaseSaleResponse)
+	err := c.cc.Invoke(ctx, Usage_ReleaseSale_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *usageClient) Sales(ctx context.Context, in *SalesRequest, opts ...grpc.CallOption) (*SalesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SalesResponse)
+	err := c.cc.Invoke(ctx, Usage_Sales_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -813,9 +841,15 @@ type UsageServer interface {
 	// authorization. Requires Meter on the resource.
 	Reserve(context.Context, *ReserveRequest) (*ReserveResponse, error)
 	// Finish counts what a sale used, pays for it from the reservation, and releases the rest. Usage
-	// above the maximum or after the expiry is counted too, and stays due on the project's bill.
-	// Requires Meter on the resource.
+	// above the maximum or after the expiry is paid from the project's free money, and stays due if
+	// there is too little. Requires Meter on the resource.
 	Finish(context.Context, *FinishRequest) (*FinishResponse, error)
+	// ReleaseSale frees the money of an open sale. If the service finishes the sale later, its usage
+	// is still charged. Requires Admin on the resource.
+	ReleaseSale(context.Context, *ReleaseSaleRequest) (*ReleaseSaleResponse, error)
+	// Sales lists open sales, in the order in which they expire. It returns the caller's own purchases,
+	// and the sales for which it has Read on the project, or Read, Meter or Admin on the resource.
+	Sales(context.Context, *SalesRequest) (*SalesResponse, error)
 	// Retry tries again to count failed records. Requires Admin on the resource.
 	Retry(context.Context, *RetryUsageRequest) (*RetryUsageResponse, error)
 	// Discard deletes failed records. Requires Admin on the resource.
@@ -870,7 +904,7 @@ type UsageServer interface {
 	SetClass(context.Context, *SetClassRequest) (*SetClassResponse, error)
 	// Receipt issues signed receipts for a month. Requires Read on the project or on the resource, and
 	// either Admin on the project or View on the accounts that they name. The receipt for a sale requires
-	// Meter on the resource or Admin on the project, unless the caller is its user.
+	// Meter on the resource or Admin on the project, unless the caller is its user. Auditors get both kinds.
 	Receipt(context.Context, *UsageReceiptRequest) (*UsageReceiptResponse, error)
 	// PreviewReassign returns what Reassign would change, and requires the same permissions.
 	PreviewReassign(context.Context, *ReassignRequest) (*ReassignResponse, error)
@@ -967,6 +1001,12 @@ func (UnimplementedUsageServer) Reserve(context.Context, *ReserveRequest) (*Rese
 }
 func (UnimplementedUsageServer) Finish(context.Context, *FinishRequest) (*FinishResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Finish not implemented")
+}
+func (UnimplementedUsageServer) ReleaseSale(context.Context, *ReleaseSaleRequest) (*ReleaseSaleResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReleaseSale not implemented")
+}
+func (UnimplementedUsageServer) Sales(context.Context, *SalesRequest) (*SalesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Sales not implemented")
 }
 func (UnimplementedUsageServer) Retry(context.Context, *RetryUsageRequest) (*RetryUsageResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Retry not implemented")
@@ -1210,6 +1250,42 @@ func _Usage_Finish_Handler(srv interface{}, ctx context.Context, dec func(interf
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(UsageServer).Finish(ctx, req.(*FinishRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Usage_ReleaseSale_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReleaseSaleRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).ReleaseSale(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_ReleaseSale_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).ReleaseSale(ctx, req.(*ReleaseSaleRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Usage_Sales_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SalesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UsageServer).Sales(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Usage_Sales_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UsageServer).Sales(ctx, req.(*SalesRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -2154,6 +2230,14 @@ var Usage_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Finish",
 			Handler:    _Usage_Finish_Handler,
+		},
+		{
+			MethodName: "ReleaseSale",
+			Handler:    _Usage_ReleaseSale_Handler,
+		},
+		{
+			MethodName: "Sales",
+			Handler:    _Usage_Sales_Handler,
 		},
 		{
 			MethodName: "Retry",

@@ -395,7 +395,10 @@ type FinishRequest struct {
 	// The id of the sale, from the response of Reserve.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// What the work used. Without measures, the reservation is released and nothing is charged.
-	Measures      []*SaleMeasure `protobuf:"bytes,2,rep,name=measures,proto3" json:"measures,omitempty"`
+	Measures []*SaleMeasure `protobuf:"bytes,2,rep,name=measures,proto3" json:"measures,omitempty"`
+	// The work never began, so release the reservation and let the user repeat the order with the
+	// same id. It cannot be combined with measures.
+	Abandon       bool `protobuf:"varint,3,opt,name=abandon,proto3" json:"abandon,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -442,6 +445,13 @@ func (x *FinishRequest) GetMeasures() []*SaleMeasure {
 		return x.Measures
 	}
 	return nil
+}
+
+func (x *FinishRequest) GetAbandon() bool {
+	if x != nil {
+		return x.Abandon
+	}
+	return false
 }
 
 type FinishResponse struct {
@@ -505,6 +515,245 @@ func (x *FinishResponse) GetRepeated() bool {
 	return false
 }
 
+type ReleaseSaleRequest struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Resource string                 `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
+	// The id of the sale.
+	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	// Why, for the audit log: 1 to 255 bytes.
+	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReleaseSaleRequest) Reset() {
+	*x = ReleaseSaleRequest{}
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReleaseSaleRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReleaseSaleRequest) ProtoMessage() {}
+
+func (x *ReleaseSaleRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReleaseSaleRequest.ProtoReflect.Descriptor instead.
+func (*ReleaseSaleRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_usage_sale_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ReleaseSaleRequest) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *ReleaseSaleRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ReleaseSaleRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+type ReleaseSaleResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Sale          *Sale                  `protobuf:"bytes,2,opt,name=sale,proto3" json:"sale,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReleaseSaleResponse) Reset() {
+	*x = ReleaseSaleResponse{}
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReleaseSaleResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReleaseSaleResponse) ProtoMessage() {}
+
+func (x *ReleaseSaleResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReleaseSaleResponse.ProtoReflect.Descriptor instead.
+func (*ReleaseSaleResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_usage_sale_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ReleaseSaleResponse) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *ReleaseSaleResponse) GetSale() *Sale {
+	if x != nil {
+		return x.Sale
+	}
+	return nil
+}
+
+type SalesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Only the sales of this project and its subprojects.
+	Project string `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
+	// Only the sales of this resource and those below it.
+	Resource string `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
+	// Up to 1000. 0 means 100.
+	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	// From the previous page.
+	Cursor        string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SalesRequest) Reset() {
+	*x = SalesRequest{}
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SalesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SalesRequest) ProtoMessage() {}
+
+func (x *SalesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SalesRequest.ProtoReflect.Descriptor instead.
+func (*SalesRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_usage_sale_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *SalesRequest) GetProject() string {
+	if x != nil {
+		return x.Project
+	}
+	return ""
+}
+
+func (x *SalesRequest) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *SalesRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *SalesRequest) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
+type SalesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Sales []*Sale                `protobuf:"bytes,1,rep,name=sales,proto3" json:"sales,omitempty"`
+	// Empty on the last page.
+	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SalesResponse) Reset() {
+	*x = SalesResponse{}
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SalesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SalesResponse) ProtoMessage() {}
+
+func (x *SalesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SalesResponse.ProtoReflect.Descriptor instead.
+func (*SalesResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_usage_sale_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *SalesResponse) GetSales() []*Sale {
+	if x != nil {
+		return x.Sales
+	}
+	return nil
+}
+
+func (x *SalesResponse) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
 var File_acquired_v1_usage_sale_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_sale_proto_rawDesc = "" +
@@ -540,14 +789,30 @@ const file_acquired_v1_usage_sale_proto_rawDesc = "" +
 	" \x01(\tR\x04paid\x12.\n" +
 	"\x13reserved_unix_nanos\x18\v \x01(\x03R\x11reservedUnixNanos\x12,\n" +
 	"\x12expires_unix_nanos\x18\f \x01(\x03R\x10expiresUnixNanos\x124\n" +
-	"\bmeasures\x18\r \x03(\v2\x18.acquired.v1.SaleMeasureR\bmeasures\"U\n" +
+	"\bmeasures\x18\r \x03(\v2\x18.acquired.v1.SaleMeasureR\bmeasures\"o\n" +
 	"\rFinishRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x124\n" +
-	"\bmeasures\x18\x02 \x03(\v2\x18.acquired.v1.SaleMeasureR\bmeasures\"i\n" +
+	"\bmeasures\x18\x02 \x03(\v2\x18.acquired.v1.SaleMeasureR\bmeasures\x12\x18\n" +
+	"\aabandon\x18\x03 \x01(\bR\aabandon\"i\n" +
 	"\x0eFinishResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12%\n" +
 	"\x04sale\x18\x02 \x01(\v2\x11.acquired.v1.SaleR\x04sale\x12\x1a\n" +
-	"\brepeated\x18\x03 \x01(\bR\brepeatedB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
+	"\brepeated\x18\x03 \x01(\bR\brepeated\"X\n" +
+	"\x12ReleaseSaleRequest\x12\x1a\n" +
+	"\bresource\x18\x01 \x01(\tR\bresource\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\"R\n" +
+	"\x13ReleaseSaleResponse\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12%\n" +
+	"\x04sale\x18\x02 \x01(\v2\x11.acquired.v1.SaleR\x04sale\"r\n" +
+	"\fSalesRequest\x12\x18\n" +
+	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
+	"\bresource\x18\x02 \x01(\tR\bresource\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x16\n" +
+	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"P\n" +
+	"\rSalesResponse\x12'\n" +
+	"\x05sales\x18\x01 \x03(\v2\x11.acquired.v1.SaleR\x05sales\x12\x16\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursorB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
 	file_acquired_v1_usage_sale_proto_rawDescOnce sync.Once
@@ -561,14 +826,18 @@ func file_acquired_v1_usage_sale_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_usage_sale_proto_rawDescData
 }
 
-var file_acquired_v1_usage_sale_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_acquired_v1_usage_sale_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_acquired_v1_usage_sale_proto_goTypes = []any{
-	(*ReserveRequest)(nil),  // 0: acquired.v1.ReserveRequest
-	(*SaleMeasure)(nil),     // 1: acquired.v1.SaleMeasure
-	(*ReserveResponse)(nil), // 2: acquired.v1.ReserveResponse
-	(*Sale)(nil),            // 3: acquired.v1.Sale
-	(*FinishRequest)(nil),   // 4: acquired.v1.FinishRequest
-	(*FinishResponse)(nil),  // 5: acquired.v1.FinishResponse
+	(*ReserveRequest)(nil),      // 0: acquired.v1.ReserveRequest
+	(*SaleMeasure)(nil),         // 1: acquired.v1.SaleMeasure
+	(*ReserveResponse)(nil),     // 2: acquired.v1.ReserveResponse
+	(*Sale)(nil),                // 3: acquired.v1.Sale
+	(*FinishRequest)(nil),       // 4: acquired.v1.FinishRequest
+	(*FinishResponse)(nil),      // 5: acquired.v1.FinishResponse
+	(*ReleaseSaleRequest)(nil),  // 6: acquired.v1.ReleaseSaleRequest
+	(*ReleaseSaleResponse)(nil), // 7: acquired.v1.ReleaseSaleResponse
+	(*SalesRequest)(nil),        // 8: acquired.v1.SalesRequest
+	(*SalesResponse)(nil),       // 9: acquired.v1.SalesResponse
 }
 var file_acquired_v1_usage_sale_proto_depIdxs = []int32{
 	1, // 0: acquired.v1.ReserveRequest.at_most:type_name -> acquired.v1.SaleMeasure
@@ -576,11 +845,13 @@ var file_acquired_v1_usage_sale_proto_depIdxs = []int32{
 	1, // 2: acquired.v1.Sale.measures:type_name -> acquired.v1.SaleMeasure
 	1, // 3: acquired.v1.FinishRequest.measures:type_name -> acquired.v1.SaleMeasure
 	3, // 4: acquired.v1.FinishResponse.sale:type_name -> acquired.v1.Sale
-	5, // [5:5] is the sub-list for method output_type
-	5, // [5:5] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	3, // 5: acquired.v1.ReleaseSaleResponse.sale:type_name -> acquired.v1.Sale
+	3, // 6: acquired.v1.SalesResponse.sales:type_name -> acquired.v1.Sale
+	7, // [7:7] is the sub-list for method output_type
+	7, // [7:7] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_sale_proto_init() }
@@ -594,7 +865,7 @@ func file_acquired_v1_usage_sale_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_usage_sale_proto_rawDesc), len(file_acquired_v1_usage_sale_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -63,6 +63,9 @@ func (f Funds) ValidUntil(end int64) (valid Funds, lostAny bool) {
 // PayerOnly reports whether the funds consist of a payer's accounts, without any active allocation.
 func (f *Funds) PayerOnly() bool { return len(f.allocations) == 0 && len(f.payer.Accounts) > 0 }
 
+// PayerAccounts returns the accounts of the payer, which other projects may share.
+func (f *Funds) PayerAccounts() []project.Paying { return f.payer.Accounts }
+
 func (f *Funds) accounts() (all []project.Paying) {
 	for _, a := range f.allocations {
 		all = append(all, a.Account)

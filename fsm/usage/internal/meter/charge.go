@@ -9,6 +9,7 @@ import (
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -17,6 +18,7 @@ import (
 // it returns an error, the command must be refused. The plans may only have sums, because nothing
 // would stop a gauge.
 func Charge(tx *command.Tx, fees []*pb.UsageRecord) error {
+	settle.BeforeRecords(tx, fees)
 	batch := NewBatch(tx)
 	for _, fee := range fees {
 		fee.EndUnixNanos = tx.Time - tx.Time%schema.Millisecond

@@ -124,9 +124,8 @@ func (batch *Batch) CountSale(s *SubmittedRecord, key bill.SeenKey, person tree.
 	row, _ := bill.Table.Get(batch.tx, batch.Bills[0])
 	record, _ := bill.RecordsSeen.Find(batch.tx, key)
 	paid, stillDue := item.Prepay(batch.tx, &row, batch.Versions(key.Resource, s.Plan), &record, from, &quote.Most)
-	// Until the hourly settlement, a project in debt could keep reserving the money that it owes.
-	if !stillDue.IsZero() && stillDue.Cmp(quote.Funds.Available(batch.tx, batch.tx.Time)) > 0 {
-		settle.One(batch.tx, &row)
+	if !stillDue.IsZero() {
+		settle.AfterSale(batch.tx, &row, &quote.Funds, stillDue)
 	}
 	return paid, nil
 }

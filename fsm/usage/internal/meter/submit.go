@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -50,6 +51,9 @@ func maySubmit(_ kv.Reader, req *pb.SubmitUsageRequest) ([]command.Need, error) 
 }
 
 func submit(tx *command.Tx, req *pb.SubmitUsageRequest) (*pb.SubmitUsageResponse, error) {
+	if req.OnlyIfFunded {
+		settle.BeforeRecords(tx, req.Records)
+	}
 	batch := NewBatch(tx)
 	options := CountOptions{prepaid: req.OnlyIfFunded && tx.Format >= admission.Format}
 	res, err := batch.submitLabelled(req.Label, req.Records, options)

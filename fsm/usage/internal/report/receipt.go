@@ -43,7 +43,8 @@ func issueReceipts(tx *command.Tx, req *pb.UsageReceiptRequest) (*pb.UsageReceip
 	}
 	in, _ := meter.ParseScope(req.Project, req.Resource)
 	err := acl.Any(tx, &tx.Caller, tx.Time, command.Need{Operation: command.Read, Path: in.Project}, command.Need{Operation: command.Read, Path: in.Resource})
-	if err == nil && tx.Caller.Operator {
+	isAuditor := sale.GetsAllReceipts(tx)
+	if isAuditor || err == nil && tx.Caller.Operator {
 		err = in.CheckExists(tx)
 	}
 	if err != nil {
@@ -57,7 +58,7 @@ func issueReceipts(tx *command.Tx, req *pb.UsageReceiptRequest) (*pb.UsageReceip
 		summarizeBills(tx, &summary, of, resource, month)
 		summarizeCaptures(tx, &summary, of, resource, month)
 	}
-	if err := mayLearnAccounts(tx, in.Project, summary.Accounts(tx)); err != nil {
+	if err := mayLearnAccounts(tx, in.Project, summary.Accounts(tx)); err != nil && !isAuditor {
 		return nil, err
 	}
 	prefix := fmt.Sprintf("usage#%d.%d/receipt/%s", of, resource, schema.MonthName(month))

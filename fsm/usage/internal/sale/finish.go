@@ -25,6 +25,9 @@ func mayFinish(_ kv.Reader, req *pb.FinishRequest) ([]command.Need, error) {
 	if n := len(req.Measures); n > schema.MaxMeasures {
 		return nil, fault.Invalid.New("%d measures: a sale has at most %d", n, schema.MaxMeasures)
 	}
+	if req.Abandon && len(req.Measures) > 0 {
+		return nil, fault.Invalid.New("an abandoned sale has used nothing: leave out either abandon or the measures")
+	}
 	return command.Public(nil, req)
 }
 
@@ -41,11 +44,14 @@ func finish(tx *command.Tx, req *pb.FinishRequest) (*pb.FinishResponse, error) {
 	}
 	s.expireIfDue(tx)
 	before := s.state
-	if len(req.Measures) > 0 {
+	switch {
+	case len(req.Measures) > 0:
 		if err := s.charge(tx, req.Measures); err != nil {
 			return nil, err
 		}
-	} else if s.state == reserved {
+	case s.state == reserved && req.Abandon:
+		s.cancel(tx, abandoned)
+	case s.state == reserved:
 		s.cancel(tx, released)
 	}
 	return &pb.FinishResponse{Index: tx.Index, Sale: s.describe(tx), Repeated: s.state == before}, nil

@@ -1,9 +1,11 @@
 package sale
 
 import (
+	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/ledger"
+	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -25,7 +27,7 @@ func MayHaveReceipt(req *pb.UsageReceiptRequest) ([]command.Need, error) {
 func IssueReceipt(tx *command.Tx, text string) (*pb.UsageReceiptResponse, error) {
 	id, _ := parseID(text)
 	s, exists := find(tx, id)
-	if !exists || !s.concernsCaller(tx) {
+	if !exists || !s.concernsCaller(tx) && !GetsAllReceipts(tx) {
 		return nil, notFound(id)
 	}
 	if s.state != finished {
@@ -57,4 +59,12 @@ func IssueReceipt(tx *command.Tx, text string) (*pb.UsageReceiptResponse, error)
 func (s *sale) concernsCaller(tx *command.Tx) bool {
 	isUser := tree.RefTo(tx, tx.Caller.Principal).Born == s.user.Born
 	return isUser || tx.Caller.Operator || hasPermission(tx, command.Meter, s.resource) || hasPermission(tx, command.Admin, s.project)
+}
+
+const auditorReceiptFormat = 6
+
+// GetsAllReceipts reports whether the caller is an auditor. That role otherwise counts only in queries,
+// but issuing a receipt is a command.
+func GetsAllReceipts(tx *command.Tx) bool {
+	return tx.Format >= auditorReceiptFormat && acl.MayOne(tx, &tx.Caller, tx.Time, command.Audit)(path.Root)
 }

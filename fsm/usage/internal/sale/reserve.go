@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -73,8 +74,11 @@ func reserve(tx *command.Tx, req *statev1.ReserveSale) (*pb.ReserveResponse, err
 		if earlier.orderHash != s.orderHash {
 			return nil, fault.Conflict.New("id %s was used for a sale with another project, plan, action or maximum", fault.Quote(req.Id)).With("id", req.Id)
 		}
-		earlier.expireIfDue(tx)
-		return &pb.ReserveResponse{Index: tx.Index, Sale: earlier.describe(tx), Repeated: true}, nil
+		if earlier.state != abandoned {
+			earlier.expireIfDue(tx)
+			return &pb.ReserveResponse{Index: tx.Index, Sale: earlier.describe(tx), Repeated: true}, nil
+		}
+		endedSales.Delete(tx.Tx, timeKey{earlier.started, earlier.id})
 	}
 	if s.hasRecord(tx) { // it has outlived its sale, or was submitted after a restore, and Finish could not count another
 		return nil, fault.Conflict.New("id %s already has a usage record, %s", fault.Quote(req.Id), s.id).With("id", req.Id)
@@ -132,6 +136,7 @@ func (s *sale) hold(tx *command.Tx, customer *funds.Admission, maximum *meter.Su
 	if err := customer.CheckMoney(tx, &quote.Funds, s.capAsset, s.capCost, s.reserved); err != nil {
 		return err
 	}
+	settle.BeforePurchase(tx, &quote.Funds)
 	s.reservation.Name = "sale#" + tx.NewID().String()
 	description := "Reserved for " + s.id.String() + " to " + string(s.user.Path) + " until " + calendar.Format(s.expires) +
 		" by " + string(s.project.Path) + " on " + string(s.resource.Path)

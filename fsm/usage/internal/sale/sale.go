@@ -62,9 +62,11 @@ const (
 	finished
 	released
 	expired
+	// abandoned is released, except that a repeated order reserves again.
+	abandoned
 )
 
-var stateNames = [...]string{reserved: "reserved", finished: "finished", released: "released", expired: "expired"}
+var stateNames = [...]string{reserved: "reserved", finished: "finished", released: "released", expired: "expired", abandoned: "released"}
 
 // saleID is a hash of the resource, the user and the id of the order.
 type saleID [16]byte

@@ -18,6 +18,8 @@ type timeKey struct {
 	id   saleID
 }
 
+func (k *timeKey) fields(f kv.Fields) kv.Fields { return f.Int(&k.when).Array(k.id[:]) }
+
 // AppendKey implements kv.Key.
 func (k timeKey) AppendKey(b []byte) []byte {
 	return k.id.AppendKey(kv.AppendUint64Key(b, uint64(k.when)))

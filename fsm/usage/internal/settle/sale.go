@@ -1,0 +1,184 @@
+package settle
+
+import (
+	"iter"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/internal/budget"
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+)
+
+// A sale that is late or above its maximum uses money that it has not reserved. If that waited for the
+// hourly settlement, the same money could be sold again.
+
+// soldMoneyFormat collects that money at once, or else before the next purchase.
+const soldMoneyFormat = 6
+
+// maxStillUnpaid keeps debts that nobody can pay from slowing every purchase down.
+const maxStillUnpaid = 16
+
+// saleDebt marks a bill that a sale has left unpaid, until a purchase finds it paid.
+type saleDebt struct {
+	bill schema.BillKey
+	// projects are the bill's and those above it, and accounts those of the payers of its unpaid sales.
+	projects []uint64
+	accounts []command.ID
+}
+
+func (d *saleDebt) fields(f kv.Fields) kv.Fields {
+	f = f.With(d.bill.Fields)
+	f = kv.List(f, &d.projects, schema.MaxStored, func(born *uint64, f kv.Fields) kv.Fields { return f.Uint(born) })
+	return kv.List(f, &d.accounts, schema.MaxStored, (*command.ID).Fields)
+}
+
+// monthKey orders bills by their month first.
+type monthKey schema.BillKey
+
+// AppendKey implements kv.Key.
+func (k monthKey) AppendKey(b []byte) []byte {
+	return k.ProjectPlanKey.AppendKey(kv.AppendUint64Key(b, uint64(k.Month)))
+}
+
+var (
+	saleDebts = kv.NewTable(&schema.Tables, "usage/sale_debt", (*saleDebt).fields, func(d saleDebt) monthKey { return monthKey(d.bill) }, kv.Resident)
+
+	saleDebtsByProject = kv.NewIndex(&schema.Tables, saleDebts, "usage/sale_debt_by_project", func(d saleDebt, add func(schema.NodeID)) {
+		for _, born := range d.projects {
+			add(schema.NodeID(born))
+		}
+	})
+	saleDebtsByAccount = kv.NewIndex(&schema.Tables, saleDebts, "usage/sale_debt_by_account", func(d saleDebt, add func(command.ID)) {
+		for _, id := range d.accounts {
+			add(id)
+		}
+	})
+
+	_ = facts.Ignore(facts.Traffic, saleDebts)
+)
+
+// AfterSale settles the bill of a sale whose reservation has left an amount due.
+func AfterSale(tx *command.Tx, b *bill.Bill, own *funds.Funds, due money.Amount) {
+	if tx.Format < soldMoneyFormat {
+		afterSaleFormat5(tx, b, own, due)
+		return
+	}
+	if unpaid := One(tx, b); !unpaid {
+		return
+	}
+	earlier, _ := saleDebts.Get(tx, monthKey(b.Key))
+	debt := saleDebt{bill: b.Key, accounts: slices.Clone(earlier.accounts)}
+	for p := b.ProjectPath; tree.IsProject(p); p = p.Parent() {
+		debt.projects = append(debt.projects, tree.RefTo(tx, p).Born)
+	}
+	for _, account := range own.PayerAccounts() {
+		if !slices.Contains(debt.accounts, account.ID) {
+			debt.accounts = append(debt.accounts, account.ID)
+		}
+	}
+	saleDebts.Put(tx.Tx, debt)
+}
+
+// BeforePurchase lets funds pay what finished sales have left due, so that money which has been released
+// or added since goes to those first.
+func BeforePurchase(tx *command.Tx, from *funds.Funds) {
+	if hasSaleDebts(tx) {
+		collect(tx, debtsOf(tx, []funds.Funds{*from}))
+	}
+}
+
+// BeforeRecords is BeforePurchase for records that are paid in advance. It skips invalid ones.
+func BeforeRecords(tx *command.Tx, records []*pb.UsageRecord) {
+	if !hasSaleDebts(tx) {
+		return
+	}
+	type use struct {
+		project, resource path.Path
+		plan              string
+	}
+	seen := make(map[use]bool)
+	var all []funds.Funds
+	for _, r := range records {
+		project, badProject := schema.ParseProject(r.GetProject())
+		resource, badResource := schema.ParseResource(r.GetResource())
+		key := use{project, resource, r.GetPlan()}
+		if badProject != nil || badResource != nil || seen[key] {
+			continue
+		}
+		seen[key] = true
+		if from, ok := funds.FundsOf(tx, project, resource, key.plan, tx.Time); ok {
+			all = append(all, from)
+		}
+	}
+	collect(tx, debtsOf(tx, all))
+}
+
+func hasSaleDebts(tx *command.Tx) bool {
+	if tx.Format < soldMoneyFormat {
+		return false
+	}
+	for range saleDebts.All(tx) {
+		return true
+	}
+	return false
+}
+
+// debtsOf returns the marked bills of the projects that share some funds, and then of those that only share
+// an account. Recent months come first, because today's funds often may not pay for older ones.
+func debtsOf(r kv.Reader, all []funds.Funds) (keys []schema.BillKey) {
+	seen := make(map[schema.BillKey]bool)
+	add := func(debts iter.Seq[saleDebt]) {
+		for d := range debts {
+			if len(keys) == bill.MaxSettled {
+				return
+			}
+			if !seen[d.bill] {
+				seen[d.bill] = true
+				keys = append(keys, d.bill)
+			}
+		}
+	}
+	isScanned := make(map[command.ID]bool)
+	for _, f := range all {
+		if f.Of != "" {
+			add(saleDebtsByProject.Scan(r, schema.NodeID(tree.RefTo(r, f.Of).Born), nil, true))
+		}
+		for _, account := range f.PayerAccounts() {
+			if !isScanned[account.ID] {
+				isScanned[account.ID] = true
+				add(saleDebtsByAccount.Scan(r, account.ID, nil, true))
+			}
+		}
+	}
+	return keys
+}
+
+// collect settles marked bills in the cluster's name, since the buyer may have nothing to do with them.
+func collect(tx *command.Tx, keys []schema.BillKey) {
+	buyer := tx.Caller
+	defer func() { tx.Caller = buyer }()
+	tx.Caller = command.Caller{Principal: command.System}
+
+	work := kv.MeterOf(tx)
+	enough := work.Used() + 2*budget.BillingStep
+	stillUnpaid := 0
+	for _, key := range keys {
+		if stillUnpaid == maxStillUnpaid || work.Used() > enough {
+			return
+		}
+		b, _ := bill.Table.Get(tx, key)
+		if b.Next != 0 && One(tx, &b) {
+			stillUnpaid++
+		} else {
+			saleDebts.Delete(tx.Tx, monthKey(key))
+		}
+	}
+}
