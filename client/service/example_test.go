@@ -18,7 +18,7 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer sale.Release()
+	defer sale.Close()
 
 	// Do the work here.
 

@@ -88,16 +88,21 @@ type Sale struct {
 	// finishID is the request id of a Finish that was or may have been applied. Reusing it tells
 	// this request's retries from the Finish of a duplicate.
 	finishID string
+	// uncharged is what Close will charge.
+	uncharged Measures
 }
 
 // Reserve authenticates the user, checks membership, action, security levels, member cap and funds,
 // and reserves the cost of order.AtMost. It returns a Conflict fault if the order's ID belongs to
 // a sale that has ended. Pass any error to [Refuse].
+//
+// If ctx ends before the answer arrives, Reserve releases whatever it has reserved, and the user can retry
+// with the same Order.ID. It waits up to half a second for that, and then continues in the background.
 func (s *Service) Reserve(ctx context.Context, order Order) (*Sale, error) {
 	if err := order.validate(); err != nil {
 		return nil, err
 	}
-	res, err := s.client.Usage.Reserve(ctx, &pb.ReserveRequest{
+	res, err := s.reserve(ctx, &pb.ReserveRequest{
 		Id: order.ID, Authorization: validUTF8(order.Authorization), Resource: s.resource, Project: order.Project,
 		Plan: order.Plan, Action: order.Action, AtMost: order.AtMost.sorted(), LifetimeSeconds: order.lifetimeSeconds(),
 	})
@@ -132,7 +137,8 @@ type Payment struct {
 }
 
 // Finish charges for what the work used, and releases the rest of the reservation. Usage above the
-// maximum or after the expiry stays due on the project's bill.
+// maximum or after the expiry is paid from the project's free money, or stays due. used is the total: it
+// replaces what Add has counted.
 //
 // Give the user the result only if Finish succeeds. It returns a Conflict fault if another request
 // with the same Order.ID has finished the sale.
@@ -146,18 +152,25 @@ func (s *Sale) Finish(ctx context.Context, used Measures) (*Payment, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.finish(context.WithoutCancel(ctx), used)
+}
+
+func (s *Sale) finish(ctx context.Context, used Measures) (*Payment, error) {
 	isFirst := s.finishID == ""
 	if isFirst {
 		s.finishID = rand.Text()
 	}
-	ctx = client.WithRequestID(context.WithoutCancel(ctx), s.finishID)
+	ctx = client.WithRequestID(ctx, s.finishID)
 	res, err := s.usage.Finish(ctx, &pb.FinishRequest{Id: s.ID, Measures: used.sorted()})
 	if err != nil {
 		if isFirst && isRefusal(err) {
 			s.finishID = ""
+		} else if isFirst && len(s.uncharged) > 0 {
+			s.uncharged = maps.Clone(used) // Close must repeat this very request
 		}
 		return nil, err
 	}
+	s.uncharged = nil
 	if res.Repeated {
 		return nil, alreadyEnded(res.Sale)
 	}
@@ -168,19 +181,27 @@ func isRefusal(err error) bool {
 	return !errors.Is(err, fault.Unavailable) && fault.OutcomeOf(err) == fault.Definite
 }
 
-// Release cancels the reservation without a charge, even if the user has hung up. Defer it after
-// Reserve. You can ignore its error, because the reservation also expires.
+// Release cancels the reservation without a charge, even if the user has hung up, and discards what
+// Add has counted. You can ignore its error, because the reservation also expires.
 //
 // It does nothing after Finish, unless that was refused. It also does nothing for a repeated sale,
 // whose reservation the earlier request may still need.
 func (s *Sale) Release() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.Repeated || s.finishID != "" {
+	return s.release(s.detached)
+}
+
+func (s *Sale) release(ctx context.Context) error {
+	if s.finishID != "" {
+		return nil
+	}
+	s.uncharged = nil
+	if s.Repeated {
 		return nil
 	}
 	// The context may still carry the request id of Reserve.
-	ctx := client.WithRequestID(s.detached, rand.Text())
+	ctx = client.WithRequestID(ctx, rand.Text())
 	_, err := s.usage.Finish(ctx, &pb.FinishRequest{Id: s.ID})
 	return err
 }

@@ -1,7 +1,8 @@
 // Package service lets a program charge its users' projects for its work.
 //
 // [Service.Reserve] checks who is calling, and reserves the most that the work can cost.
-// [Sale.Finish] charges what it did cost, and releases the rest. The cluster keeps all state, and
+// [Sale.Finish] charges what it did cost, and releases the rest. For streamed work, count it with
+// [Sale.Add] and let a deferred [Sale.Close] charge it. The cluster keeps all state, and
 // reservations expire by themselves, so a service can have many replicas and can crash at any time.
 //
 // Set a service up with "acquired service create", and test it with servertest.StartCentre.

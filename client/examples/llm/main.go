@@ -38,7 +38,7 @@ func handler(llm *service.Service) http.HandlerFunc {
 			service.Refuse(w, err) // 400, 401, 402, 403, 409 or 503
 			return
 		}
-		defer sale.Release() // does nothing after Finish
+		defer sale.Close() // does nothing after Finish
 
 		answer, tokens := infer(r.Context(), sale.User, r.Body)
 

@@ -4,20 +4,20 @@ from __future__ import annotations
 
 import contextlib
 import decimal
-import logging
 import uuid
 from typing import Mapping, Union
 
 from . import types
 from ._messages import encode
-from ._transport import Fault
+from ._sale_cleanup import clean_up, is_refusal, log
+from ._transport import Fault, is_outage
 from .services import UsageService
 
 Measures = Mapping[str, Union[int, str, decimal.Decimal]]
 
 
 class Sale:
-    """A reservation from Client.sale. Leaving its with block releases it, unless it was finished.
+    """A reservation from Client.sale. Leaving its with block closes it.
 
     id         names the sale, its receipt and its usage record
     user       the path of the user
@@ -38,45 +38,92 @@ class Sale:
         self._usage = usage
         # The key of a finish that was or may have been applied. Reusing it tells our retries from a duplicate's finish.
         self._finish_key = ""
+        # What close will charge.
+        self._uncharged: dict[str, decimal.Decimal] = {}
 
     def __enter__(self) -> Sale:
         return self
 
     def __exit__(self, *_: object) -> None:
-        with contextlib.suppress(Fault):  # the reservation also expires
-            self.release()
+        with contextlib.suppress(Fault):  # close logs it
+            self.close()
+
+    def add(self, used: Measures) -> None:
+        """Counts work that has been done, such as a part of a streamed answer, for close to charge.
+
+        It does not call the cluster, and does nothing once the sale is finished.
+        """
+        if self._finish_key:
+            return
+        for measure in sorted_measures(used):
+            self._uncharged[measure.name] = self._uncharged.get(measure.name, 0) + decimal.Decimal(measure.quantity)
+
+    def close(self) -> None:
+        """Charges for what add has counted, and releases the rest. It charges nothing after a successful finish or a release.
+
+        After an "unavailable" Fault it keeps trying in the background for 10 minutes. It logs a final failure.
+        """
+        try:
+            self._end(None)
+        except Fault as fault:
+            if is_outage(fault):
+                clean_up(self._end)
+            else:
+                log.error("cannot close %s: %s", self.id, fault)
+            raise
+
+    def _end(self, timeout: float | None) -> None:
+        try:
+            if self._uncharged:
+                self._finish(self._uncharged, timeout)
+        finally:
+            self._release(timeout)
 
     def finish(self, used: Measures) -> types.Sale:
         """Charges for what the work used, and releases the rest. Give the user the result only if this succeeds.
+
+        used is the total: it replaces what add has counted.
 
         It raises a "conflict" Fault if another request has finished the sale. After an "unavailable" one, you
         can call it again with the same measures.
         """
         if not used:
             raise ValueError("finishing a sale requires at least one measure: use release to charge nothing")
+        return self._finish(used, None)
+
+    def _finish(self, used: Measures, timeout: float | None) -> types.Sale:
         measures = sorted_measures(used)
         is_first = not self._finish_key
         if is_first:
             self._finish_key = uuid.uuid4().hex
         try:
-            response = self._usage.finish(id=self.id, measures=measures, idempotency_key=self._finish_key)
-        except Fault as fault:
-            if is_first and fault.kind not in ("unavailable", "internal"):
+            response = self._usage.finish(id=self.id, measures=measures, timeout=timeout, idempotency_key=self._finish_key)
+        except BaseException as error:
+            if is_first and is_refusal(error):
                 self._finish_key = ""
+            elif is_first and self._uncharged:  # close must repeat this very request
+                self._uncharged = {measure.name: decimal.Decimal(measure.quantity) for measure in measures}
             raise
+        self._uncharged = {}
         assert response.sale is not None
         if response.repeated:
             raise _already_ended(response.sale)
         return response.sale
 
     def release(self) -> None:
-        """Cancels the reservation without a charge.
+        """Cancels the reservation without a charge, and discards what add has counted.
 
         It does nothing after finish, unless that was refused. It also does nothing for a repeated sale, whose
         reservation the earlier request may still need.
         """
-        if not self.repeated and not self._finish_key:
-            self._usage.finish(id=self.id)
+        self._release(None)
+
+    def _release(self, timeout: float | None) -> None:
+        if self._finish_key:
+            return
+        self._uncharged = {}
+        if not self.repeated:
+            self._usage.finish(id=self.id, timeout=timeout)
 
 
 def sorted_measures(measures: Measures) -> list[types.SaleMeasure]:
@@ -106,5 +153,5 @@ def refusal(fault: Fault) -> tuple[int, str]:
     if fault.kind == "conflict" and fault.details.get("id"):
         return 409, str(fault)
     problem = "the cluster refuses this service's own credential" if fault.kind == "unauthenticated" else "cannot serve a request"
-    logging.getLogger("acquired").error("%s: %s", problem, fault)
+    log.error("%s: %s", problem, fault)
     return 503, "the service is unavailable: try again later"

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import contextlib
+import http.client
 import os
+import threading
 import unittest
 from decimal import Decimal
-from typing import Any, Iterator
+from typing import Any, Generator, Iterator
+from unittest import mock
 
 import acquired
 
@@ -58,6 +61,71 @@ class SaleTest(unittest.TestCase):
                 self.assertEqual(duplicate.finish({"tokens": 7}).paid, Decimal("0.07"))
             with self.refused(409, "already finished"):
                 first.finish({"tokens": 7})
+
+    def stored(self, sale: acquired.Sale) -> tuple[str, list[str]]:
+        self.assert_nothing_reserved()
+        ended = self.cluster.usage.finish(id=sale.id).sale
+        assert ended is not None
+        return ended.state, [str(measure.quantity) for measure in ended.measures]
+
+    def assert_nothing_reserved(self) -> None:
+        for thread in threading.enumerate():
+            if thread.name == "acquired-sale":
+                thread.join()
+        self.assertEqual(list(self.cluster.usage.iter_sales(resource="/resource/llm")), [])
+
+    def test_closed_generator_charges_what_it_yielded(self) -> None:
+        def stream() -> Generator[acquired.Sale, None, None]:
+            with self.sale() as sale:
+                while True:
+                    sale.add({"tokens": 2})
+                    yield sale
+
+        answer = stream()
+        next(answer)
+        sale = next(answer)
+        answer.close()
+        self.assertEqual(self.stored(sale), ("finished", ["4"]))
+
+    def test_finish_and_release_replace_what_was_added(self) -> None:
+        with self.sale(id=None) as finished, self.sale(id=None) as released:
+            finished.add({"tokens": 1})
+            finished.finish({"tokens": 7})
+            released.add({"tokens": 1})
+            released.release()
+        self.assertEqual(self.stored(finished), ("finished", ["7"]))
+        self.assertEqual(self.stored(released), ("released", []))
+
+    def test_refused_close_is_logged(self) -> None:
+        with self.assertLogs("acquired"), self.sale() as sale:
+            sale.add({"token": 1})
+        self.assertEqual(self.stored(sale), ("released", []))
+
+    @contextlib.contextmanager
+    def losing_answers(self, error: type[BaseException]) -> Iterator[None]:
+        """Raises an error in this thread whenever the node has answered it."""
+        getresponse = http.client.HTTPConnection.getresponse
+
+        def lose(connection: http.client.HTTPConnection) -> http.client.HTTPResponse:
+            response = getresponse(connection)
+            if threading.current_thread() is threading.main_thread():
+                raise error
+            return response
+
+        with mock.patch.object(http.client.HTTPConnection, "getresponse", lose):
+            yield
+
+    def test_interrupted_reserve_is_released(self) -> None:
+        with self.losing_answers(KeyboardInterrupt), self.assertRaises(KeyboardInterrupt):
+            self.sale()
+        self.assert_nothing_reserved()
+        with self.sale() as retry:
+            self.assertFalse(retry.repeated)
+
+    def test_unanswered_reserve_is_released(self) -> None:
+        with acquired.Client(timeout=1) as hurried, self.losing_answers(ConnectionResetError), self.assertRaises(acquired.Fault):
+            hurried.sale("/resource/llm", authorization="Bearer " + os.environ["KEY"], at_most={"tokens": 100})
+        self.assert_nothing_reserved()
 
     def test_refusals(self) -> None:
         with self.refused(400):

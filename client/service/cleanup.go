@@ -1,0 +1,74 @@
+package service
+
+import (
+	"context"
+	"crypto/rand"
+	"log/slog"
+	"time"
+
+	"acquired/client"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+const (
+	// cleanupTimeout is less than the 15 minutes for which the cluster recognizes a retry.
+	cleanupTimeout = 10 * time.Minute
+	// cleanupWait lets a cleanup finish before its caller exits or its user retries, unless the cluster is slow.
+	cleanupWait = 500 * time.Millisecond
+	maxCleanups = 10_000
+)
+
+// cleanups has an element for each one that is running.
+var cleanups = make(chan struct{}, maxCleanups)
+
+// cleanUp ends a sale in the background, where the client's retries can outlast an outage.
+func cleanUp(ctx context.Context, end func(context.Context) error) {
+	select {
+	case cleanups <- struct{}{}:
+	default:
+		slog.Error("a sale is left to expire, because too many others are waiting for the cluster", "limit", maxCleanups)
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	go func() {
+		defer cancel()
+		if err := end(ctx); err != nil {
+			slog.Error("a sale is left to expire", "error", err)
+		}
+		<-cleanups
+	}()
+	select {
+	case <-ctx.Done():
+	case <-time.After(cleanupWait):
+	}
+}
+
+// reserve sends an order, and abandons it if it gets no answer.
+func (s *Service) reserve(ctx context.Context, req *pb.ReserveRequest) (*pb.ReserveResponse, error) {
+	if _, ok := client.RequestID(ctx); !ok {
+		ctx = client.WithRequestID(ctx, rand.Text())
+	}
+	res, err := s.client.Usage.Reserve(ctx, req)
+	if err != nil && fault.OutcomeOf(err) == fault.Unknown {
+		cleanUp(ctx, func(ctx context.Context) error { return s.abandon(ctx, req) })
+	}
+	return res, err
+}
+
+// abandon repeats an order under its request id, and releases the result. If the original is still on
+// its way, it will get the stored answer and reserve nothing.
+func (s *Service) abandon(ctx context.Context, req *pb.ReserveRequest) error {
+	res, err := s.client.Usage.Reserve(ctx, req)
+	if err != nil && !isRefusal(err) {
+		return err
+	}
+	if err != nil || res.Repeated { // this request has reserved nothing
+		return nil
+	}
+	_, err = s.client.Usage.Finish(client.WithRequestID(ctx, rand.Text()), &pb.FinishRequest{Id: res.Sale.Id, Abandon: true})
+	if err != nil && fault.OutcomeOf(err) == fault.Definite { // an older cluster can only release
+		_, err = s.client.Usage.Finish(client.WithRequestID(ctx, rand.Text()), &pb.FinishRequest{Id: res.Sale.Id})
+	}
+	return err
+}
