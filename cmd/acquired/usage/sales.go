@@ -1,0 +1,31 @@
+package usage
+
+import (
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+)
+
+var saleVerbs = []cli.Verb{{
+	Method:   pb.Usage_Sales_FullMethodName,
+	Use:      "sales [PROJECT]",
+	Short:    "List open sales, and the money that they reserve",
+	Everyday: true,
+	Long: `sales lists the reservations of paid services in a project and its subprojects, or all that you may see.
+For finished sales, use "acquired usage records".`,
+	Example:      "  acquired usage sales /project/physics\n  acquired usage sales --resource /resource/llm",
+	Flags:        map[string]string{"resource": "only sales of this resource and those below it"},
+	Shows:        "id user project resource reserved asset expires_unix_nanos",
+	WholeSeconds: true,
+	Hint:         cli.HintVisible,
+}, {
+	Method:   pb.Usage_ReleaseSale_FullMethodName,
+	Use:      "release-sale RESOURCE --id SALE --reason TEXT",
+	Short:    "Free the money that an open sale reserves",
+	Everyday: true,
+	Long: `release-sale is for a sale whose service has crashed, and requires Admin on the resource. It does not stop
+the work: if the service finishes the sale later, its usage is still charged.`,
+	Example: "  acquired usage release-sale /resource/llm --id SALE --reason 'the gateway crashed'",
+	Flags:   map[string]string{"id": "the sale, from acquired usage sales", "reason": "why, for the audit log"},
+	Says:    "Released {id}",
+	Hint:    cli.HintVisible,
+}}
