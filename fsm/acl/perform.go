@@ -25,5 +25,6 @@ func Perform(tx *command.Tx, d *command.Definition, req proto.Message) (proto.Me
 	if err := Allow(tx, &tx.Caller, tx.Time, needs); err != nil {
 		return nil, err
 	}
+	tx.Collected = command.Collected{}
 	return d.Run(tx, req)
 }

@@ -1,7 +1,12 @@
 package budget_test
 
 import (
+	"testing"
+
 	"acquired/fsm/calendar"
+	"acquired/fsm/job"
+	"acquired/fsm/kv"
+	"acquired/fsm/project"
 	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
@@ -27,4 +32,28 @@ func saleRequests(w *world) {
 		prepare(w, member, usage.Reserve, order)
 	}
 	w.wait("sales expire", calendar.Day)
+}
+
+// A retry opens a tab for each job, and each tab is a purchase.
+func TestOthersDebtsAreCollectedOncePerCommand(t *testing.T) {
+	const queue = "/queue/short"
+	w := newWorld(t, kv.NewMemory())
+	w.putPlans()
+	for _, debtor := range w.createProjects(20) {
+		prepare(w, operator, project.SetPayer, &pb.SetPayerRequest{Project: debtor, Accounts: []string{"/account/bank"}, Resources: []string{"/resource"}, Most: "1"})
+		prepare(w, operator, project.AddMember, &pb.AddMemberRequest{Project: debtor, Principal: mia})
+		order := &statev1.ReserveSale{User: member, Resource: vm, Project: debtor, AtMost: []*pb.SaleMeasure{{Name: "calls", Quantity: "1"}}}
+		sale := prepare(w, member, usage.Reserve, order).Sale
+		prepare(w, member, usage.Finish, &pb.FinishRequest{Id: sale.Id, Measures: []*pb.SaleMeasure{{Name: "calls", Quantity: "100"}}})
+	}
+	prepare(w, member, usage.PutPlan, plan("jobs", &pb.UsageMetric{
+		Name: "core", Function: "sum", Per: 3_600_000_000, Prices: []*pb.UsagePrice{{Asset: "USD", Amount: "0.05"}},
+	}))
+	prepare(w, member, job.CreateQueue, &pb.CreateQueueRequest{Path: queue, Resource: vm, Plan: "jobs"})
+	specs := times(job.MaxSubmitted, func(int) *pb.JobSpec {
+		return &pb.JobSpec{Queue: queue, Project: physics, Command: []string{"simulate"}}
+	})
+	ids := each(prepare(w, member, job.Submit, &pb.SubmitJobsRequest{Jobs: specs}).Jobs, (*pb.SubmittedJob).GetId)
+	prepare(w, member, job.Cancel, &pb.CancelJobsRequest{Ids: ids})
+	fits(w, "the most jobs", member, job.Retry, &pb.RetryJobsRequest{Ids: ids})
 }

@@ -24,15 +24,23 @@ func Open(tx *command.Tx, row *bill.Bill) *item.Bill {
 // Items is [item.Bill.Settle], after a negative bill has passed its credit to the project's other bills of the plan.
 func Items(tx *command.Tx, b *item.Bill, cause *posting.Cause) (refusal error) {
 	if !b.IsNegative() {
-		return b.Settle(tx, cause)
+		return settleBill(tx, b, cause)
 	}
 	for _, row := range slices.Backward(bill.OfProject(tx, b.Key.Project)) {
 		if row.Key.ProjectPlanKey != b.Key.ProjectPlanKey || row.Key == b.Key || !b.IsNegative() {
 			continue
 		}
 		if other := Open(tx, &row); b.PassCredit(other) {
-			refusal = cmp.Or(refusal, other.Settle(tx, cause))
+			refusal = cmp.Or(refusal, settleBill(tx, other, cause))
 		}
 	}
-	return cmp.Or(refusal, b.Settle(tx, cause))
+	return cmp.Or(refusal, settleBill(tx, b, cause))
+}
+
+func settleBill(tx *command.Tx, b *item.Bill, cause *posting.Cause) (refusal error) {
+	refusal = b.Settle(tx, cause)
+	if len(b.Debts()) == 0 {
+		deleteSaleDebt(tx, b.Key)
+	}
+	return refusal
 }

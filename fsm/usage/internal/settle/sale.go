@@ -26,7 +26,10 @@ const soldMoneyFormat = 6
 // maxStillUnpaid keeps debts that nobody can pay from slowing every purchase down.
 const maxStillUnpaid = 16
 
-// saleDebt marks a bill that a sale has left unpaid, until a purchase finds it paid.
+// maxCollectionWork is for all purchases of a command together.
+const maxCollectionWork = 2 * budget.BillingStep
+
+// saleDebt marks a bill that a sale has left unpaid, until a settlement leaves no debt.
 type saleDebt struct {
 	bill schema.BillKey
 	// projects are the bill's and those above it, and accounts those of the payers of its unpaid sales.
@@ -91,7 +94,7 @@ func AfterSale(tx *command.Tx, b *bill.Bill, own *funds.Funds, due money.Amount)
 // or added since goes to those first.
 func BeforePurchase(tx *command.Tx, from *funds.Funds) {
 	if hasSaleDebts(tx) {
-		collect(tx, debtsOf(tx, []funds.Funds{*from}))
+		collect(tx, from)
 	}
 }
 
@@ -105,7 +108,6 @@ func BeforeRecords(tx *command.Tx, records []*pb.UsageRecord) {
 		plan              string
 	}
 	seen := make(map[use]bool)
-	var all []funds.Funds
 	for _, r := range records {
 		project, badProject := schema.ParseProject(r.GetProject())
 		resource, badResource := schema.ParseResource(r.GetResource())
@@ -115,25 +117,23 @@ func BeforeRecords(tx *command.Tx, records []*pb.UsageRecord) {
 		}
 		seen[key] = true
 		if from, ok := funds.FundsOf(tx, project, resource, key.plan, tx.Time); ok {
-			all = append(all, from)
+			collect(tx, &from)
 		}
 	}
-	collect(tx, debtsOf(tx, all))
 }
 
-func hasSaleDebts(tx *command.Tx) bool {
-	if tx.Format < soldMoneyFormat {
-		return false
+// hasSaleDebts counts no work, so it needs no format check.
+func hasSaleDebts(r kv.Reader) bool { return !saleDebts.Untyped().IsEmpty(r) }
+
+func deleteSaleDebt(tx *command.Tx, key schema.BillKey) {
+	if hasSaleDebts(tx) {
+		saleDebts.Delete(tx.Tx, monthKey(key))
 	}
-	for range saleDebts.All(tx) {
-		return true
-	}
-	return false
 }
 
 // debtsOf returns the marked bills of the projects that share some funds, and then of those that only share
 // an account. Recent months come first, because today's funds often may not pay for older ones.
-func debtsOf(r kv.Reader, all []funds.Funds) (keys []schema.BillKey) {
+func debtsOf(r kv.Reader, f *funds.Funds) (keys []schema.BillKey) {
 	seen := make(map[schema.BillKey]bool)
 	add := func(debts iter.Seq[saleDebt]) {
 		for d := range debts {
@@ -146,39 +146,47 @@ func debtsOf(r kv.Reader, all []funds.Funds) (keys []schema.BillKey) {
 			}
 		}
 	}
-	isScanned := make(map[command.ID]bool)
-	for _, f := range all {
-		if f.Of != "" {
-			add(saleDebtsByProject.Scan(r, schema.NodeID(tree.RefTo(r, f.Of).Born), nil, true))
-		}
-		for _, account := range f.PayerAccounts() {
-			if !isScanned[account.ID] {
-				isScanned[account.ID] = true
-				add(saleDebtsByAccount.Scan(r, account.ID, nil, true))
-			}
-		}
+	if f.Of != "" {
+		add(saleDebtsByProject.Scan(r, schema.NodeID(tree.RefTo(r, f.Of).Born), nil, true))
+	}
+	for _, account := range f.PayerAccounts() {
+		add(saleDebtsByAccount.Scan(r, account.ID, nil, true))
 	}
 	return keys
 }
 
-// collect settles marked bills in the cluster's name, since the buyer may have nothing to do with them.
-func collect(tx *command.Tx, keys []schema.BillKey) {
+// collectionKey is equal for funds that have the same debts.
+func collectionKey(f *funds.Funds) string {
+	key := kv.AppendString(nil, string(f.Of))
+	for _, account := range f.PayerAccounts() {
+		key = account.ID.AppendKey(key)
+	}
+	return string(key)
+}
+
+// collect settles the marked bills of some funds, once per command. It does so in the cluster's name,
+// since the buyer may have nothing to do with them.
+func collect(tx *command.Tx, from *funds.Funds) {
+	fundsKey := collectionKey(from)
+	if tx.Collected.Work > maxCollectionWork || slices.Contains(tx.Collected.Funds, fundsKey) {
+		return
+	}
+	tx.Collected.Funds = append(tx.Collected.Funds, fundsKey)
+
 	buyer := tx.Caller
 	defer func() { tx.Caller = buyer }()
 	tx.Caller = command.Caller{Principal: command.System}
 
 	work := kv.MeterOf(tx)
-	enough := work.Used() + 2*budget.BillingStep
+	otherWork := work.Used() - tx.Collected.Work
 	stillUnpaid := 0
-	for _, key := range keys {
-		if stillUnpaid == maxStillUnpaid || work.Used() > enough {
-			return
-		}
-		b, _ := bill.Table.Get(tx, key)
-		if b.Next != 0 && One(tx, &b) {
+	for _, key := range debtsOf(tx, from) {
+		if b, ok := bill.Table.Get(tx, key); ok && One(tx, &b) {
 			stillUnpaid++
-		} else {
-			saleDebts.Delete(tx.Tx, monthKey(key))
+		}
+		tx.Collected.Work = work.Used() - otherWork
+		if stillUnpaid == maxStillUnpaid || tx.Collected.Work > maxCollectionWork {
+			return
 		}
 	}
 }

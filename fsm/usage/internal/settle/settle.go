@@ -152,6 +152,7 @@ func (run *Run) One(tx *command.Tx, b *bill.Bill) (unpaid bool) {
 	}
 	if !schema.IsSameNode(tx, b.ResourcePath, b.Key.Resource) {
 		b.Schedule(tx, 0) // nobody is left to be told that something stopped
+		deleteSaleDebt(tx, b.Key)
 		return false
 	}
 	if b.Next == 0 && tx.Time <= schema.ClosesAt(tx, b.Key.Month) {

@@ -1,0 +1,42 @@
+package usage_test
+
+import (
+	"testing"
+
+	"acquired/fsm/command"
+	"acquired/fsm/fsmtest"
+	"acquired/fsm/usage"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+)
+
+func (s *shop) hasSaleDebts() (found bool) {
+	for _, table := range schema.Tables.Tables() {
+		if table.Name() == "usage/sale_debt" {
+			s.View(func(r *command.Reading) { found = !table.IsEmpty(r) })
+		}
+	}
+	return found
+}
+
+func TestADebtThatEndsLeavesNoRow(t *testing.T) {
+	for name, end := range map[string]func(*shop, *pb.Sale){
+		"hourly settlement": func(s *shop, _ *pb.Sale) { s.wait(25) },
+		"settlement":        func(s *shop, _ *pb.Sale) { s.settle() },
+		"void": func(s *shop, sale *pb.Sale) {
+			fsmtest.Must(s.Operator, usage.Void, &pb.VoidUsageRequest{Resource: llm, Ids: []string{sale.Id}, Reason: "wrong"})
+		},
+	} {
+		s := newShop(t, "0.01")
+		other := s.reserve("", 9000)
+		overrun := s.finish(s.reserve("", 1000), 8000)
+		fsmtest.Must(s.cloud, usage.Finish, &pb.FinishRequest{Id: other.Id})
+		if !s.hasSaleDebts() {
+			t.Fatal("the overrun left no debt")
+		}
+		end(s, overrun)
+		if s.hasSaleDebts() {
+			t.Errorf("%s: the debt is still stored", name)
+		}
+	}
+}
