@@ -10,9 +10,11 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
 	"acquired/client/service"
+	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
@@ -20,12 +22,18 @@ import (
 type network struct {
 	isDown     atomic.Bool
 	holdsCalls bool
+	// isOld drops the fields that the release with format 5 does not know.
+	isOld    bool
+	finishes atomic.Int32
 	// held has the first call that was held back.
 	held   chan func() error
 	onLoss func()
 }
 
 func (n *network) intercept(ctx context.Context, method string, req, res any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	if batch, ok := req.(*pb.BatchRequest); ok && n.isOld {
+		n.dropAbandon(batch)
+	}
 	if !n.isDown.Load() {
 		return invoke(ctx, method, req, res, conn, options...)
 	}
@@ -43,6 +51,17 @@ func (n *network) intercept(ctx context.Context, method string, req, res any, co
 	return status.Error(codes.Unavailable, "the network is down")
 }
 
+func (n *network) dropAbandon(batch *pb.BatchRequest) {
+	for _, call := range batch.Calls {
+		finish := new(pb.FinishRequest)
+		if call.Command == "usage.finish" && proto.Unmarshal(call.Body, finish) == nil {
+			finish.Abandon = nil
+			call.Body, _ = proto.Marshal(finish)
+			n.finishes.Add(1)
+		}
+	}
+}
+
 func (s *shop) useBadNetwork(holdsCalls bool) *network {
 	n := &network{holdsCalls: holdsCalls, held: make(chan func() error, 1), onLoss: func() {}}
 	config := s.Config()
@@ -53,12 +72,11 @@ func (s *shop) useBadNetwork(holdsCalls bool) *network {
 
 func TestHangUpDuringReserve(t *testing.T) {
 	for name, test := range map[string]struct {
-		orderID, requestID       string
+		orderID                  string
 		isOvertaken, isDuplicate bool
 	}{
 		"without an id":         {},
 		"with an id":            {orderID: "order"},
-		"with a request id":     {requestID: "own"},
 		"overtaken":             {isOvertaken: true},
 		"overtaken, with an id": {orderID: "order", isOvertaken: true},
 		"of a duplicate":        {orderID: "order", isDuplicate: true},
@@ -72,9 +90,6 @@ func TestHangUpDuringReserve(t *testing.T) {
 					wantReserved = "1.00"
 				}
 				ctx, hangUp := context.WithCancel(t.Context())
-				if test.requestID != "" {
-					ctx = client.WithRequestID(ctx, test.requestID)
-				}
 				n.onLoss = func() {
 					hangUp()
 					n.isDown.Store(false)
@@ -113,6 +128,7 @@ func TestDeadlineDuringReserve(t *testing.T) {
 }
 
 func TestCloseOutlastsAnOutage(t *testing.T) {
+	defer service.FillReleases()()
 	withShop(t, func(t *testing.T, s *shop) {
 		n := s.useBadNetwork(true)
 		sale := s.reserve(t.Context())
@@ -121,10 +137,103 @@ func TestCloseOutlastsAnOutage(t *testing.T) {
 		if err := sale.Close(); !errors.Is(err, fault.Unavailable) {
 			t.Fatalf("got %v, want an outage", err)
 		}
+		start := time.Now()
+		sale.Add(tokens(1))
+		if err := sale.Close(); !errors.Is(err, fault.Unavailable) || time.Since(start) > 0 {
+			t.Errorf("a second Close: got %v after %s, want the outage at once", err, time.Since(start))
+		}
 		time.Sleep(time.Minute)
 		s.wantFunds("0.00", "1.00")
 		n.isDown.Store(false)
 		time.Sleep(15 * time.Second)
 		s.wantFunds("0.07", "0.00")
 	})
+}
+
+// loseReserve takes the network down, and sends an order that times out.
+func (s *shop) loseReserve(ctx context.Context, n *network) {
+	s.t.Helper()
+	n.isDown.Store(true)
+	if _, err := s.llm.Reserve(ctx, s.order); err == nil {
+		s.t.Fatal("got a sale, want an outage")
+	}
+}
+
+// restore ends the outage, and gives cleanups enough virtual time.
+func (n *network) restore() {
+	n.isDown.Store(false)
+	time.Sleep(15 * time.Second)
+}
+
+func TestCleanupSparesARunningRetry(t *testing.T) {
+	withShop(t, func(t *testing.T, s *shop) {
+		otherReplica := s.llm
+		n := s.useBadNetwork(false)
+		s.loseReserve(t.Context(), n)
+		_, err := otherReplica.Reserve(t.Context(), s.order)
+		must(t, err)
+		n.restore()
+		s.wantFunds("0.00", "1.00")
+	})
+}
+
+func TestCleanupReleasesIfAllRetriesAreLost(t *testing.T) {
+	withShop(t, func(t *testing.T, s *shop) {
+		n := s.useBadNetwork(false)
+		for range 3 {
+			s.loseReserve(t.Context(), n)
+		}
+		n.restore()
+		s.wantFunds("0.00", "0.00")
+	})
+}
+
+func TestCleanupSparesTheCallersRequestID(t *testing.T) {
+	withShop(t, func(t *testing.T, s *shop) {
+		ctx, n := client.WithRequestID(t.Context(), "own"), s.useBadNetwork(false)
+		s.loseReserve(ctx, n)
+		n.restore()
+		s.reserve(ctx)
+		s.wantFunds("0.00", "1.00")
+	})
+}
+
+func TestCleanupOnAnOlderClusterAllowsARetry(t *testing.T) {
+	for _, id := range []string{"", "order"} {
+		withShop(t, func(t *testing.T, s *shop) {
+			n := s.useBadNetwork(false)
+			s.order.ID, n.isOld = id, true
+			s.loseReserve(t.Context(), n)
+			n.restore()
+			if got := n.finishes.Load(); got != 1 {
+				t.Errorf("order %q: got %d calls of Finish, want 1", id, got)
+			}
+			s.reserve(t.Context())
+			s.wantFunds("0.00", "1.00")
+		})
+	}
+}
+
+func TestCloseAfterALostCall(t *testing.T) {
+	finish := func(sale *service.Sale) { sale.Finish(context.Background(), tokens(7)) }
+	for name, test := range map[string]struct {
+		call     func(*service.Sale)
+		wantUsed string
+	}{
+		"Finish":         {finish, "0.00"},
+		"Add and Finish": {func(sale *service.Sale) { sale.Add(tokens(1)); finish(sale) }, "0.07"},
+		"Release":        {func(sale *service.Sale) { sale.Release(); sale.Add(tokens(1)) }, "0.00"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withShop(t, func(t *testing.T, s *shop) {
+				n := s.useBadNetwork(true)
+				sale := s.reserve(t.Context())
+				n.isDown.Store(true)
+				test.call(sale)
+				sale.Close()
+				n.restore()
+				s.wantFunds(test.wantUsed, "0.00")
+			})
+		})
+	}
 }

@@ -90,6 +90,12 @@ type Sale struct {
 	finishID string
 	// uncharged is what Close will charge.
 	uncharged Measures
+	// isFree means that Release has discarded the count, and hasEnded that the cluster has confirmed
+	// a Finish or a Release.
+	isFree, hasEnded bool
+
+	closeOnce sync.Once
+	closeErr  error
 }
 
 // Reserve authenticates the user, checks membership, action, security levels, member cap and funds,
@@ -98,6 +104,8 @@ type Sale struct {
 //
 // If ctx ends before the answer arrives, Reserve releases whatever it has reserved, and the user can retry
 // with the same Order.ID. It waits up to half a second for that, and then continues in the background.
+// The reservation stays if another request shares it, or if ctx has an id from [client.WithRequestID]:
+// retry with that id to get the sale.
 func (s *Service) Reserve(ctx context.Context, order Order) (*Sale, error) {
 	if err := order.validate(); err != nil {
 		return nil, err
@@ -152,16 +160,11 @@ func (s *Sale) Finish(ctx context.Context, used Measures) (*Payment, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.finish(context.WithoutCancel(ctx), used)
-}
-
-func (s *Sale) finish(ctx context.Context, used Measures) (*Payment, error) {
 	isFirst := s.finishID == ""
 	if isFirst {
 		s.finishID = rand.Text()
 	}
-	ctx = client.WithRequestID(ctx, s.finishID)
-	res, err := s.usage.Finish(ctx, &pb.FinishRequest{Id: s.ID, Measures: used.sorted()})
+	res, err := s.sendFinish(context.WithoutCancel(ctx), s.finishID, used)
 	if err != nil {
 		if isFirst && isRefusal(err) {
 			s.finishID = ""
@@ -170,11 +173,15 @@ func (s *Sale) finish(ctx context.Context, used Measures) (*Payment, error) {
 		}
 		return nil, err
 	}
-	s.uncharged = nil
+	s.hasEnded = true
 	if res.Repeated {
 		return nil, alreadyEnded(res.Sale)
 	}
 	return &Payment{ID: s.ID, Cost: res.Sale.Cost, Paid: res.Sale.Paid, Asset: res.Sale.Asset}, nil
+}
+
+func (s *Sale) sendFinish(ctx context.Context, requestID string, used Measures) (*pb.FinishResponse, error) {
+	return s.usage.Finish(client.WithRequestID(ctx, requestID), &pb.FinishRequest{Id: s.ID, Measures: used.sorted()})
 }
 
 func isRefusal(err error) bool {
@@ -189,19 +196,21 @@ func isRefusal(err error) bool {
 func (s *Sale) Release() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.release(s.detached)
-}
-
-func (s *Sale) release(ctx context.Context) error {
 	if s.finishID != "" {
 		return nil
 	}
-	s.uncharged = nil
+	s.uncharged, s.isFree = nil, true
+	if err := s.sendRelease(s.detached); err != nil {
+		return err
+	}
+	s.hasEnded = true
+	return nil
+}
+
+func (s *Sale) sendRelease(ctx context.Context) error {
 	if s.Repeated {
 		return nil
 	}
-	// The context may still carry the request id of Reserve.
-	ctx = client.WithRequestID(ctx, rand.Text())
-	_, err := s.usage.Finish(ctx, &pb.FinishRequest{Id: s.ID})
+	_, err := s.sendFinish(ctx, rand.Text(), nil)
 	return err
 }

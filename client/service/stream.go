@@ -1,21 +1,21 @@
 package service
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
-	"fmt"
 	"log/slog"
-	"maps"
 
 	"acquired/proto/fault"
 )
 
 // Add counts work that has been done, such as a part of a streamed answer, for Close to charge.
-// It does not call the cluster, and does nothing once the sale is finished.
+// It does not call the cluster, and does nothing after Finish, Release or Close.
 func (s *Sale) Add(used Measures) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.finishID != "" {
+	if s.finishID != "" || s.isFree {
 		return
 	}
 	if s.uncharged == nil {
@@ -31,30 +31,45 @@ func (s *Sale) Add(used Measures) {
 // successful Finish or a Release.
 //
 // You can ignore its error. After an Unavailable fault it keeps trying in the background for 10 minutes,
-// and it logs a final failure to the default logger of log/slog.
+// and it logs a final failure to the default logger of log/slog. Further calls return the first one's result.
 func (s *Sale) Close() error {
-	err := s.end(s.detached)
+	s.closeOnce.Do(func() { s.closeErr = s.close() })
+	return s.closeErr
+}
+
+func (s *Sale) close() error {
+	s.mu.Lock()
+	s.finishID = cmp.Or(s.finishID, rand.Text()) // this also stops Add
+	finishID, used, hasEnded := s.finishID, s.uncharged, s.hasEnded
+	s.mu.Unlock()
+	if hasEnded {
+		return nil
+	}
+
+	// A release does not undo or prevent a Finish whose outcome is unknown.
+	background, end := releases, s.sendRelease
+	if len(used) > 0 {
+		background = charges
+		end = func(ctx context.Context) error { return s.charge(ctx, finishID, used) }
+	}
+	log := slog.With("sale", s.ID, "used", used)
+	err := end(s.detached)
 	if errors.Is(err, fault.Unavailable) {
-		cleanUp(s.detached, s.end)
+		background.start(s.detached, log, end)
 	} else if err != nil {
-		slog.Error("cannot close a sale", "error", err)
+		log.Error("cannot close a sale", "error", err)
 	}
 	return err
 }
 
-func (s *Sale) end(ctx context.Context) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	used := maps.Clone(s.uncharged)
-	if len(used) == 0 {
-		return s.release(ctx)
+// charge finishes the sale, or releases it if that is refused.
+func (s *Sale) charge(ctx context.Context, requestID string, used Measures) error {
+	res, err := s.sendFinish(ctx, requestID, used)
+	if err != nil && isRefusal(err) {
+		_ = s.sendRelease(ctx) // the reservation also expires
 	}
-	_, err := s.finish(ctx, used)
-	if err == nil {
-		return nil
+	if res.GetRepeated() {
+		return alreadyEnded(res.Sale)
 	}
-	if isRefusal(err) {
-		_ = s.release(ctx) // the reservation also expires
-	}
-	return fmt.Errorf("charge %s for %v: %w", s.ID, used, err)
+	return err
 }

@@ -85,6 +85,7 @@ func TestCloseChargesOnce(t *testing.T) {
 			usedInTotal string
 		}{
 			{func(sale *service.Sale) { sale.Release() }, "0.00"},
+			{func(sale *service.Sale) { sale.Release(); sale.Add(tokens(1)) }, "0.00"},
 			{func(sale *service.Sale) { sale.Close() }, "0.01"},
 			{func(sale *service.Sale) { sale.Finish(t.Context(), tokens(10)) }, "0.11"},
 			{func(sale *service.Sale) { sale.Finish(t.Context(), tokens(-1)) }, "0.12"},

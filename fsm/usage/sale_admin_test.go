@@ -1,6 +1,7 @@
 package usage_test
 
 import (
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -96,16 +97,56 @@ func TestAnAuditorGetsReceipts(t *testing.T) {
 	}
 }
 
+// reserveToAbandon sends the order "one" for 5.00, and returns the request that abandons that call.
+func (s *shop) reserveToAbandon() *pb.FinishRequest {
+	call := fsmtest.Command(s.cloud, usage.Reserve, s.order(bo, "one", 500))
+	sale := s.Apply(call)[0].Response.(*pb.ReserveResponse).Sale
+	return &pb.FinishRequest{Abandon: &pb.AbandonedOrder{Sale: sale.Id, RequestId: call.RequestId}}
+}
+
+func TestMoneyIsReservedWhileAnyCallHoldsTheSale(t *testing.T) {
+	s, draw := newShop(t, "0.01"), rand.New(rand.NewPCG(1, 1))
+	var calls []*pb.FinishRequest
+	for range 40 {
+		holders := 1 + draw.IntN(4)
+		first := len(calls)
+		for range holders {
+			calls = append(calls, s.reserveToAbandon())
+		}
+		for _, i := range draw.Perm(holders) {
+			if first > 0 { // a late duplicate
+				fsmtest.Must(s.cloud, usage.Finish, calls[draw.IntN(first)])
+			}
+			s.wantFunds("0.00", "5.00")
+			for range 1 + draw.IntN(2) {
+				fsmtest.Must(s.cloud, usage.Finish, calls[first+i])
+			}
+		}
+		s.wantFunds("0.00", "0.00")
+	}
+
+	calls = nil
+	for range 20 { // more than a sale keeps track of
+		calls = append(calls, s.reserveToAbandon())
+	}
+	for _, abandon := range calls[1:] {
+		fsmtest.Must(s.cloud, usage.Finish, abandon)
+	}
+	s.wantFunds("0.00", "5.00")
+	s.verify()
+}
+
 func TestAnAbandonedOrderCanBeRepeated(t *testing.T) {
 	s := newShop(t, "0.01")
-	abandon := &pb.FinishRequest{Id: s.reserve("one", 500).Id, Abandon: true}
+	abandon := s.reserveToAbandon()
 	fsmtest.Must(s.cloud, usage.Finish, abandon)
 	s.wantFunds("0.00", "0.00")
-	again := s.reserve("one", 500)
-	s.wantFunds("0.00", "5.00")
+	again := s.reserve("one", 400)
+	fsmtest.Must(s.cloud, usage.Finish, abandon)
+	s.wantFunds("0.00", "4.00")
 	s.finish(again, 100)
 	fsmtest.Must(s.cloud, usage.Finish, abandon)
-	wantText(t, "after a late abandon", s.reserve("one", 500).State, "finished")
+	wantText(t, "after a late abandon", s.reserve("one", 400).State, "finished")
 	abandon.Measures = tokens(1)
 	_, err := fsmtest.Do(s.cloud, usage.Finish, abandon)
 	wantRefusal(t, err, fault.Invalid, "abandon")

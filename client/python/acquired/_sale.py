@@ -9,7 +9,7 @@ from typing import Mapping, Union
 
 from . import types
 from ._messages import encode
-from ._sale_cleanup import clean_up, is_refusal, log
+from ._sale_cleanup import charges, clean_up, is_refusal, log, releases
 from ._transport import Fault, is_outage
 from .services import UsageService
 
@@ -40,6 +40,10 @@ class Sale:
         self._finish_key = ""
         # What close will charge.
         self._uncharged: dict[str, decimal.Decimal] = {}
+        # Whether release has discarded the count, and whether the cluster has confirmed a finish or a release.
+        self._is_free = False
+        self._has_ended = False
+        self._close_fault: Fault | None = None
 
     def __enter__(self) -> Sale:
         return self
@@ -51,9 +55,9 @@ class Sale:
     def add(self, used: Measures) -> None:
         """Counts work that has been done, such as a part of a streamed answer, for close to charge.
 
-        It does not call the cluster, and does nothing once the sale is finished.
+        It does not call the cluster, and does nothing after finish, release or close.
         """
-        if self._finish_key:
+        if self._finish_key or self._is_free or self._close_fault:
             return
         for measure in sorted_measures(used):
             self._uncharged[measure.name] = self._uncharged.get(measure.name, 0) + decimal.Decimal(measure.quantity)
@@ -62,22 +66,34 @@ class Sale:
         """Charges for what add has counted, and releases the rest. It charges nothing after a successful finish or a release.
 
         After an "unavailable" Fault it keeps trying in the background for 10 minutes. It logs a final failure.
+        Further calls have the first one's result.
         """
+        if self._close_fault:
+            raise self._close_fault
         try:
             self._end(None)
         except Fault as fault:
+            self._close_fault = fault
+            subject = "%s with the usage %s" % (self.id, {name: str(quantity) for name, quantity in self._uncharged.items()})
             if is_outage(fault):
-                clean_up(self._end)
+                clean_up(charges if self._uncharged else releases, subject, self._end)
             else:
-                log.error("cannot close %s: %s", self.id, fault)
+                log.error("cannot close %s: %s", subject, fault)
             raise
 
     def _end(self, timeout: float | None) -> None:
+        if self._has_ended:
+            return
+        if not self._uncharged:
+            self._release(timeout)  # this does not undo or prevent a finish whose outcome is unknown
+            return
         try:
-            if self._uncharged:
-                self._finish(self._uncharged, timeout)
-        finally:
-            self._release(timeout)
+            self._finish(self._uncharged, timeout)
+        except Fault as fault:
+            if is_refusal(fault):
+                with contextlib.suppress(Fault):  # the reservation also expires
+                    self._release(timeout)
+            raise
 
     def finish(self, used: Measures) -> types.Sale:
         """Charges for what the work used, and releases the rest. Give the user the result only if this succeeds.
@@ -104,7 +120,7 @@ class Sale:
             elif is_first and self._uncharged:  # close must repeat this very request
                 self._uncharged = {measure.name: decimal.Decimal(measure.quantity) for measure in measures}
             raise
-        self._uncharged = {}
+        self._has_ended = True
         assert response.sale is not None
         if response.repeated:
             raise _already_ended(response.sale)
@@ -116,14 +132,16 @@ class Sale:
         It does nothing after finish, unless that was refused. It also does nothing for a repeated sale, whose
         reservation the earlier request may still need.
         """
-        self._release(None)
-
-    def _release(self, timeout: float | None) -> None:
         if self._finish_key:
             return
         self._uncharged = {}
+        self._is_free = True
+        self._release(None)
+
+    def _release(self, timeout: float | None) -> None:
         if not self.repeated:
             self._usage.finish(id=self.id, timeout=timeout)
+        self._has_ended = True
 
 
 def sorted_measures(measures: Measures) -> list[types.SaleMeasure]:

@@ -8,7 +8,7 @@ import uuid
 from typing import Any, Callable
 
 from . import types
-from ._transport import Fault, is_outage
+from ._transport import Fault
 from .services import UsageService
 
 # Seconds. The cluster recognizes a retry for 15 minutes.
@@ -17,7 +17,9 @@ _TIMEOUT = 600
 _WAIT = 0.5
 _MAX_THREADS = 256
 
-_threads = threading.BoundedSemaphore(_MAX_THREADS)
+# Charges have their own limit, because a release that is dropped loses no money.
+charges = threading.BoundedSemaphore(_MAX_THREADS)
+releases = threading.BoundedSemaphore(_MAX_THREADS)
 log = logging.getLogger("acquired")
 
 
@@ -25,18 +27,18 @@ def is_refusal(error: BaseException) -> bool:
     return isinstance(error, Fault) and error.kind not in ("unavailable", "internal")
 
 
-def clean_up(end: Callable[[float], None]) -> None:
+def clean_up(slots: threading.BoundedSemaphore, subject: str, end: Callable[[float], None]) -> None:
     """Calls end in the background, with a timeout that lets its retries outlast an outage."""
     def run() -> None:
         try:
             end(_TIMEOUT)
         except Exception as error:
-            log.error("a sale is left to expire: %s", error)
+            log.error("%s is left to expire: %s", subject, error)
         finally:
-            _threads.release()
+            slots.release()
 
-    if not _threads.acquire(blocking=False):
-        log.error("a sale is left to expire, because %d others are waiting for the cluster", _MAX_THREADS)
+    if not slots.acquire(blocking=False):
+        log.error("%s is left to expire, because %d others are waiting for the cluster", subject, _MAX_THREADS)
         return
     thread = threading.Thread(target=run, name="acquired-sale", daemon=True)
     thread.start()
@@ -50,7 +52,8 @@ def reserve(usage: UsageService, **order: Any) -> types.ReserveResponse:
         return usage.reserve(**order)
     except BaseException as error:
         if _may_have_reserved(error):
-            clean_up(lambda timeout: _abandon(usage, order, timeout))
+            subject = "the order %r of %s" % (order["id"], order["resource"])
+            clean_up(releases, subject, lambda timeout: _abandon(usage, order, timeout))
         raise
 
 
@@ -61,19 +64,15 @@ def _may_have_reserved(error: BaseException) -> bool:
 
 
 def _abandon(usage: UsageService, order: dict[str, Any], timeout: float) -> None:
-    """Repeats an order under its key, and releases the result. If the original arrives later, it reserves nothing."""
+    """Repeats an order under its key, and withdraws it. If the original arrives later, it reserves nothing."""
     try:
         response = usage.reserve(timeout=timeout, **order)
     except Fault as fault:
         if is_refusal(fault):
             return
         raise
-    if response.repeated:  # the reservation is another request's
-        return
     assert response.sale is not None
-    try:
-        usage.finish(id=response.sale.id, abandon=True, timeout=timeout)
-    except Fault as fault:
-        if is_outage(fault):
-            raise
-        usage.finish(id=response.sale.id, timeout=timeout)  # an older cluster can only release
+    if order["id"]:
+        usage.finish(abandon=types.AbandonedOrder(sale=response.sale.id, request_id=order["idempotency_key"]), timeout=timeout)
+    else:  # Nobody can share or retry it. So a release will do, which older clusters have too.
+        usage.finish(id=response.sale.id, timeout=timeout)

@@ -6712,7 +6712,7 @@ class UsageService(Service):
         *,
         id: str = "",
         measures: t.Sequence[m.SaleMeasure] = (),
-        abandon: bool = False,
+        abandon: t.Optional[m.AbandonedOrder] = None,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.FinishResponse:
@@ -6724,8 +6724,7 @@ class UsageService(Service):
 
         measures: What the work used. Without measures, the reservation is released and nothing is charged.
 
-        abandon: The work never began, so release the reservation and let the user repeat the order with the
-        same id. It cannot be combined with measures.
+        abandon: Withdraws a call of Reserve whose work never began. Leave id and measures empty.
         """
         return self._call(m.FinishResponse, "usage/finish", {
             "id": id,

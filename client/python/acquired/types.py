@@ -9040,10 +9040,20 @@ class FinishRequest:
     """The id of the sale, from the response of Reserve."""
     measures: t.List[SaleMeasure] = dc.field(default_factory=builtins.list)
     """What the work used. Without measures, the reservation is released and nothing is charged."""
-    abandon: bool = False
-    """The work never began, so release the reservation and let the user repeat the order with the same id.
-    It cannot be combined with measures.
+    abandon: t.Optional[AbandonedOrder] = None
+    """Withdraws a call of Reserve whose work never began. Leave id and measures empty."""
+
+
+@dc.dataclass
+class AbandonedOrder:
+    """AbandonedOrder names a call of Reserve. A sale is released once all calls that returned it are
+    abandoned, and the user can then use the order's id again. A sale that more than 16 calls have shared
+    at a time stays open.
     """
+    sale: str = ""
+    """The id of the sale."""
+    request_id: str = ""
+    """The request id of that call. In REST, this is its Idempotency-Key header."""
 
 
 @dc.dataclass

@@ -68,10 +68,13 @@ class SaleTest(unittest.TestCase):
         assert ended is not None
         return ended.state, [str(measure.quantity) for measure in ended.measures]
 
-    def assert_nothing_reserved(self) -> None:
+    def wait_for_cleanups(self) -> None:
         for thread in threading.enumerate():
             if thread.name == "acquired-sale":
                 thread.join()
+
+    def assert_nothing_reserved(self) -> None:
+        self.wait_for_cleanups()
         self.assertEqual(list(self.cluster.usage.iter_sales(resource="/resource/llm")), [])
 
     def test_closed_generator_charges_what_it_yielded(self) -> None:
@@ -93,6 +96,7 @@ class SaleTest(unittest.TestCase):
             finished.finish({"tokens": 7})
             released.add({"tokens": 1})
             released.release()
+            released.add({"tokens": 1})
         self.assertEqual(self.stored(finished), ("finished", ["7"]))
         self.assertEqual(self.stored(released), ("released", []))
 
@@ -126,6 +130,30 @@ class SaleTest(unittest.TestCase):
         with acquired.Client(timeout=1) as hurried, self.losing_answers(ConnectionResetError), self.assertRaises(acquired.Fault):
             hurried.sale("/resource/llm", authorization="Bearer " + os.environ["KEY"], at_most={"tokens": 100})
         self.assert_nothing_reserved()
+
+    def test_cleanup_spares_a_running_retry(self) -> None:
+        retries: list[acquired.Sale] = []
+        authorization = "Bearer " + os.environ["KEY"]
+        getresponse = http.client.HTTPConnection.getresponse
+
+        def retry_and_interrupt(connection: http.client.HTTPConnection) -> None:
+            getresponse(connection)
+            patch.stop()
+            with acquired.Client() as replica:
+                retries.append(replica.sale("/resource/llm", authorization=authorization, at_most={"tokens": 100}, id=self.id()))
+            raise KeyboardInterrupt
+
+        patch = mock.patch.object(http.client.HTTPConnection, "getresponse", retry_and_interrupt)
+        patch.start()
+        self.assertRaises(KeyboardInterrupt, self.sale)
+        self.wait_for_cleanups()
+        self.assertEqual([sale.id for sale in self.cluster.usage.iter_sales(resource="/resource/llm")], [retries[0].id])
+        self.cluster.usage.finish(id=retries[0].id)
+
+    def test_unsent_finish_releases(self) -> None:
+        with self.sale() as sale, mock.patch.object(http.client.HTTPConnection, "send", side_effect=KeyboardInterrupt):
+            self.assertRaises(KeyboardInterrupt, sale.finish, {"tokens": 7})
+        self.assertEqual(self.stored(sale), ("released", []))
 
     def test_refusals(self) -> None:
         with self.refused(400):

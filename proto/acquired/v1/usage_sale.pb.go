@@ -396,9 +396,8 @@ type FinishRequest struct {
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// What the work used. Without measures, the reservation is released and nothing is charged.
 	Measures []*SaleMeasure `protobuf:"bytes,2,rep,name=measures,proto3" json:"measures,omitempty"`
-	// The work never began, so release the reservation and let the user repeat the order with the
-	// same id. It cannot be combined with measures.
-	Abandon       bool `protobuf:"varint,3,opt,name=abandon,proto3" json:"abandon,omitempty"`
+	// Withdraws a call of Reserve whose work never began. Leave id and measures empty.
+	Abandon       *AbandonedOrder `protobuf:"bytes,3,opt,name=abandon,proto3" json:"abandon,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -447,11 +446,68 @@ func (x *FinishRequest) GetMeasures() []*SaleMeasure {
 	return nil
 }
 
-func (x *FinishRequest) GetAbandon() bool {
+func (x *FinishRequest) GetAbandon() *AbandonedOrder {
 	if x != nil {
 		return x.Abandon
 	}
-	return false
+	return nil
+}
+
+// AbandonedOrder names a call of Reserve. A sale is released once all calls that returned it are
+// abandoned, and the user can then use the order's id again. A sale that more than 16 calls have
+// shared at a time stays open.
+type AbandonedOrder struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The id of the sale.
+	Sale string `protobuf:"bytes,1,opt,name=sale,proto3" json:"sale,omitempty"`
+	// The request id of that call. In REST, this is its Idempotency-Key header.
+	RequestId     string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AbandonedOrder) Reset() {
+	*x = AbandonedOrder{}
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AbandonedOrder) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AbandonedOrder) ProtoMessage() {}
+
+func (x *AbandonedOrder) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AbandonedOrder.ProtoReflect.Descriptor instead.
+func (*AbandonedOrder) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_usage_sale_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *AbandonedOrder) GetSale() string {
+	if x != nil {
+		return x.Sale
+	}
+	return ""
+}
+
+func (x *AbandonedOrder) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
 }
 
 type FinishResponse struct {
@@ -466,7 +522,7 @@ type FinishResponse struct {
 
 func (x *FinishResponse) Reset() {
 	*x = FinishResponse{}
-	mi := &file_acquired_v1_usage_sale_proto_msgTypes[5]
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -478,7 +534,7 @@ func (x *FinishResponse) String() string {
 func (*FinishResponse) ProtoMessage() {}
 
 func (x *FinishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_sale_proto_msgTypes[5]
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -491,7 +547,7 @@ func (x *FinishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishResponse.ProtoReflect.Descriptor instead.
 func (*FinishResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_sale_proto_rawDescGZIP(), []int{5}
+	return file_acquired_v1_usage_sale_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *FinishResponse) GetIndex() uint64 {
@@ -528,7 +584,7 @@ type ReleaseSaleRequest struct {
 
 func (x *ReleaseSaleRequest) Reset() {
 	*x = ReleaseSaleRequest{}
-	mi := &file_acquired_v1_usage_sale_proto_msgTypes[6]
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -540,7 +596,7 @@ func (x *ReleaseSaleRequest) String() string {
 func (*ReleaseSaleRequest) ProtoMessage() {}
 
 func (x *ReleaseSaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_sale_proto_msgTypes[6]
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -553,7 +609,7 @@ func (x *ReleaseSaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseSaleRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseSaleRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_sale_proto_rawDescGZIP(), []int{6}
+	return file_acquired_v1_usage_sale_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ReleaseSaleRequest) GetResource() string {
@@ -587,7 +643,7 @@ type ReleaseSaleResponse struct {
 
 func (x *ReleaseSaleResponse) Reset() {
 	*x = ReleaseSaleResponse{}
-	mi := &file_acquired_v1_usage_sale_proto_msgTypes[7]
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -599,7 +655,7 @@ func (x *ReleaseSaleResponse) String() string {
 func (*ReleaseSaleResponse) ProtoMessage() {}
 
 func (x *ReleaseSaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_sale_proto_msgTypes[7]
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -612,7 +668,7 @@ func (x *ReleaseSaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseSaleResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseSaleResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_sale_proto_rawDescGZIP(), []int{7}
+	return file_acquired_v1_usage_sale_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ReleaseSaleResponse) GetIndex() uint64 {
@@ -645,7 +701,7 @@ type SalesRequest struct {
 
 func (x *SalesRequest) Reset() {
 	*x = SalesRequest{}
-	mi := &file_acquired_v1_usage_sale_proto_msgTypes[8]
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -657,7 +713,7 @@ func (x *SalesRequest) String() string {
 func (*SalesRequest) ProtoMessage() {}
 
 func (x *SalesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_sale_proto_msgTypes[8]
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -670,7 +726,7 @@ func (x *SalesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SalesRequest.ProtoReflect.Descriptor instead.
 func (*SalesRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_sale_proto_rawDescGZIP(), []int{8}
+	return file_acquired_v1_usage_sale_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SalesRequest) GetProject() string {
@@ -712,7 +768,7 @@ type SalesResponse struct {
 
 func (x *SalesResponse) Reset() {
 	*x = SalesResponse{}
-	mi := &file_acquired_v1_usage_sale_proto_msgTypes[9]
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -724,7 +780,7 @@ func (x *SalesResponse) String() string {
 func (*SalesResponse) ProtoMessage() {}
 
 func (x *SalesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_usage_sale_proto_msgTypes[9]
+	mi := &file_acquired_v1_usage_sale_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -737,7 +793,7 @@ func (x *SalesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SalesResponse.ProtoReflect.Descriptor instead.
 func (*SalesResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_usage_sale_proto_rawDescGZIP(), []int{9}
+	return file_acquired_v1_usage_sale_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SalesResponse) GetSales() []*Sale {
@@ -789,11 +845,15 @@ const file_acquired_v1_usage_sale_proto_rawDesc = "" +
 	" \x01(\tR\x04paid\x12.\n" +
 	"\x13reserved_unix_nanos\x18\v \x01(\x03R\x11reservedUnixNanos\x12,\n" +
 	"\x12expires_unix_nanos\x18\f \x01(\x03R\x10expiresUnixNanos\x124\n" +
-	"\bmeasures\x18\r \x03(\v2\x18.acquired.v1.SaleMeasureR\bmeasures\"o\n" +
+	"\bmeasures\x18\r \x03(\v2\x18.acquired.v1.SaleMeasureR\bmeasures\"\x8c\x01\n" +
 	"\rFinishRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x124\n" +
-	"\bmeasures\x18\x02 \x03(\v2\x18.acquired.v1.SaleMeasureR\bmeasures\x12\x18\n" +
-	"\aabandon\x18\x03 \x01(\bR\aabandon\"i\n" +
+	"\bmeasures\x18\x02 \x03(\v2\x18.acquired.v1.SaleMeasureR\bmeasures\x125\n" +
+	"\aabandon\x18\x03 \x01(\v2\x1b.acquired.v1.AbandonedOrderR\aabandon\"C\n" +
+	"\x0eAbandonedOrder\x12\x12\n" +
+	"\x04sale\x18\x01 \x01(\tR\x04sale\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId\"i\n" +
 	"\x0eFinishResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12%\n" +
 	"\x04sale\x18\x02 \x01(\v2\x11.acquired.v1.SaleR\x04sale\x12\x1a\n" +
@@ -826,32 +886,34 @@ func file_acquired_v1_usage_sale_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_usage_sale_proto_rawDescData
 }
 
-var file_acquired_v1_usage_sale_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_acquired_v1_usage_sale_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_acquired_v1_usage_sale_proto_goTypes = []any{
 	(*ReserveRequest)(nil),      // 0: acquired.v1.ReserveRequest
 	(*SaleMeasure)(nil),         // 1: acquired.v1.SaleMeasure
 	(*ReserveResponse)(nil),     // 2: acquired.v1.ReserveResponse
 	(*Sale)(nil),                // 3: acquired.v1.Sale
 	(*FinishRequest)(nil),       // 4: acquired.v1.FinishRequest
-	(*FinishResponse)(nil),      // 5: acquired.v1.FinishResponse
-	(*ReleaseSaleRequest)(nil),  // 6: acquired.v1.ReleaseSaleRequest
-	(*ReleaseSaleResponse)(nil), // 7: acquired.v1.ReleaseSaleResponse
-	(*SalesRequest)(nil),        // 8: acquired.v1.SalesRequest
-	(*SalesResponse)(nil),       // 9: acquired.v1.SalesResponse
+	(*AbandonedOrder)(nil),      // 5: acquired.v1.AbandonedOrder
+	(*FinishResponse)(nil),      // 6: acquired.v1.FinishResponse
+	(*ReleaseSaleRequest)(nil),  // 7: acquired.v1.ReleaseSaleRequest
+	(*ReleaseSaleResponse)(nil), // 8: acquired.v1.ReleaseSaleResponse
+	(*SalesRequest)(nil),        // 9: acquired.v1.SalesRequest
+	(*SalesResponse)(nil),       // 10: acquired.v1.SalesResponse
 }
 var file_acquired_v1_usage_sale_proto_depIdxs = []int32{
 	1, // 0: acquired.v1.ReserveRequest.at_most:type_name -> acquired.v1.SaleMeasure
 	3, // 1: acquired.v1.ReserveResponse.sale:type_name -> acquired.v1.Sale
 	1, // 2: acquired.v1.Sale.measures:type_name -> acquired.v1.SaleMeasure
 	1, // 3: acquired.v1.FinishRequest.measures:type_name -> acquired.v1.SaleMeasure
-	3, // 4: acquired.v1.FinishResponse.sale:type_name -> acquired.v1.Sale
-	3, // 5: acquired.v1.ReleaseSaleResponse.sale:type_name -> acquired.v1.Sale
-	3, // 6: acquired.v1.SalesResponse.sales:type_name -> acquired.v1.Sale
-	7, // [7:7] is the sub-list for method output_type
-	7, // [7:7] is the sub-list for method input_type
-	7, // [7:7] is the sub-list for extension type_name
-	7, // [7:7] is the sub-list for extension extendee
-	0, // [0:7] is the sub-list for field type_name
+	5, // 4: acquired.v1.FinishRequest.abandon:type_name -> acquired.v1.AbandonedOrder
+	3, // 5: acquired.v1.FinishResponse.sale:type_name -> acquired.v1.Sale
+	3, // 6: acquired.v1.ReleaseSaleResponse.sale:type_name -> acquired.v1.Sale
+	3, // 7: acquired.v1.SalesResponse.sales:type_name -> acquired.v1.Sale
+	8, // [8:8] is the sub-list for method output_type
+	8, // [8:8] is the sub-list for method input_type
+	8, // [8:8] is the sub-list for extension type_name
+	8, // [8:8] is the sub-list for extension extendee
+	0, // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_sale_proto_init() }
@@ -865,7 +927,7 @@ func file_acquired_v1_usage_sale_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_usage_sale_proto_rawDesc), len(file_acquired_v1_usage_sale_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

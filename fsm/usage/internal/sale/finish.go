@@ -1,6 +1,7 @@
 package sale
 
 import (
+	"cmp"
 	"slices"
 
 	"acquired/fsm/acl"
@@ -19,16 +20,20 @@ var Finish = command.Since(Format, command.Essential(command.Routine(command.Def
 
 // mayFinish leaves the check to the body, which knows the sale's resource.
 func mayFinish(_ kv.Reader, req *pb.FinishRequest) ([]command.Need, error) {
-	if _, err := parseID(req.Id); err != nil {
+	if _, err := saleToFinish(req); err != nil {
 		return nil, err
 	}
 	if n := len(req.Measures); n > schema.MaxMeasures {
 		return nil, fault.Invalid.New("%d measures: a sale has at most %d", n, schema.MaxMeasures)
 	}
-	if req.Abandon && len(req.Measures) > 0 {
-		return nil, fault.Invalid.New("an abandoned sale has used nothing: leave out either abandon or the measures")
+	if err := checkAbandon(req); err != nil {
+		return nil, err
 	}
 	return command.Public(nil, req)
+}
+
+func saleToFinish(req *pb.FinishRequest) (saleID, error) {
+	return parseID(cmp.Or(req.Id, req.Abandon.GetSale()))
 }
 
 // hasPermission reports whether the caller has a permission on a node, and not just on a namesake.
@@ -37,7 +42,7 @@ func hasPermission(tx *command.Tx, operation command.Operation, node tree.Ref) b
 }
 
 func finish(tx *command.Tx, req *pb.FinishRequest) (*pb.FinishResponse, error) {
-	id, _ := parseID(req.Id)
+	id, _ := saleToFinish(req)
 	s, exists := find(tx, id)
 	if !exists || !hasPermission(tx, command.Meter, s.resource) {
 		return nil, notFound(id)
@@ -49,12 +54,12 @@ func finish(tx *command.Tx, req *pb.FinishRequest) (*pb.FinishResponse, error) {
 		if err := s.charge(tx, req.Measures); err != nil {
 			return nil, err
 		}
-	case s.state == reserved && req.Abandon:
-		s.cancel(tx, abandoned)
+	case req.Abandon != nil:
+		s.abandon(tx, req.Abandon.RequestId)
 	case s.state == reserved:
 		s.cancel(tx, released)
 	}
-	return &pb.FinishResponse{Index: tx.Index, Sale: s.describe(tx), Repeated: s.state == before}, nil
+	return &pb.FinishResponse{Index: tx.Index, Sale: s.describe(tx), Repeated: before != reserved && s.state == before}, nil
 }
 
 // charge counts the usage, unless that has been done. The work is done, so the user is not checked again.

@@ -14,10 +14,14 @@ func CheckRemove(tx *command.Tx, p path.Path) error {
 	if tx.Format < Format || !tree.IsProject(p) && !tree.IsResource(p) {
 		return nil
 	}
+	advice := ""
+	if tx.Format >= releaseFormat {
+		advice = "; an administrator can also run acquired usage release-sale"
+	}
 	for s := range openSales.Backward(tx) {
 		if s.project.Path == p || s.resource.Path == p {
-			return fault.Conflict.New("%s has open sales: wait until they finish, or until the last one (%s) expires at %s",
-				p, s.id, calendar.Format(s.expires)).With("path", string(p))
+			return fault.Conflict.New("%s has open sales: wait until they finish, or until the last one (%s) expires at %s%s",
+				p, s.id, calendar.Format(s.expires), advice).With("path", string(p))
 		}
 	}
 	return nil

@@ -70,15 +70,15 @@ func reserve(tx *command.Tx, req *statev1.ReserveSale) (*pb.ReserveResponse, err
 	}
 	s.setOrderHash(maximum.Measures)
 
-	if earlier, exists := find(tx, s.id); exists {
+	if earlier, exists := find(tx, s.id); exists && earlier.state == abandoned {
+		endedSales.Delete(tx.Tx, timeKey{earlier.started, earlier.id})
+	} else if exists {
 		if earlier.orderHash != s.orderHash {
 			return nil, fault.Conflict.New("id %s was used for a sale with another project, plan, action or maximum", fault.Quote(req.Id)).With("id", req.Id)
 		}
-		if earlier.state != abandoned {
-			earlier.expireIfDue(tx)
-			return &pb.ReserveResponse{Index: tx.Index, Sale: earlier.describe(tx), Repeated: true}, nil
-		}
-		endedSales.Delete(tx.Tx, timeKey{earlier.started, earlier.id})
+		earlier.expireIfDue(tx)
+		earlier.share(tx)
+		return &pb.ReserveResponse{Index: tx.Index, Sale: earlier.describe(tx), Repeated: true}, nil
 	}
 	if s.hasRecord(tx) { // it has outlived its sale, or was submitted after a restore, and Finish could not count another
 		return nil, fault.Conflict.New("id %s already has a usage record, %s", fault.Quote(req.Id), s.id).With("id", req.Id)

@@ -42,6 +42,8 @@ type sale struct {
 	capAsset    string
 	reservation funds.Reservation
 	used        []meter.SubmittedMeasure
+	// holders may be working on the open sale. If there are none, they are unknown, and it cannot be abandoned.
+	holders []holder
 }
 
 func (s *sale) fields(f kv.Fields) kv.Fields {
@@ -49,9 +51,13 @@ func (s *sale) fields(f kv.Fields) kv.Fields {
 	f = f.Text(&s.plan, &s.action).Array(s.orderHash[:]).Int(&s.started, &s.expires)
 	f = f.Text(&s.asset).Uint8(&s.scale).Amount(&s.reserved).Amount(&s.paid).Amount(&s.cost)
 	f = f.Amount(&s.capCost).Text(&s.capAsset).With(s.reservation.Fields, s.reservation.ShareFields)
-	return kv.List(f, &s.used, schema.MaxMeasures, func(m *meter.SubmittedMeasure, f kv.Fields) kv.Fields {
+	f = kv.List(f, &s.used, schema.MaxMeasures, func(m *meter.SubmittedMeasure, f kv.Fields) kv.Fields {
 		return f.Text(&m.Name, &m.Quantity)
 	})
+	if f.End(len(s.holders) == 0) {
+		return f
+	}
+	return kv.List(f, &s.holders, maxHolders, (*holder).fields)
 }
 
 // state is stored.

@@ -69,6 +69,9 @@ func countOpen(r kv.Reader, node uint64) int64 {
 
 // open stores a new sale.
 func (s *sale) open(tx *command.Tx) {
+	if tx.Format >= releaseFormat {
+		s.holders = []holder{holderOf(tx.RequestID)}
+	}
 	openSales.Insert(tx.Tx, *s)
 	s.count(tx, +1)
 }
@@ -95,7 +98,7 @@ func (s *sale) count(tx *command.Tx, change int64) {
 // end stores a sale that holds no money any more.
 func (s *sale) end(tx *command.Tx, as state) {
 	wasOpen := s.state == reserved
-	s.state, s.reservation = as, funds.Reservation{}
+	s.state, s.reservation, s.holders = as, funds.Reservation{}, nil
 	if wasOpen {
 		endedSales.Insert(tx.Tx, *s)
 	} else {
