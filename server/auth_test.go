@@ -304,6 +304,8 @@ func usageAccess() map[string]access {
 		pb.Usage_Submit_FullMethodName:            nothing(&pb.SubmitUsageRequest{Records: []*pb.UsageRecord{record}}),
 		pb.Usage_Reserve_FullMethodName:           nothing(&pb.ReserveRequest{Resource: resource, Authorization: "Bearer x"}),
 		pb.Usage_Finish_FullMethodName:            {request: fixed(&pb.FinishRequest{Id: "sale-" + strings.Repeat("0", 32)}), granted: answer{fault.NotFound, "no sale"}},
+		pb.Usage_ReleaseSale_FullMethodName:       nothing(&pb.ReleaseSaleRequest{Resource: resource, Id: "sale-" + strings.Repeat("0", 32), Reason: "a"}),
+		pb.Usage_Sales_FullMethodName:             nothing(&pb.SalesRequest{Project: project}),
 		pb.Usage_Allow_FullMethodName:             nothing(&pb.AllowRequest{Resource: resource, Plan: "a", Measure: "a", Connector: "a"}),
 		pb.Usage_Roster_FullMethodName:            nothing(&pb.RosterRequest{Resource: resource, Plan: "a", Measure: "a"}),
 		pb.Usage_UnixNames_FullMethodName:         nothing(&pb.UnixNamesRequest{Resource: resource, Directory: "/user"}),

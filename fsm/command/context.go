@@ -148,6 +148,8 @@ type Tx struct {
 	Commands map[string]*Definition
 	// Hooks are those of all domains, in order.
 	Hooks []Hooks
+	// Collected limits the collection of debts before the command's purchases.
+	Collected Collected
 	// Configuring is set while a command runs whose audit line records what it changed, in full. That is
 	// any but a Routine one, from format 4. ChangesFrom is what Changes returned when it began.
 	Configuring bool

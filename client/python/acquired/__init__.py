@@ -26,6 +26,7 @@ from typing import Any, Iterator, Sequence
 from . import _files, _transaction, types
 from ._messages import decode, encode_within_json
 from ._sale import Measures, Sale, refusal, sorted_measures
+from ._sale_cleanup import reserve as _reserve
 from ._transport import Fault, Transport, is_outage
 from .services import Services
 
@@ -133,7 +134,8 @@ class Client(Services):
 
         It raises a "conflict" Fault if id belongs to a sale that has ended. Pass any Fault to acquired.refusal.
         """
-        response = self.usage.reserve(
+        response = _reserve(
+            self.usage,
             id=id or "", authorization=authorization or "", resource=resource, project=project or "", plan=plan, action=action,
             at_most=sorted_measures(at_most), lifetime_seconds=lifetime_seconds,
         )
