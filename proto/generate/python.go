@@ -188,6 +188,15 @@ func parameter(f protoreflect.FieldDescriptor) string {
 	return name + " = " + zero
 }
 
+// sentValue returns the expression that puts an argument into a request. It turns a default into None,
+// which is not sent, because an earlier release refuses a field that it does not know.
+func sentValue(f protoreflect.FieldDescriptor, argument string) string {
+	if f.IsMap() || f.IsList() || isAmount(f) || f.HasPresence() {
+		return argument
+	}
+	return argument + " or None"
+}
+
 func fieldsOf(message protoreflect.MessageDescriptor) (all []protoreflect.FieldDescriptor) {
 	for i := range message.Fields().Len() {
 		all = append(all, message.Fields().Get(i))
@@ -254,7 +263,7 @@ func writeMethods(b *strings.Builder, method protoreflect.MethodDescriptor) {
 		for _, f := range fields {
 			argument := pythonName(string(f.Name()))
 			parameters += fmt.Sprintf("        %s: %s,\n", argument, parameter(f))
-			request += fmt.Sprintf("            %q: %s,\n", f.Name(), argument)
+			request += fmt.Sprintf("            %q: %s,\n", f.Name(), sentValue(f, argument))
 			if text := plainComment(f); text != "" {
 				paragraphs = append(paragraphs, argument+": "+text)
 			}

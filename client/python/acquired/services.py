@@ -40,7 +40,7 @@ class AclService(Service):
         """
         return self._call(m.ChangeResponse, "acl/change", {
             "changes": changes,
-            "force": force,
+            "force": force or None,
             "demo": demo,
         }, timeout, idempotency_key)
 
@@ -59,9 +59,9 @@ class AclService(Service):
         may not View are reported as neither visible nor allowed.
         """
         return self._call(m.CheckResponse, "acl/check", {
-            "principal": principal,
-            "operation": operation,
-            "path": path,
+            "principal": principal or None,
+            "operation": operation or None,
+            "path": path or None,
         }, timeout)
 
     def check_many(
@@ -79,7 +79,7 @@ class AclService(Service):
         operations: The number of paths times the number of operations is at most 10,000.
         """
         return self._call(m.CheckManyResponse, "acl/check-many", {
-            "principal": principal,
+            "principal": principal or None,
             "paths": paths,
             "operations": operations,
         }, timeout)
@@ -96,9 +96,9 @@ class AclService(Service):
         it requires and those that the principal holds. Permissions are as for Check.
         """
         return self._call(m.ExplainResponse, "acl/explain", {
-            "principal": principal,
-            "operation": operation,
-            "path": path,
+            "principal": principal or None,
+            "operation": operation or None,
+            "path": path or None,
         }, timeout)
 
     def capabilities(
@@ -112,8 +112,8 @@ class AclService(Service):
         Check.
         """
         return self._call(m.CapabilitiesResponse, "acl/capabilities", {
-            "principal": principal,
-            "path": path,
+            "principal": principal or None,
+            "path": path or None,
         }, timeout)
 
     def who_can(
@@ -134,11 +134,11 @@ class AclService(Service):
         limit: At most 10,000; 0 means 1,000.
         """
         return self._call(m.WhoCanResponse, "acl/who-can", {
-            "operation": operation,
-            "path": path,
-            "under": under,
-            "cursor": cursor,
-            "limit": limit,
+            "operation": operation or None,
+            "path": path or None,
+            "under": under or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_who_can(
@@ -157,10 +157,10 @@ class AclService(Service):
         limit: At most 10,000; 0 means 1,000.
         """
         return self._pages(str, "principals", "acl/who-can", {
-            "operation": operation,
-            "path": path,
-            "under": under,
-            "limit": limit,
+            "operation": operation or None,
+            "path": path or None,
+            "under": under or None,
+            "limit": limit or None,
         }, timeout)
 
     def what_can(
@@ -179,11 +179,11 @@ class AclService(Service):
         limit: At most 10,000; 0 means 1,000.
         """
         return self._call(m.WhatCanResponse, "acl/what-can", {
-            "principal": principal,
-            "operation": operation,
-            "under": under,
-            "cursor": cursor,
-            "limit": limit,
+            "principal": principal or None,
+            "operation": operation or None,
+            "under": under or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_what_can(
@@ -200,10 +200,10 @@ class AclService(Service):
         limit: At most 10,000; 0 means 1,000.
         """
         return self._pages(str, "paths", "acl/what-can", {
-            "principal": principal,
-            "operation": operation,
-            "under": under,
-            "limit": limit,
+            "principal": principal or None,
+            "operation": operation or None,
+            "under": under or None,
+            "limit": limit or None,
         }, timeout)
 
     def simulate(
@@ -230,11 +230,11 @@ class AclService(Service):
         """
         return self._call(m.SimulateResponse, "acl/simulate", {
             "change": change,
-            "principals_under": principals_under,
-            "paths_under": paths_under,
+            "principals_under": principals_under or None,
+            "paths_under": paths_under or None,
             "operations": operations,
-            "cursor": cursor,
-            "limit": limit,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_simulate(
@@ -259,10 +259,10 @@ class AclService(Service):
         """
         return self._pages(m.Difference, "differences", "acl/simulate", {
             "change": change,
-            "principals_under": principals_under,
-            "paths_under": paths_under,
+            "principals_under": principals_under or None,
+            "paths_under": paths_under or None,
             "operations": operations,
-            "limit": limit,
+            "limit": limit or None,
         }, timeout)
 
     def list(
@@ -281,10 +281,10 @@ class AclService(Service):
         limit: At most 10,000; 0 means 1,000.
         """
         return self._call(m.ListResponse, "acl/list", {
-            "path": path,
-            "recursive": recursive,
-            "cursor": cursor,
-            "limit": limit,
+            "path": path or None,
+            "recursive": recursive or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_list(
@@ -302,9 +302,9 @@ class AclService(Service):
         limit: At most 10,000; 0 means 1,000.
         """
         return self._pages(m.Node, "nodes", "acl/list", {
-            "path": path,
-            "recursive": recursive,
-            "limit": limit,
+            "path": path or None,
+            "recursive": recursive or None,
+            "limit": limit or None,
         }, timeout)
 
     def describe(
@@ -317,7 +317,7 @@ class AclService(Service):
         email annotation is left out unless the caller may call Notify.Contact for it.
         """
         return self._call(m.DescribeResponse, "acl/describe", {
-            "path": path,
+            "path": path or None,
         }, timeout)
 
     def export(
@@ -333,9 +333,9 @@ class AclService(Service):
         limit: At most 10,000; 0 means 1,000.
         """
         return self._call(m.ExportResponse, "acl/export", {
-            "path": path,
-            "cursor": cursor,
-            "limit": limit,
+            "path": path or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_export(
@@ -350,8 +350,8 @@ class AclService(Service):
         limit: At most 10,000; 0 means 1,000.
         """
         return self._pages(m.ExportedNode, "nodes", "acl/export", {
-            "path": path,
-            "limit": limit,
+            "path": path or None,
+            "limit": limit or None,
         }, timeout)
 
     def watch(
@@ -377,9 +377,9 @@ class AclService(Service):
         next message, at most 5 seconds.
         """
         return self._stream(m.WatchResponse, "acl/watch", {
-            "after": after,
-            "under": under,
-            "immediate": immediate,
+            "after": after or None,
+            "under": under or None,
+            "immediate": immediate or None,
         }, timeout)
 
 
@@ -433,16 +433,16 @@ class AllocationService(Service):
         empty, the dates and amounts decide: see docs/manage/allocations.md.
         """
         return self._call(m.AllocationResponse, "allocation/grant", {
-            "project": project,
+            "project": project or None,
             "amount": amount,
-            "source": source,
-            "start_unix_nanos": start_unix_nanos,
-            "end_unix_nanos": end_unix_nanos,
+            "source": source or None,
+            "start_unix_nanos": start_unix_nanos or None,
+            "end_unix_nanos": end_unix_nanos or None,
             "resources": resources,
-            "at_end": at_end,
-            "description": description,
-            "renew": renew,
-            "renews": renews,
+            "at_end": at_end or None,
+            "description": description or None,
+            "renew": renew or None,
+            "renews": renews or None,
         }, timeout, idempotency_key)
 
     def change(
@@ -486,17 +486,17 @@ class AllocationService(Service):
         description: Replaces the description. Up to 255 bytes.
         """
         return self._call(m.AllocationResponse, "allocation/change", {
-            "allocation": allocation,
-            "project": project,
+            "allocation": allocation or None,
+            "project": project or None,
             "add": add,
             "reduce": reduce,
-            "start_unix_nanos": start_unix_nanos,
-            "end_unix_nanos": end_unix_nanos,
-            "at_end": at_end,
-            "renew": renew,
-            "only_extend": only_extend,
-            "renews": renews,
-            "description": description,
+            "start_unix_nanos": start_unix_nanos or None,
+            "end_unix_nanos": end_unix_nanos or None,
+            "at_end": at_end or None,
+            "renew": renew or None,
+            "only_extend": only_extend or None,
+            "renews": renews or None,
+            "description": description or None,
         }, timeout, idempotency_key)
 
     def renew(
@@ -523,11 +523,11 @@ class AllocationService(Service):
         end_unix_nanos: 0 is a year after the end of the allocation, or after the start if that is later.
         """
         return self._call(m.AllocationResponse, "allocation/renew", {
-            "allocation": allocation,
-            "project": project,
+            "allocation": allocation or None,
+            "project": project or None,
             "amount": amount,
-            "start_unix_nanos": start_unix_nanos,
-            "end_unix_nanos": end_unix_nanos,
+            "start_unix_nanos": start_unix_nanos or None,
+            "end_unix_nanos": end_unix_nanos or None,
         }, timeout, idempotency_key)
 
     def cancel(
@@ -544,8 +544,8 @@ class AllocationService(Service):
         project: As in ChangeAllocationRequest.
         """
         return self._call(m.AllocationResponse, "allocation/cancel", {
-            "allocation": allocation,
-            "project": project,
+            "allocation": allocation or None,
+            "project": project or None,
         }, timeout, idempotency_key)
 
     def list(
@@ -576,12 +576,12 @@ class AllocationService(Service):
         by_month: Fills in used_by_month. Requires a project or an allocation.
         """
         return self._call(m.ListAllocationsResponse, "allocation/list", {
-            "project": project,
-            "allocation": allocation,
-            "limit": limit,
-            "cursor": cursor,
-            "current": current,
-            "by_month": by_month,
+            "project": project or None,
+            "allocation": allocation or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
+            "current": current or None,
+            "by_month": by_month or None,
         }, timeout)
 
     def iter_list(
@@ -608,11 +608,11 @@ class AllocationService(Service):
         by_month: Fills in used_by_month. Requires a project or an allocation.
         """
         return self._pages(m.ProjectAllocation, "allocations", "allocation/list", {
-            "project": project,
-            "allocation": allocation,
-            "limit": limit,
-            "current": current,
-            "by_month": by_month,
+            "project": project or None,
+            "allocation": allocation or None,
+            "limit": limit or None,
+            "current": current or None,
+            "by_month": by_month or None,
         }, timeout)
 
 
@@ -672,7 +672,7 @@ class BatchService(Service):
         """
         return self._call(m.TransactResponse, "batch/transact", {
             "steps": steps,
-            "dry_run": dry_run,
+            "dry_run": dry_run or None,
         }, timeout, idempotency_key)
 
 
@@ -697,8 +697,8 @@ class BucketService(Service):
         """
         return self._call(m.PutStoreResponse, "bucket/put-store", {
             "store": store,
-            "secret_access_key": secret_access_key,
-            "take_over": take_over,
+            "secret_access_key": secret_access_key or None,
+            "take_over": take_over or None,
         }, timeout, idempotency_key)
 
     def remove_store(
@@ -712,7 +712,7 @@ class BucketService(Service):
         requires storage admin.
         """
         return self._call(m.RemoveStoreResponse, "bucket/remove-store", {
-            "name": name,
+            "name": name or None,
         }, timeout, idempotency_key)
 
     def stores(
@@ -759,12 +759,12 @@ class BucketService(Service):
         administrators can read them. Only operators may set it.
         """
         return self._call(m.ScrubStoreResponse, "bucket/scrub", {
-            "store": store,
-            "read": read,
-            "delete_unknown_seconds": delete_unknown_seconds,
-            "salvage": salvage,
-            "salvage_to": salvage_to,
-            "cursor": cursor,
+            "store": store or None,
+            "read": read or None,
+            "delete_unknown_seconds": delete_unknown_seconds or None,
+            "salvage": salvage or None,
+            "salvage_to": salvage_to or None,
+            "cursor": cursor or None,
         }, timeout, idempotency_key)
 
     def iter_scrub(
@@ -791,11 +791,11 @@ class BucketService(Service):
         administrators can read them. Only operators may set it.
         """
         return self._pages(m.ScrubFinding, "findings", "bucket/scrub", {
-            "store": store,
-            "read": read,
-            "delete_unknown_seconds": delete_unknown_seconds,
-            "salvage": salvage,
-            "salvage_to": salvage_to,
+            "store": store or None,
+            "read": read or None,
+            "delete_unknown_seconds": delete_unknown_seconds or None,
+            "salvage": salvage or None,
+            "salvage_to": salvage_to or None,
         }, timeout)
 
     def place(
@@ -816,10 +816,10 @@ class BucketService(Service):
         store's drives.
         """
         return self._call(m.PlaceDatasetResponse, "bucket/place", {
-            "path": path,
-            "store": store,
-            "bucket": bucket,
-            "prefix": prefix,
+            "path": path or None,
+            "store": store or None,
+            "bucket": bucket or None,
+            "prefix": prefix or None,
         }, timeout, idempotency_key)
 
     def unplace(
@@ -831,7 +831,7 @@ class BucketService(Service):
     ) -> m.PlaceDatasetResponse:
         """Unplace removes the mapping. It requires Admin on the dataset."""
         return self._call(m.PlaceDatasetResponse, "bucket/unplace", {
-            "path": path,
+            "path": path or None,
         }, timeout, idempotency_key)
 
     def placements(
@@ -843,8 +843,8 @@ class BucketService(Service):
     ) -> m.PlacementsResponse:
         """Placements lists the placed datasets that the caller may Read or administer."""
         return self._call(m.PlacementsResponse, "bucket/placements", {
-            "limit": limit,
-            "cursor": cursor,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_placements(
@@ -855,7 +855,7 @@ class BucketService(Service):
     ) -> t.Iterator[m.DatasetPlacement]:
         """Yields the placements of all pages of placements()."""
         return self._pages(m.DatasetPlacement, "placements", "bucket/placements", {
-            "limit": limit,
+            "limit": limit or None,
         }, timeout)
 
     def lend(
@@ -876,9 +876,9 @@ class BucketService(Service):
         caller's permissions or login do.
         """
         return self._call(m.LendResponse, "bucket/lend", {
-            "path": path,
+            "path": path or None,
             "operations": operations,
-            "lifetime_seconds": lifetime_seconds,
+            "lifetime_seconds": lifetime_seconds or None,
         }, timeout, idempotency_key)
 
     def sign_objects(
@@ -902,10 +902,10 @@ class BucketService(Service):
         caller's permissions or login do.
         """
         return self._call(m.SignObjectsResponse, "bucket/sign-objects", {
-            "path": path,
+            "path": path or None,
             "names": names,
-            "method": method,
-            "lifetime_seconds": lifetime_seconds,
+            "method": method or None,
+            "lifetime_seconds": lifetime_seconds or None,
         }, timeout, idempotency_key)
 
     def objects(
@@ -922,10 +922,10 @@ class BucketService(Service):
         prefix: List only the names that start with this.
         """
         return self._call(m.DatasetObjectsResponse, "bucket/objects", {
-            "path": path,
-            "prefix": prefix,
-            "limit": limit,
-            "cursor": cursor,
+            "path": path or None,
+            "prefix": prefix or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_objects(
@@ -941,9 +941,9 @@ class BucketService(Service):
         prefix: List only the names that start with this.
         """
         return self._pages(m.DatasetObject, "objects", "bucket/objects", {
-            "path": path,
-            "prefix": prefix,
-            "limit": limit,
+            "path": path or None,
+            "prefix": prefix or None,
+            "limit": limit or None,
         }, timeout)
 
     def lent(
@@ -958,9 +958,9 @@ class BucketService(Service):
         dataset, otherwise the caller's own.
         """
         return self._call(m.LentResponse, "bucket/lent", {
-            "path": path,
-            "limit": limit,
-            "cursor": cursor,
+            "path": path or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_lent(
@@ -972,8 +972,8 @@ class BucketService(Service):
     ) -> t.Iterator[m.DatasetLoan]:
         """Yields the loans of all pages of lent()."""
         return self._pages(m.DatasetLoan, "loans", "bucket/lent", {
-            "path": path,
-            "limit": limit,
+            "path": path or None,
+            "limit": limit or None,
         }, timeout)
 
 
@@ -1015,9 +1015,9 @@ class ClaimService(Service):
         as "cores". Empty is the unit of the resource above. /resource/storage always counts bytes.
         """
         return self._call(m.PutResourceResponse, "claim/put-resource", {
-            "path": path,
+            "path": path or None,
             "parts": parts,
-            "no_parts": no_parts,
+            "no_parts": no_parts or None,
             "ranges": ranges,
             "rest_seconds": rest_seconds,
             "self_service": self_service,
@@ -1035,7 +1035,7 @@ class ClaimService(Service):
         on its parent.
         """
         return self._call(m.RemoveResourceResponse, "claim/remove-resource", {
-            "path": path,
+            "path": path or None,
         }, timeout, idempotency_key)
 
     def set_limit(
@@ -1069,13 +1069,13 @@ class ClaimService(Service):
         principal: If set, total is this principal's quota, and overrides each_principal.
         """
         return self._call(m.SetLimitResponse, "claim/set-limit", {
-            "project": project,
-            "resource": resource,
-            "total": total,
-            "each_project": each_project,
-            "each_principal": each_principal,
-            "largest": largest,
-            "principal": principal,
+            "project": project or None,
+            "resource": resource or None,
+            "total": total or None,
+            "each_project": each_project or None,
+            "each_principal": each_principal or None,
+            "largest": largest or None,
+            "principal": principal or None,
         }, timeout, idempotency_key)
 
     def place(
@@ -1125,18 +1125,18 @@ class ClaimService(Service):
         placed.
         """
         return self._call(m.PlaceClaimsResponse, "claim/place", {
-            "project": project,
-            "principal": principal,
+            "project": project or None,
+            "principal": principal or None,
             "ids": ids,
-            "at_least": at_least,
+            "at_least": at_least or None,
             "items": items,
-            "within": within,
-            "expires_unix_nanos": expires_unix_nanos,
-            "lifetime_seconds": lifetime_seconds,
+            "within": within or None,
+            "expires_unix_nanos": expires_unix_nanos or None,
+            "lifetime_seconds": lifetime_seconds or None,
             "pay": pay,
-            "levels": levels,
-            "action": action,
-            "plan": plan,
+            "levels": levels or None,
+            "action": action or None,
+            "plan": plan or None,
         }, timeout, idempotency_key)
 
     def change(
@@ -1152,7 +1152,7 @@ class ClaimService(Service):
         items: The claim's new amounts.
         """
         return self._call(m.ChangeClaimResponse, "claim/change", {
-            "id": id,
+            "id": id or None,
             "items": items,
         }, timeout, idempotency_key)
 
@@ -1204,9 +1204,9 @@ class ClaimService(Service):
         cursor: The cursor of the previous page.
         """
         return self._call(m.ResourcesResponse, "claim/resources", {
-            "under": under,
-            "limit": limit,
-            "cursor": cursor,
+            "under": under or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_resources(
@@ -1223,8 +1223,8 @@ class ClaimService(Service):
         limit: At most 1000; 0 means 100.
         """
         return self._pages(m.ClaimResource, "resources", "claim/resources", {
-            "under": under,
-            "limit": limit,
+            "under": under or None,
+            "limit": limit or None,
         }, timeout)
 
     def limits(
@@ -1246,10 +1246,10 @@ class ClaimService(Service):
         cursor: The cursor of the previous page.
         """
         return self._call(m.LimitsResponse, "claim/limits", {
-            "project": project,
-            "resource": resource,
-            "limit": limit,
-            "cursor": cursor,
+            "project": project or None,
+            "resource": resource or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_limits(
@@ -1267,9 +1267,9 @@ class ClaimService(Service):
         limit: At most 1000; 0 means 100.
         """
         return self._pages(m.ClaimLimit, "limits", "claim/limits", {
-            "project": project,
-            "resource": resource,
-            "limit": limit,
+            "project": project or None,
+            "resource": resource or None,
+            "limit": limit or None,
         }, timeout)
 
     def export_projects(
@@ -1290,8 +1290,8 @@ class ClaimService(Service):
         listed.
         """
         return self._call(m.ExportProjectsResponse, "claim/export-projects", {
-            "under": under,
-            "resource": resource,
+            "under": under or None,
+            "resource": resource or None,
         }, timeout)
 
     def claims(
@@ -1324,14 +1324,14 @@ class ClaimService(Service):
         unfit: Only claims whose resources no longer have the required security levels.
         """
         return self._call(m.ClaimsResponse, "claim/claims", {
-            "id": id,
-            "project": project,
-            "resource": resource,
-            "principal": principal,
-            "within": within,
-            "limit": limit,
-            "cursor": cursor,
-            "unfit": unfit,
+            "id": id or None,
+            "project": project or None,
+            "resource": resource or None,
+            "principal": principal or None,
+            "within": within or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
+            "unfit": unfit or None,
         }, timeout)
 
     def iter_claims(
@@ -1361,13 +1361,13 @@ class ClaimService(Service):
         unfit: Only claims whose resources no longer have the required security levels.
         """
         return self._pages(m.PlacedClaim, "claims", "claim/claims", {
-            "id": id,
-            "project": project,
-            "resource": resource,
-            "principal": principal,
-            "within": within,
-            "limit": limit,
-            "unfit": unfit,
+            "id": id or None,
+            "project": project or None,
+            "resource": resource or None,
+            "principal": principal or None,
+            "within": within or None,
+            "limit": limit or None,
+            "unfit": unfit or None,
         }, timeout)
 
     def room(
@@ -1384,8 +1384,8 @@ class ClaimService(Service):
         items: The resources of each claim.
         """
         return self._call(m.RoomResponse, "claim/room", {
-            "project": project,
-            "principal": principal,
+            "project": project or None,
+            "principal": principal or None,
             "items": items,
         }, timeout)
 
@@ -1412,12 +1412,12 @@ class ClaimService(Service):
         cursor: The cursor of the previous page.
         """
         return self._call(m.FittingResponse, "claim/fitting", {
-            "under": under,
-            "project": project,
-            "principal": principal,
-            "levels": levels,
-            "limit": limit,
-            "cursor": cursor,
+            "under": under or None,
+            "project": project or None,
+            "principal": principal or None,
+            "levels": levels or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_fitting(
@@ -1439,11 +1439,11 @@ class ClaimService(Service):
         limit: At most 1000; 0 means 100.
         """
         return self._pages(m.FittingResource, "resources", "claim/fitting", {
-            "under": under,
-            "project": project,
-            "principal": principal,
-            "levels": levels,
-            "limit": limit,
+            "under": under or None,
+            "project": project or None,
+            "principal": principal or None,
+            "levels": levels or None,
+            "limit": limit or None,
         }, timeout)
 
     def verify(
@@ -1493,7 +1493,7 @@ class ClusterService(Service):
     ) -> m.AdmitResponse:
         """Admit allows a node that left or was removed to rejoin."""
         return self._call(m.AdmitResponse, "cluster/admit", {
-            "id": id,
+            "id": id or None,
         }, timeout, idempotency_key)
 
     def leave(
@@ -1505,7 +1505,7 @@ class ClusterService(Service):
     ) -> m.LeaveResponse:
         """Leave hands over the node's leadership, removes it from the cluster and stops it."""
         return self._call(m.LeaveResponse, "cluster/leave", {
-            "id": id,
+            "id": id or None,
         }, timeout, idempotency_key)
 
     def remove(
@@ -1521,8 +1521,8 @@ class ClusterService(Service):
         force: Remove it even if fewer than a quorum of the remaining voters answer.
         """
         return self._call(m.RemoveResponse, "cluster/remove", {
-            "id": id,
-            "force": force,
+            "id": id or None,
+            "force": force or None,
         }, timeout, idempotency_key)
 
     def transfer_leader(
@@ -1537,7 +1537,7 @@ class ClusterService(Service):
         id: Empty selects the most up-to-date voter.
         """
         return self._call(m.TransferLeaderResponse, "cluster/transfer-leader", {
-            "id": id,
+            "id": id or None,
         }, timeout, idempotency_key)
 
     def upgrade(
@@ -1577,7 +1577,7 @@ class ClusterService(Service):
         force: Begin even though the cluster holds data, and so may be in use.
         """
         return self._call(m.BeginDrillResponse, "cluster/begin-drill", {
-            "force": force,
+            "force": force or None,
         }, timeout, idempotency_key)
 
     def resume(
@@ -1601,9 +1601,9 @@ class ClusterService(Service):
         original. If the original is still serving, that requires supersede too.
         """
         return self._call(m.ResumeResponse, "cluster/resume", {
-            "take_over": take_over,
+            "take_over": take_over or None,
             "discard": discard,
-            "supersede": supersede,
+            "supersede": supersede or None,
         }, timeout, idempotency_key)
 
     def paused(
@@ -1617,7 +1617,7 @@ class ClusterService(Service):
         list_items: List the work that waits after a restore, also during a drill.
         """
         return self._call(m.PausedResponse, "cluster/paused", {
-            "list_items": list_items,
+            "list_items": list_items or None,
         }, timeout)
 
     def doctor(
@@ -1639,7 +1639,7 @@ class ClusterService(Service):
         profile_seconds: The duration of the CPU profile, at most 60; 0 skips it.
         """
         return self._stream(m.DebugPart, "cluster/debug", {
-            "profile_seconds": profile_seconds,
+            "profile_seconds": profile_seconds or None,
         }, timeout)
 
     def replace_root_key(
@@ -1660,8 +1660,8 @@ class ClusterService(Service):
         derives from it: passwords, two-factor codes, access keys, links and more. PreviewRootKey lists them.
         """
         return self._call(m.ReplaceRootKeyResponse, "cluster/replace-root-key", {
-            "forget_secrets": forget_secrets,
-            "end_access_keys": end_access_keys,
+            "forget_secrets": forget_secrets or None,
+            "end_access_keys": end_access_keys or None,
         }, timeout, idempotency_key)
 
     def preview_root_key(
@@ -1673,8 +1673,8 @@ class ClusterService(Service):
     ) -> m.PreviewRootKeyResponse:
         """PreviewRootKey lists the secrets that ReplaceRootKey would revoke, and changes nothing."""
         return self._call(m.PreviewRootKeyResponse, "cluster/preview-root-key", {
-            "forget_secrets": forget_secrets,
-            "end_access_keys": end_access_keys,
+            "forget_secrets": forget_secrets or None,
+            "end_access_keys": end_access_keys or None,
         }, timeout)
 
 
@@ -1704,8 +1704,8 @@ class DriveService(Service):
         tier: The tier of new files. Empty is the default tier, or that of the outer drive.
         """
         return self._call(m.DriveResponse, "drive/create", {
-            "path": path,
-            "tier": tier,
+            "path": path or None,
+            "tier": tier or None,
             "settings": settings,
         }, timeout, idempotency_key)
 
@@ -1723,9 +1723,9 @@ class DriveService(Service):
         tier: The tier of new files. Existing files stay where they are.
         """
         return self._call(m.DriveResponse, "drive/change", {
-            "path": path,
+            "path": path or None,
             "settings": settings,
-            "tier": tier,
+            "tier": tier or None,
         }, timeout, idempotency_key)
 
     def remove(
@@ -1741,8 +1741,8 @@ class DriveService(Service):
         purge: Deletes the files and the trash too. Otherwise both must be empty.
         """
         return self._call(m.DriveWriteResponse, "drive/remove", {
-            "path": path,
-            "purge": purge,
+            "path": path or None,
+            "purge": purge or None,
         }, timeout, idempotency_key)
 
     def drives(
@@ -1758,9 +1758,9 @@ class DriveService(Service):
         path: Empty is /drive.
         """
         return self._call(m.DrivesResponse, "drive/drives", {
-            "path": path,
-            "cursor": cursor,
-            "limit": limit,
+            "path": path or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_drives(
@@ -1775,8 +1775,8 @@ class DriveService(Service):
         path: Empty is /drive.
         """
         return self._pages(m.DriveInfo, "drives", "drive/drives", {
-            "path": path,
-            "limit": limit,
+            "path": path or None,
+            "limit": limit or None,
         }, timeout)
 
     def describe(
@@ -1787,7 +1787,7 @@ class DriveService(Service):
     ) -> m.DriveInfo:
         """Shows the settings of a drive and the space that it uses. Requires Read."""
         return self._call(m.DriveInfo, "drive/describe", {
-            "path": path,
+            "path": path or None,
         }, timeout)
 
     def verify(
@@ -1798,7 +1798,7 @@ class DriveService(Service):
     ) -> m.VerifyDriveResponse:
         """Recomputes the counters of a drive from its files. Requires Admin."""
         return self._call(m.VerifyDriveResponse, "drive/verify", {
-            "path": path,
+            "path": path or None,
         }, timeout)
 
     def begin(
@@ -1843,9 +1843,9 @@ class DriveService(Service):
         limit: 1 to 1000; 0 is 100.
         """
         return self._call(m.DriveUploadsResponse, "drive/uploads", {
-            "path": path,
-            "cursor": cursor,
-            "limit": limit,
+            "path": path or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_uploads(
@@ -1860,8 +1860,8 @@ class DriveService(Service):
         limit: 1 to 1000; 0 is 100.
         """
         return self._pages(m.DriveUpload, "uploads", "drive/uploads", {
-            "path": path,
-            "limit": limit,
+            "path": path or None,
+            "limit": limit or None,
         }, timeout)
 
     def abandon(
@@ -1898,7 +1898,7 @@ class DriveService(Service):
         """
         return self._call(m.DriveOpResponse, "drive/op", {
             "steps": steps,
-            "mounted": mounted,
+            "mounted": mounted or None,
         }, timeout, idempotency_key)
 
     def empty_trash(
@@ -1910,7 +1910,7 @@ class DriveService(Service):
     ) -> m.DriveWriteResponse:
         """Deletes everything in the trash of a drive. Requires Admin."""
         return self._call(m.DriveWriteResponse, "drive/empty-trash", {
-            "path": path,
+            "path": path or None,
         }, timeout, idempotency_key)
 
     def destroy(
@@ -1934,9 +1934,9 @@ class DriveService(Service):
         version before it takes its place.
         """
         return self._call(m.DriveWriteResponse, "drive/destroy", {
-            "path": path,
-            "id": id,
-            "version": version,
+            "path": path or None,
+            "id": id or None,
+            "version": version or None,
         }, timeout, idempotency_key)
 
     def copies(
@@ -1950,10 +1950,10 @@ class DriveService(Service):
     ) -> m.ListFilesResponse:
         """Lists the other files that share bytes with what Destroy would delete. Requires Admin."""
         return self._call(m.ListFilesResponse, "drive/copies", {
-            "path": path,
-            "id": id,
-            "version": version,
-            "cursor": cursor,
+            "path": path or None,
+            "id": id or None,
+            "version": version or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_copies(
@@ -1966,9 +1966,9 @@ class DriveService(Service):
     ) -> t.Iterator[m.DriveFile]:
         """Yields the files of all pages of copies()."""
         return self._pages(m.DriveFile, "files", "drive/copies", {
-            "path": path,
-            "id": id,
-            "version": version,
+            "path": path or None,
+            "id": id or None,
+            "version": version or None,
         }, timeout)
 
     def prune(
@@ -1991,10 +1991,10 @@ class DriveService(Service):
         older_than_seconds: How long ago a version may have been replaced. 0 is no limit.
         """
         return self._call(m.PruneVersionsResponse, "drive/prune", {
-            "path": path,
+            "path": path or None,
             "keep": keep,
-            "older_than_seconds": older_than_seconds,
-            "cursor": cursor,
+            "older_than_seconds": older_than_seconds or None,
+            "cursor": cursor or None,
         }, timeout, idempotency_key)
 
     def retier(
@@ -2015,10 +2015,10 @@ class DriveService(Service):
         older_than_seconds: Moves only the versions that were uploaded at least this long ago.
         """
         return self._call(m.RetierVersionsResponse, "drive/retier", {
-            "path": path,
-            "tier": tier,
-            "older_than_seconds": older_than_seconds,
-            "cursor": cursor,
+            "path": path or None,
+            "tier": tier or None,
+            "older_than_seconds": older_than_seconds or None,
+            "cursor": cursor or None,
         }, timeout, idempotency_key)
 
     def drain_store(
@@ -2042,11 +2042,11 @@ class DriveService(Service):
         cancel: Opens the store to new data again, instead. Moves that have begun go on.
         """
         return self._call(m.DrainStoreResponse, "drive/drain-store", {
-            "store": store,
-            "to": to,
-            "tier": tier,
-            "cancel": cancel,
-            "cursor": cursor,
+            "store": store or None,
+            "to": to or None,
+            "tier": tier or None,
+            "cancel": cancel or None,
+            "cursor": cursor or None,
         }, timeout, idempotency_key)
 
     def iter_drain_store(
@@ -2067,10 +2067,10 @@ class DriveService(Service):
         cancel: Opens the store to new data again, instead. Moves that have begun go on.
         """
         return self._pages(m.DrainObstacle, "obstacles", "drive/drain-store", {
-            "store": store,
-            "to": to,
-            "tier": tier,
-            "cancel": cancel,
+            "store": store or None,
+            "to": to or None,
+            "tier": tier or None,
+            "cancel": cancel or None,
         }, timeout)
 
     def garbage(
@@ -2086,8 +2086,8 @@ class DriveService(Service):
         store: Empty is all stores.
         """
         return self._call(m.StoreGarbageResponse, "drive/garbage", {
-            "store": store,
-            "cursor": cursor,
+            "store": store or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_garbage(
@@ -2101,7 +2101,7 @@ class DriveService(Service):
         store: Empty is all stores.
         """
         return self._pages(m.TierGarbage, "tiers", "drive/garbage", {
-            "store": store,
+            "store": store or None,
         }, timeout)
 
     def free_garbage(
@@ -2116,8 +2116,8 @@ class DriveService(Service):
         cursor until that is empty. Requires Admin on /resource/storage.
         """
         return self._call(m.FreeGarbageResponse, "drive/free-garbage", {
-            "store": store,
-            "cursor": cursor,
+            "store": store or None,
+            "cursor": cursor or None,
         }, timeout, idempotency_key)
 
     def stat(
@@ -2132,8 +2132,8 @@ class DriveService(Service):
         version: Empty is the current version.
         """
         return self._call(m.DriveFile, "drive/stat", {
-            "path": path,
-            "version": version,
+            "path": path or None,
+            "version": version or None,
         }, timeout)
 
     def list(
@@ -2154,10 +2154,10 @@ class DriveService(Service):
         limit: 1 to 1000; 0 is 100.
         """
         return self._call(m.ListFilesResponse, "drive/list", {
-            "path": path,
-            "recursive": recursive,
-            "cursor": cursor,
-            "limit": limit,
+            "path": path or None,
+            "recursive": recursive or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_list(
@@ -2175,9 +2175,9 @@ class DriveService(Service):
         limit: 1 to 1000; 0 is 100.
         """
         return self._pages(m.DriveFile, "files", "drive/list", {
-            "path": path,
-            "recursive": recursive,
-            "limit": limit,
+            "path": path or None,
+            "recursive": recursive or None,
+            "limit": limit or None,
         }, timeout)
 
     def versions(
@@ -2193,9 +2193,9 @@ class DriveService(Service):
         limit: 1 to 1000; 0 is 100.
         """
         return self._call(m.ListFilesResponse, "drive/versions", {
-            "path": path,
-            "cursor": cursor,
-            "limit": limit,
+            "path": path or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_versions(
@@ -2210,8 +2210,8 @@ class DriveService(Service):
         limit: 1 to 1000; 0 is 100.
         """
         return self._pages(m.DriveFile, "files", "drive/versions", {
-            "path": path,
-            "limit": limit,
+            "path": path or None,
+            "limit": limit or None,
         }, timeout)
 
     def trash(
@@ -2227,9 +2227,9 @@ class DriveService(Service):
         limit: 1 to 1000; 0 is 100.
         """
         return self._call(m.DriveTrashResponse, "drive/trash", {
-            "path": path,
-            "cursor": cursor,
-            "limit": limit,
+            "path": path or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_trash(
@@ -2244,8 +2244,8 @@ class DriveService(Service):
         limit: 1 to 1000; 0 is 100.
         """
         return self._pages(m.TrashEntry, "entries", "drive/trash", {
-            "path": path,
-            "limit": limit,
+            "path": path or None,
+            "limit": limit or None,
         }, timeout)
 
     def sign(
@@ -2268,8 +2268,8 @@ class DriveService(Service):
         """
         return self._call(m.SignDownloadResponse, "drive/sign", {
             "files": files,
-            "relay": relay,
-            "suspect": suspect,
+            "relay": relay or None,
+            "suspect": suspect or None,
         }, timeout)
 
     def warm(
@@ -2286,9 +2286,9 @@ class DriveService(Service):
         days: For how many days the file stays readable: 1 to 365; 0 is 7.
         """
         return self._call(m.WarmFileResponse, "drive/warm", {
-            "path": path,
-            "version": version,
-            "days": days,
+            "path": path or None,
+            "version": version or None,
+            "days": days or None,
         }, timeout, idempotency_key)
 
     def share(
@@ -2324,13 +2324,13 @@ class DriveService(Service):
         limit.
         """
         return self._call(m.DriveShare, "drive/share", {
-            "path": path,
-            "version": version,
+            "path": path or None,
+            "version": version or None,
             "permissions": permissions,
             "with": with_,
-            "link": link,
-            "expires_unix_nanos": expires_unix_nanos,
-            "max_upload_bytes": max_upload_bytes,
+            "link": link or None,
+            "expires_unix_nanos": expires_unix_nanos or None,
+            "max_upload_bytes": max_upload_bytes or None,
         }, timeout, idempotency_key)
 
     def adopt_share(
@@ -2342,7 +2342,7 @@ class DriveService(Service):
     ) -> m.DriveShare:
         """Makes the caller a backer of a share. Requires the same as creating it."""
         return self._call(m.DriveShare, "drive/adopt-share", {
-            "id": id,
+            "id": id or None,
         }, timeout, idempotency_key)
 
     def renew_share(
@@ -2354,7 +2354,7 @@ class DriveService(Service):
     ) -> m.DriveShare:
         """Gives a link a new URL, and revokes the old one. For its backers, and with Admin."""
         return self._call(m.DriveShare, "drive/renew-share", {
-            "id": id,
+            "id": id or None,
         }, timeout, idempotency_key)
 
     def end_share(
@@ -2366,7 +2366,7 @@ class DriveService(Service):
     ) -> m.DriveWriteResponse:
         """Deletes a share. For its backers, and with Admin."""
         return self._call(m.DriveWriteResponse, "drive/end-share", {
-            "id": id,
+            "id": id or None,
         }, timeout, idempotency_key)
 
     def shares(
@@ -2384,10 +2384,10 @@ class DriveService(Service):
         lists the active shares with the caller.
         """
         return self._call(m.DriveSharesResponse, "drive/shares", {
-            "path": path,
-            "only_inactive": only_inactive,
-            "cursor": cursor,
-            "limit": limit,
+            "path": path or None,
+            "only_inactive": only_inactive or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_shares(
@@ -2404,9 +2404,9 @@ class DriveService(Service):
         lists the active shares with the caller.
         """
         return self._pages(m.DriveShare, "shares", "drive/shares", {
-            "path": path,
-            "only_inactive": only_inactive,
-            "limit": limit,
+            "path": path or None,
+            "only_inactive": only_inactive or None,
+            "limit": limit or None,
         }, timeout)
 
     def link(
@@ -2419,7 +2419,7 @@ class DriveService(Service):
         approved does not need Publish.
         """
         return self._call(m.DriveLinkResponse, "drive/link", {
-            "id": id,
+            "id": id or None,
         }, timeout)
 
 
@@ -2446,9 +2446,9 @@ class HistoryService(Service):
         principal: A principal or a directory of principals; empty means the caller.
         """
         return self._call(m.PastCheckResponse, "history/check", {
-            "principal": principal,
-            "operation": operation,
-            "path": path,
+            "principal": principal or None,
+            "operation": operation or None,
+            "path": path or None,
             "period": period,
         }, timeout)
 
@@ -2467,9 +2467,9 @@ class HistoryService(Service):
         principal: A principal or a directory of principals; empty means the caller.
         """
         return self._call(m.PastExplainResponse, "history/explain", {
-            "principal": principal,
-            "operation": operation,
-            "path": path,
+            "principal": principal or None,
+            "operation": operation or None,
+            "path": path or None,
             "period": period,
         }, timeout)
 
@@ -2493,12 +2493,12 @@ class HistoryService(Service):
         longer.
         """
         return self._call(m.PastWhoCanResponse, "history/who-can", {
-            "operation": operation,
-            "path": path,
+            "operation": operation or None,
+            "path": path or None,
             "period": period,
-            "under": under,
-            "cursor": cursor,
-            "limit": limit,
+            "under": under or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_who_can(
@@ -2519,11 +2519,11 @@ class HistoryService(Service):
         longer.
         """
         return self._pages(m.PastAccess, "principals", "history/who-can", {
-            "operation": operation,
-            "path": path,
+            "operation": operation or None,
+            "path": path or None,
             "period": period,
-            "under": under,
-            "limit": limit,
+            "under": under or None,
+            "limit": limit or None,
         }, timeout)
 
     def members(
@@ -2540,10 +2540,10 @@ class HistoryService(Service):
         limit: As in PastWhoCanRequest.
         """
         return self._call(m.PastRolesResponse, "history/members", {
-            "project": project,
+            "project": project or None,
             "period": period,
-            "cursor": cursor,
-            "limit": limit,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_members(
@@ -2559,9 +2559,9 @@ class HistoryService(Service):
         limit: As in PastWhoCanRequest.
         """
         return self._pages(m.PastRole, "roles", "history/members", {
-            "project": project,
+            "project": project or None,
             "period": period,
-            "limit": limit,
+            "limit": limit or None,
         }, timeout)
 
     def roles(
@@ -2576,7 +2576,7 @@ class HistoryService(Service):
         principal: A principal or a directory of principals; empty means the caller.
         """
         return self._call(m.PastRolesResponse, "history/roles", {
-            "principal": principal,
+            "principal": principal or None,
             "period": period,
         }, timeout)
 
@@ -2596,10 +2596,10 @@ class HistoryService(Service):
         limit: As in PastWhoCanRequest.
         """
         return self._call(m.AccessReviewResponse, "history/review", {
-            "path": path,
+            "path": path or None,
             "period": period,
-            "cursor": cursor,
-            "limit": limit,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_review(
@@ -2615,9 +2615,9 @@ class HistoryService(Service):
         limit: As in PastWhoCanRequest.
         """
         return self._pages(m.AccessReviewRow, "rows", "history/review", {
-            "path": path,
+            "path": path or None,
             "period": period,
-            "limit": limit,
+            "limit": limit or None,
         }, timeout)
 
     def status(
@@ -2640,7 +2640,7 @@ class HistoryService(Service):
         days: 1 to 36,500. The default is 3,660.
         """
         return self._call(m.SetHistoryRetentionResponse, "history/set-retention", {
-            "days": days,
+            "days": days or None,
         }, timeout, idempotency_key)
 
 
@@ -2681,12 +2681,12 @@ class IdentityService(Service):
         lifetime_seconds: How long the credential is valid: 1 to 43200; 0 means 3600.
         """
         return self._call(m.Credential, "identity/login", {
-            "principal": principal,
-            "unix": unix,
-            "nonce": nonce,
-            "public_key": public_key,
-            "signature": signature,
-            "lifetime_seconds": lifetime_seconds,
+            "principal": principal or None,
+            "unix": unix or None,
+            "nonce": nonce or None,
+            "public_key": public_key or None,
+            "signature": signature or None,
+            "lifetime_seconds": lifetime_seconds or None,
         }, timeout)
 
     def vouch(
@@ -2702,8 +2702,8 @@ class IdentityService(Service):
         lifetime_seconds: 1 to 1800; 0 means 1800. It never outlives the credential of the caller.
         """
         return self._call(m.Credential, "identity/vouch", {
-            "subject": subject,
-            "lifetime_seconds": lifetime_seconds,
+            "subject": subject or None,
+            "lifetime_seconds": lifetime_seconds or None,
         }, timeout)
 
     def login_signed(
@@ -2724,8 +2724,8 @@ class IdentityService(Service):
         """
         return self._call(m.LoginSignedResponse, "identity/login-signed", {
             "request": request,
-            "lifetime_seconds": lifetime_seconds,
-            "service": service,
+            "lifetime_seconds": lifetime_seconds or None,
+            "service": service or None,
         }, timeout)
 
     def delegate(
@@ -2747,9 +2747,9 @@ class IdentityService(Service):
         lifetime_seconds: 1 to 1800; 0 means 1800. It never outlives the credential of the caller.
         """
         return self._call(m.DelegateResponse, "identity/delegate", {
-            "path": path,
+            "path": path or None,
             "operations": operations,
-            "lifetime_seconds": lifetime_seconds,
+            "lifetime_seconds": lifetime_seconds or None,
         }, timeout)
 
     def inspect(
@@ -2762,7 +2762,7 @@ class IdentityService(Service):
         every bearer token that the API accepts. Requires no permission.
         """
         return self._call(m.InspectResponse, "identity/inspect", {
-            "token": token,
+            "token": token or None,
         }, timeout)
 
     def authenticate(
@@ -2781,8 +2781,8 @@ class IdentityService(Service):
         resource: The resource of the service that asks.
         """
         return self._call(m.AuthenticateResponse, "identity/authenticate", {
-            "authorization": authorization,
-            "resource": resource,
+            "authorization": authorization or None,
+            "resource": resource or None,
         }, timeout)
 
     def renew_certificate(
@@ -2810,8 +2810,8 @@ class IdentityService(Service):
         session: Empty revokes everything issued to the principal so far.
         """
         return self._call(m.RevokeResponse, "identity/revoke", {
-            "principal": principal,
-            "session": session,
+            "principal": principal or None,
+            "session": session or None,
         }, timeout, idempotency_key)
 
     def disable(
@@ -2832,8 +2832,8 @@ class IdentityService(Service):
         an earlier end date, and 0 removes it. Enable does not change it.
         """
         return self._call(m.DisableResponse, "identity/disable", {
-            "principal": principal,
-            "reason": reason,
+            "principal": principal or None,
+            "reason": reason or None,
             "end_unix_nanos": end_unix_nanos,
         }, timeout, idempotency_key)
 
@@ -2846,7 +2846,7 @@ class IdentityService(Service):
     ) -> m.EnableResponse:
         """Enable undoes Disable, and clears the principal's failed logins. Requires Admin on the principal."""
         return self._call(m.EnableResponse, "identity/enable", {
-            "principal": principal,
+            "principal": principal or None,
         }, timeout, idempotency_key)
 
     def principals(
@@ -2865,10 +2865,10 @@ class IdentityService(Service):
         disabled: List only disabled principals.
         """
         return self._call(m.PrincipalsResponse, "identity/principals", {
-            "under": under,
-            "disabled": disabled,
-            "limit": limit,
-            "cursor": cursor,
+            "under": under or None,
+            "disabled": disabled or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_principals(
@@ -2886,9 +2886,9 @@ class IdentityService(Service):
         disabled: List only disabled principals.
         """
         return self._pages(m.Principal, "principals", "identity/principals", {
-            "under": under,
-            "disabled": disabled,
-            "limit": limit,
+            "under": under or None,
+            "disabled": disabled or None,
+            "limit": limit or None,
         }, timeout)
 
     def show_principal(
@@ -2899,7 +2899,7 @@ class IdentityService(Service):
     ) -> m.Principal:
         """ShowPrincipal returns one user or workload. Requires View on it."""
         return self._call(m.Principal, "identity/show-principal", {
-            "principal": principal,
+            "principal": principal or None,
         }, timeout)
 
     def set_unix_name(
@@ -2920,9 +2920,9 @@ class IdentityService(Service):
         clear: Removes the name. The field name must be empty.
         """
         return self._call(m.SetUnixNameResponse, "identity/set-unix-name", {
-            "principal": principal,
-            "name": name,
-            "clear": clear,
+            "principal": principal or None,
+            "name": name or None,
+            "clear": clear or None,
         }, timeout, idempotency_key)
 
     def create_access_key(
@@ -2947,10 +2947,10 @@ class IdentityService(Service):
         this resource. With a project, it can spend only the funds of that project.
         """
         return self._call(m.CreateAccessKeyResponse, "identity/create-access-key", {
-            "principal": principal,
-            "expires_unix_nanos": expires_unix_nanos,
-            "project": project,
-            "resource": resource,
+            "principal": principal or None,
+            "expires_unix_nanos": expires_unix_nanos or None,
+            "project": project or None,
+            "resource": resource or None,
         }, timeout, idempotency_key)
 
     def access_keys(
@@ -2961,7 +2961,7 @@ class IdentityService(Service):
     ) -> m.AccessKeysResponse:
         """AccessKeys lists a principal's access keys. Permissions are as for CreateAccessKey."""
         return self._call(m.AccessKeysResponse, "identity/access-keys", {
-            "principal": principal,
+            "principal": principal or None,
         }, timeout)
 
     def remove_access_key(
@@ -2974,8 +2974,8 @@ class IdentityService(Service):
     ) -> m.RemoveAccessKeyResponse:
         """RemoveAccessKey revokes a key immediately. Permissions are as for CreateAccessKey."""
         return self._call(m.RemoveAccessKeyResponse, "identity/remove-access-key", {
-            "principal": principal,
-            "id": id,
+            "principal": principal or None,
+            "id": id or None,
         }, timeout, idempotency_key)
 
     def set_signature_versions(
@@ -3020,9 +3020,9 @@ class IdentityService(Service):
         public_key: "TYPE BASE64 COMMENT", at most 4096 bytes; the comment may be missing.
         """
         return self._call(m.AddKeyPairResponse, "identity/add-key-pair", {
-            "principal": principal,
-            "name": name,
-            "public_key": public_key,
+            "principal": principal or None,
+            "name": name or None,
+            "public_key": public_key or None,
         }, timeout, idempotency_key)
 
     def key_pairs(
@@ -3033,7 +3033,7 @@ class IdentityService(Service):
     ) -> m.KeyPairsResponse:
         """KeyPairs lists a principal's key pairs. Requires Read on the principal, unless it is the caller."""
         return self._call(m.KeyPairsResponse, "identity/key-pairs", {
-            "principal": principal,
+            "principal": principal or None,
         }, timeout)
 
     def remove_key_pair(
@@ -3046,8 +3046,8 @@ class IdentityService(Service):
     ) -> m.RemoveKeyPairResponse:
         """RemoveKeyPair removes a key pair. Permissions are as for AddKeyPair."""
         return self._call(m.RemoveKeyPairResponse, "identity/remove-key-pair", {
-            "principal": principal,
-            "name": name,
+            "principal": principal or None,
+            "name": name or None,
         }, timeout, idempotency_key)
 
     def put_issuer(
@@ -3066,7 +3066,7 @@ class IdentityService(Service):
         """
         return self._call(m.PutIssuerResponse, "identity/put-issuer", {
             "issuer": issuer,
-            "keys": keys,
+            "keys": keys or None,
         }, timeout, idempotency_key)
 
     def remove_issuer(
@@ -3078,7 +3078,7 @@ class IdentityService(Service):
     ) -> m.RemoveIssuerResponse:
         """RemoveIssuer stops trusting an issuer, which invalidates its tokens. Requires Admin on "/"."""
         return self._call(m.RemoveIssuerResponse, "identity/remove-issuer", {
-            "issuer": issuer,
+            "issuer": issuer or None,
         }, timeout, idempotency_key)
 
     def issuers(
@@ -3106,7 +3106,7 @@ class IdentityService(Service):
     ) -> m.RevokeSigningKeyResponse:
         """RevokeSigningKey revokes a key and all credentials that it signed. Requires Admin on "/"."""
         return self._call(m.RevokeSigningKeyResponse, "identity/revoke-signing-key", {
-            "id": id,
+            "id": id or None,
         }, timeout, idempotency_key)
 
     def set_password(
@@ -3126,9 +3126,9 @@ class IdentityService(Service):
         current: The current password, when changing your own.
         """
         return self._call(m.SetPasswordResponse, "identity/set-password", {
-            "principal": principal,
-            "password": password,
-            "current": current,
+            "principal": principal or None,
+            "password": password or None,
+            "current": current or None,
         }, timeout, idempotency_key)
 
     def remove_password(
@@ -3146,8 +3146,8 @@ class IdentityService(Service):
         device: Forget only this remembered device, and keep the password.
         """
         return self._call(m.RemovePasswordResponse, "identity/remove-password", {
-            "principal": principal,
-            "device": device,
+            "principal": principal or None,
+            "device": device or None,
         }, timeout, idempotency_key)
 
     def password(
@@ -3160,7 +3160,7 @@ class IdentityService(Service):
         principal, unless it is the caller.
         """
         return self._call(m.PasswordResponse, "identity/password", {
-            "principal": principal,
+            "principal": principal or None,
         }, timeout)
 
     def new_codes(
@@ -3188,8 +3188,8 @@ class IdentityService(Service):
         code: The app's current code, which proves that it has the secret.
         """
         return self._call(m.SetCodesResponse, "identity/set-codes", {
-            "id": id,
-            "code": code,
+            "id": id or None,
+            "code": code or None,
         }, timeout, idempotency_key)
 
     def login_password(
@@ -3225,14 +3225,14 @@ class IdentityService(Service):
         on.
         """
         return self._call(m.Credential, "identity/login-password", {
-            "principal": principal,
-            "password": password,
-            "code": code,
-            "lifetime_seconds": lifetime_seconds,
-            "device": device,
-            "remember": remember,
-            "set_up_codes": set_up_codes,
-            "codes_id": codes_id,
+            "principal": principal or None,
+            "password": password or None,
+            "code": code or None,
+            "lifetime_seconds": lifetime_seconds or None,
+            "device": device or None,
+            "remember": remember or None,
+            "set_up_codes": set_up_codes or None,
+            "codes_id": codes_id or None,
         }, timeout, idempotency_key)
 
     def ask_login(
@@ -3247,7 +3247,7 @@ class IdentityService(Service):
         label: A name for the device that the approver will recognize, such as "rosa@laptop": 1 to 80 bytes.
         """
         return self._call(m.AskLoginResponse, "identity/ask-login", {
-            "label": label,
+            "label": label or None,
         }, timeout, idempotency_key)
 
     def asked_login(
@@ -3258,7 +3258,7 @@ class IdentityService(Service):
     ) -> m.AskedLoginResponse:
         """AskedLogin describes a pending device login. Requires its code."""
         return self._call(m.AskedLoginResponse, "identity/asked-login", {
-            "code": code,
+            "code": code or None,
         }, timeout)
 
     def answer_login(
@@ -3275,8 +3275,8 @@ class IdentityService(Service):
         deny: Deny the login instead of approving it.
         """
         return self._call(m.AnswerLoginResponse, "identity/answer-login", {
-            "code": code,
-            "deny": deny,
+            "code": code or None,
+            "deny": deny or None,
         }, timeout, idempotency_key)
 
     def take_login(
@@ -3289,7 +3289,7 @@ class IdentityService(Service):
         needs only the secret from AskLogin.
         """
         return self._call(m.Credential, "identity/take-login", {
-            "secret": secret,
+            "secret": secret or None,
         }, timeout)
 
 
@@ -3339,18 +3339,18 @@ class JobService(Service):
         project.
         """
         return self._call(m.CreateQueueResponse, "job/create-queue", {
-            "path": path,
-            "resource": resource,
-            "plan": plan,
-            "max_time_seconds": max_time_seconds,
-            "free_failures": free_failures,
-            "keep_seconds": keep_seconds,
-            "audit": audit,
+            "path": path or None,
+            "resource": resource or None,
+            "plan": plan or None,
+            "max_time_seconds": max_time_seconds or None,
+            "free_failures": free_failures or None,
+            "keep_seconds": keep_seconds or None,
+            "audit": audit or None,
             "brokered": brokered,
-            "count_cores": count_cores,
-            "count_memory": count_memory,
-            "count_gpus": count_gpus,
-            "count_jobs": count_jobs,
+            "count_cores": count_cores or None,
+            "count_memory": count_memory or None,
+            "count_gpus": count_gpus or None,
+            "count_jobs": count_jobs or None,
         }, timeout, idempotency_key)
 
     def change_queue(
@@ -3384,7 +3384,7 @@ class JobService(Service):
         and keep running.
         """
         return self._call(m.ChangeQueueResponse, "job/change-queue", {
-            "path": path,
+            "path": path or None,
             "resource": resource,
             "plan": plan,
             "max_time_seconds": max_time_seconds,
@@ -3409,7 +3409,7 @@ class JobService(Service):
         parent.
         """
         return self._call(m.RemoveQueueResponse, "job/remove-queue", {
-            "path": path,
+            "path": path or None,
         }, timeout, idempotency_key)
 
     def set_share(
@@ -3426,8 +3426,8 @@ class JobService(Service):
         weight: 1 to 1000; 0 removes the share.
         """
         return self._call(m.SetShareResponse, "job/set-share", {
-            "project": project,
-            "weight": weight,
+            "project": project or None,
+            "weight": weight or None,
         }, timeout, idempotency_key)
 
     def submit(
@@ -3500,7 +3500,7 @@ class JobService(Service):
         queue or project or Read on the paying or receiving account.
         """
         return self._call(m.JobReceiptResponse, "job/receipt", {
-            "id": id,
+            "id": id or None,
         }, timeout, idempotency_key)
 
     def refund(
@@ -3524,10 +3524,10 @@ class JobService(Service):
         on the revenue account.
         """
         return self._call(m.CreditResponse, "job/refund", {
-            "id": id,
+            "id": id or None,
             "amount": amount,
-            "reason": reason,
-            "refund_to": refund_to,
+            "reason": reason or None,
+            "refund_to": refund_to or None,
         }, timeout, idempotency_key)
 
     def follow(
@@ -3541,7 +3541,7 @@ class JobService(Service):
         for the submitter, and with Admin on the queue or project.
         """
         return self._call(m.FollowJobResponse, "job/follow", {
-            "id": id,
+            "id": id or None,
         }, timeout, idempotency_key)
 
     def output(
@@ -3557,8 +3557,8 @@ class JobService(Service):
         after: Only the parts with greater numbers.
         """
         return self._call(m.JobOutputResponse, "job/output", {
-            "id": id,
-            "after": after,
+            "id": id or None,
+            "after": after or None,
         }, timeout)
 
     def answers(
@@ -3575,8 +3575,8 @@ class JobService(Service):
         after: Only the parts with greater numbers.
         """
         return self._call(m.JobAnswersResponse, "job/answers", {
-            "id": id,
-            "after": after,
+            "id": id or None,
+            "after": after or None,
         }, timeout, idempotency_key)
 
     def append(
@@ -3596,10 +3596,10 @@ class JobService(Service):
         data: At most 64 KiB. Empty only confirms that the worker knows of a follower.
         """
         return self._call(m.AppendOutputResponse, "job/append", {
-            "id": id,
-            "token": token,
-            "offset": offset,
-            "data": data,
+            "id": id or None,
+            "token": token or None,
+            "offset": offset or None,
+            "data": data or None,
         }, timeout, idempotency_key)
 
     def drain(
@@ -3622,10 +3622,10 @@ class JobService(Service):
         resume: Ends the drain.
         """
         return self._call(m.DrainHostResponse, "job/drain", {
-            "queue": queue,
-            "host": host,
-            "at_unix_nanos": at_unix_nanos,
-            "resume": resume,
+            "queue": queue or None,
+            "host": host or None,
+            "at_unix_nanos": at_unix_nanos or None,
+            "resume": resume or None,
         }, timeout, idempotency_key)
 
     def announce_scaler(
@@ -3645,9 +3645,9 @@ class JobService(Service):
         lease_seconds: How long the announcement lasts, at most a day. 0 withdraws it.
         """
         return self._call(m.AnnounceScalerResponse, "job/announce-scaler", {
-            "queue": queue,
-            "name": name,
-            "lease_seconds": lease_seconds,
+            "queue": queue or None,
+            "name": name or None,
+            "lease_seconds": lease_seconds or None,
         }, timeout, idempotency_key)
 
     def join(
@@ -3694,13 +3694,13 @@ class JobService(Service):
         return self._call(m.JoinWorkersResponse, "job/join", {
             "queues": queues,
             "size": size,
-            "lease_seconds": lease_seconds,
-            "before": before,
-            "host": host,
-            "forwards": forwards,
+            "lease_seconds": lease_seconds or None,
+            "before": before or None,
+            "host": host or None,
+            "forwards": forwards or None,
             "kept": kept,
-            "partner": partner,
-            "until_unix_nanos": until_unix_nanos,
+            "partner": partner or None,
+            "until_unix_nanos": until_unix_nanos or None,
         }, timeout, idempotency_key)
 
     def take(
@@ -3719,9 +3719,9 @@ class JobService(Service):
         max: At most 64; 0 means 1.
         """
         return self._call(m.TakeJobsResponse, "job/take", {
-            "worker": worker,
+            "worker": worker or None,
             "free": free,
-            "max": max,
+            "max": max or None,
         }, timeout, idempotency_key)
 
     def complete(
@@ -3770,20 +3770,20 @@ class JobService(Service):
         format 4.
         """
         return self._call(m.CompleteJobResponse, "job/complete", {
-            "id": id,
-            "token": token,
-            "exit": exit,
-            "milliseconds": milliseconds,
-            "again": again,
-            "after_seconds": after_seconds,
-            "final": final,
-            "result": result,
-            "log": log,
-            "tail": tail,
-            "output": output,
-            "refused": refused,
-            "output_bytes": output_bytes,
-            "not_started": not_started,
+            "id": id or None,
+            "token": token or None,
+            "exit": exit or None,
+            "milliseconds": milliseconds or None,
+            "again": again or None,
+            "after_seconds": after_seconds or None,
+            "final": final or None,
+            "result": result or None,
+            "log": log or None,
+            "tail": tail or None,
+            "output": output or None,
+            "refused": refused or None,
+            "output_bytes": output_bytes or None,
+            "not_started": not_started or None,
         }, timeout, idempotency_key)
 
     def give_back(
@@ -3809,11 +3809,11 @@ class JobService(Service):
         backoff of up to about five minutes. Requires format 4.
         """
         return self._call(m.GiveBackJobResponse, "job/give-back", {
-            "id": id,
-            "token": token,
-            "not_started": not_started,
-            "lost": lost,
-            "waits_for": waits_for,
+            "id": id or None,
+            "token": token or None,
+            "not_started": not_started or None,
+            "lost": lost or None,
+            "waits_for": waits_for or None,
         }, timeout, idempotency_key)
 
     def reclaim(
@@ -3836,9 +3836,9 @@ class JobService(Service):
         format 4.
         """
         return self._call(m.ReclaimJobResponse, "job/reclaim", {
-            "id": id,
-            "token": token,
-            "worker": worker,
+            "id": id or None,
+            "token": token or None,
+            "worker": worker or None,
             "storing": storing,
         }, timeout, idempotency_key)
 
@@ -3855,8 +3855,8 @@ class JobService(Service):
         fault: Why the worker cannot run jobs, at most 1 KiB. Empty returns it to service.
         """
         return self._call(m.ReportWorkerFaultResponse, "job/report-fault", {
-            "worker": worker,
-            "fault": fault,
+            "worker": worker or None,
+            "fault": fault or None,
         }, timeout, idempotency_key)
 
     def leave(
@@ -3868,7 +3868,7 @@ class JobService(Service):
     ) -> m.LeaveWorkersResponse:
         """Leave deregisters one of the caller's workers, and returns all its jobs."""
         return self._call(m.LeaveWorkersResponse, "job/leave", {
-            "worker": worker,
+            "worker": worker or None,
         }, timeout, idempotency_key)
 
     def beat(
@@ -3885,7 +3885,7 @@ class JobService(Service):
         tokens: The tokens of all its current runs.
         """
         return self._call(m.BeatResponse, "job/beat", {
-            "worker": worker,
+            "worker": worker or None,
             "tokens": tokens,
         }, timeout, idempotency_key)
 
@@ -3912,11 +3912,11 @@ class JobService(Service):
         Requires format 3.
         """
         return self._call(m.WaitForJobsResponse, "job/wait", {
-            "worker": worker,
+            "worker": worker or None,
             "free": free,
             "stopping": stopping,
-            "seconds": seconds,
-            "streams": streams,
+            "seconds": seconds or None,
+            "streams": streams or None,
             "following": following,
         }, timeout)
 
@@ -3941,7 +3941,7 @@ class JobService(Service):
         Callers with Read on the queue, or on the paying or receiving account, see part of it.
         """
         return self._call(m.JobDescription, "job/show", {
-            "id": id,
+            "id": id or None,
         }, timeout)
 
     def list(
@@ -3978,16 +3978,16 @@ class JobService(Service):
         outcome: Only jobs that ended this way: "succeeded", "failed", "cancelled" or "expired".
         """
         return self._call(m.JobsResponse, "job/list", {
-            "queue": queue,
-            "state": state,
-            "project": project,
-            "payer": payer,
-            "tag": tag,
-            "name": name,
-            "limit": limit,
-            "cursor": cursor,
-            "array": array,
-            "outcome": outcome,
+            "queue": queue or None,
+            "state": state or None,
+            "project": project or None,
+            "payer": payer or None,
+            "tag": tag or None,
+            "name": name or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
+            "array": array or None,
+            "outcome": outcome or None,
         }, timeout)
 
     def iter_list(
@@ -4022,15 +4022,15 @@ class JobService(Service):
         outcome: Only jobs that ended this way: "succeeded", "failed", "cancelled" or "expired".
         """
         return self._pages(m.JobDescription, "jobs", "job/list", {
-            "queue": queue,
-            "state": state,
-            "project": project,
-            "payer": payer,
-            "tag": tag,
-            "name": name,
-            "limit": limit,
-            "array": array,
-            "outcome": outcome,
+            "queue": queue or None,
+            "state": state or None,
+            "project": project or None,
+            "payer": payer or None,
+            "tag": tag or None,
+            "name": name or None,
+            "limit": limit or None,
+            "array": array or None,
+            "outcome": outcome or None,
         }, timeout)
 
     def why(
@@ -4043,7 +4043,7 @@ class JobService(Service):
         enough.
         """
         return self._call(m.WhyJobResponse, "job/why", {
-            "id": id,
+            "id": id or None,
         }, timeout)
 
     def queues(
@@ -4060,9 +4060,9 @@ class JobService(Service):
         under: Empty means all.
         """
         return self._call(m.QueuesResponse, "job/queues", {
-            "under": under,
-            "limit": limit,
-            "cursor": cursor,
+            "under": under or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_queues(
@@ -4077,8 +4077,8 @@ class JobService(Service):
         under: Empty means all.
         """
         return self._pages(m.QueueDescription, "queues", "job/queues", {
-            "under": under,
-            "limit": limit,
+            "under": under or None,
+            "limit": limit or None,
         }, timeout)
 
     def workers(
@@ -4091,9 +4091,9 @@ class JobService(Service):
     ) -> m.WorkersResponse:
         """Workers lists the workers of a queue. Requires Read on the queue."""
         return self._call(m.WorkersResponse, "job/workers", {
-            "queue": queue,
-            "limit": limit,
-            "cursor": cursor,
+            "queue": queue or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_workers(
@@ -4105,8 +4105,8 @@ class JobService(Service):
     ) -> t.Iterator[m.WorkerDescription]:
         """Yields the workers of all pages of workers()."""
         return self._pages(m.WorkerDescription, "workers", "job/workers", {
-            "queue": queue,
-            "limit": limit,
+            "queue": queue or None,
+            "limit": limit or None,
         }, timeout)
 
 
@@ -4131,8 +4131,8 @@ class LedgerService(Service):
         scale: Digits after the decimal point, 0 to 18. It can never change.
         """
         return self._call(m.CreateAssetResponse, "ledger/create-asset", {
-            "code": code,
-            "scale": scale,
+            "code": code or None,
+            "scale": scale or None,
         }, timeout, idempotency_key)
 
     def asset(
@@ -4143,7 +4143,7 @@ class LedgerService(Service):
     ) -> m.AssetResponse:
         """Asset returns the scale of an asset. Requires no permission."""
         return self._call(m.AssetResponse, "ledger/asset", {
-            "code": code,
+            "code": code or None,
         }, timeout)
 
     def open_account(
@@ -4189,16 +4189,16 @@ class LedgerService(Service):
         account. It is refused if a clause above the account keeps the owner out.
         """
         return self._call(m.OpenAccountResponse, "ledger/open-account", {
-            "path": path,
-            "asset": asset,
-            "overdraft": overdraft,
-            "ceiling": ceiling,
-            "kind": kind,
-            "hold_overdraft": hold_overdraft,
-            "owner": owner,
+            "path": path or None,
+            "asset": asset or None,
+            "overdraft": overdraft or None,
+            "ceiling": ceiling or None,
+            "kind": kind or None,
+            "hold_overdraft": hold_overdraft or None,
+            "owner": owner or None,
             "metadata": metadata,
-            "daily_limit": daily_limit,
-            "personal": personal,
+            "daily_limit": daily_limit or None,
+            "personal": personal or None,
         }, timeout, idempotency_key)
 
     def change_account(
@@ -4234,14 +4234,14 @@ class LedgerService(Service):
         daily_limit: Empty removes the limit. Today's spending counts, even from before the limit was set.
         """
         return self._call(m.ChangeAccountResponse, "ledger/change-account", {
-            "path": path,
+            "path": path or None,
             "overdraft": overdraft,
             "ceiling": ceiling,
             "hold_overdraft": hold_overdraft,
             "frozen": frozen,
             "owner": owner,
             "metadata": metadata,
-            "if_version": if_version,
+            "if_version": if_version or None,
             "daily_limit": daily_limit,
         }, timeout, idempotency_key)
 
@@ -4254,7 +4254,7 @@ class LedgerService(Service):
     ) -> m.CloseAccountResponse:
         """CloseAccount closes an empty account and keeps its journal. Requires Admin on the account."""
         return self._call(m.CloseAccountResponse, "ledger/close-account", {
-            "path": path,
+            "path": path or None,
         }, timeout, idempotency_key)
 
     def transfer(
@@ -4275,7 +4275,7 @@ class LedgerService(Service):
         """
         return self._call(m.TransferResponse, "ledger/transfer", {
             "transfers": transfers,
-            "chains": chains,
+            "chains": chains or None,
         }, timeout, idempotency_key)
 
     def op(
@@ -4310,8 +4310,8 @@ class LedgerService(Service):
         name: At most 64 bytes: "2026-10".
         """
         return self._call(m.ClosePeriodResponse, "ledger/close-period", {
-            "until_unix_nanos": until_unix_nanos,
-            "name": name,
+            "until_unix_nanos": until_unix_nanos or None,
+            "name": name or None,
         }, timeout, idempotency_key)
 
     def rotate_document_key(
@@ -4345,8 +4345,8 @@ class LedgerService(Service):
         """
         return self._call(m.LookupResponse, "ledger/lookup", {
             "ids": ids,
-            "under": under,
-            "unposted": unposted,
+            "under": under or None,
+            "unposted": unposted or None,
         }, timeout)
 
     def account(
@@ -4357,7 +4357,7 @@ class LedgerService(Service):
     ) -> m.AccountResponse:
         """Account returns an account's settings and balance. Requires Read on it."""
         return self._call(m.AccountResponse, "ledger/account", {
-            "path": path,
+            "path": path or None,
         }, timeout)
 
     def accounts(
@@ -4377,9 +4377,9 @@ class LedgerService(Service):
         limit: At most 1000; 0 means 100.
         """
         return self._call(m.AccountsResponse, "ledger/accounts", {
-            "under": under,
-            "cursor": cursor,
-            "limit": limit,
+            "under": under or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_accounts(
@@ -4396,8 +4396,8 @@ class LedgerService(Service):
         limit: At most 1000; 0 means 100.
         """
         return self._pages(m.AccountResponse, "accounts", "ledger/accounts", {
-            "under": under,
-            "limit": limit,
+            "under": under or None,
+            "limit": limit or None,
         }, timeout)
 
     def balance(
@@ -4417,9 +4417,9 @@ class LedgerService(Service):
         which account was at the path.
         """
         return self._call(m.BalanceResponse, "ledger/balance", {
-            "path": path,
-            "at_unix_nanos": at_unix_nanos,
-            "effective": effective,
+            "path": path or None,
+            "at_unix_nanos": at_unix_nanos or None,
+            "effective": effective or None,
         }, timeout)
 
     def roll_up(
@@ -4437,9 +4437,9 @@ class LedgerService(Service):
         at_unix_nanos: As in BalanceRequest.
         """
         return self._call(m.RollUpResponse, "ledger/roll-up", {
-            "under": under,
-            "at_unix_nanos": at_unix_nanos,
-            "effective": effective,
+            "under": under or None,
+            "at_unix_nanos": at_unix_nanos or None,
+            "effective": effective or None,
         }, timeout)
 
     def statement(
@@ -4474,15 +4474,15 @@ class LedgerService(Service):
         asset: With subtree, which asset; it may be left out when there is only one.
         """
         return self._call(m.StatementResponse, "ledger/statement", {
-            "path": path,
-            "cursor": cursor,
-            "limit": limit,
-            "newest_first": newest_first,
-            "from_unix_nanos": from_unix_nanos,
-            "until_unix_nanos": until_unix_nanos,
-            "effective": effective,
-            "subtree": subtree,
-            "asset": asset,
+            "path": path or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
+            "newest_first": newest_first or None,
+            "from_unix_nanos": from_unix_nanos or None,
+            "until_unix_nanos": until_unix_nanos or None,
+            "effective": effective or None,
+            "subtree": subtree or None,
+            "asset": asset or None,
         }, timeout)
 
     def iter_statement(
@@ -4514,14 +4514,14 @@ class LedgerService(Service):
         asset: With subtree, which asset; it may be left out when there is only one.
         """
         return self._pages(m.StatementLine, "lines", "ledger/statement", {
-            "path": path,
-            "limit": limit,
-            "newest_first": newest_first,
-            "from_unix_nanos": from_unix_nanos,
-            "until_unix_nanos": until_unix_nanos,
-            "effective": effective,
-            "subtree": subtree,
-            "asset": asset,
+            "path": path or None,
+            "limit": limit or None,
+            "newest_first": newest_first or None,
+            "from_unix_nanos": from_unix_nanos or None,
+            "until_unix_nanos": until_unix_nanos or None,
+            "effective": effective or None,
+            "subtree": subtree or None,
+            "asset": asset or None,
         }, timeout)
 
     def trial_balance(
@@ -4544,7 +4544,7 @@ class LedgerService(Service):
         other callers it is not found.
         """
         return self._call(m.HoldResponse, "ledger/hold", {
-            "id": id,
+            "id": id or None,
         }, timeout)
 
     def holds(
@@ -4570,11 +4570,11 @@ class LedgerService(Service):
         Read. A hold that is extended between pages may appear twice.
         """
         return self._call(m.HoldsResponse, "ledger/holds", {
-            "account": account,
-            "closed": closed,
-            "cursor": cursor,
-            "limit": limit,
-            "under": under,
+            "account": account or None,
+            "closed": closed or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
+            "under": under or None,
         }, timeout)
 
     def iter_holds(
@@ -4596,10 +4596,10 @@ class LedgerService(Service):
         Read. A hold that is extended between pages may appear twice.
         """
         return self._pages(m.HoldResponse, "holds", "ledger/holds", {
-            "account": account,
-            "closed": closed,
-            "limit": limit,
-            "under": under,
+            "account": account or None,
+            "closed": closed or None,
+            "limit": limit or None,
+            "under": under or None,
         }, timeout)
 
     def document(
@@ -4614,7 +4614,7 @@ class LedgerService(Service):
         Read or Spend on the paying or the receivable account.
         """
         return self._call(m.DocumentResponse, "ledger/document", {
-            "id": id,
+            "id": id or None,
         }, timeout)
 
     def documents(
@@ -4639,10 +4639,10 @@ class LedgerService(Service):
         may be short or empty, and still have a cursor.
         """
         return self._call(m.DocumentsResponse, "ledger/documents", {
-            "account": account,
-            "cursor": cursor,
-            "limit": limit,
-            "under": under,
+            "account": account or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
+            "under": under or None,
             "invoices": invoices,
         }, timeout)
 
@@ -4666,9 +4666,9 @@ class LedgerService(Service):
         may be short or empty, and still have a cursor.
         """
         return self._pages(m.DocumentResponse, "documents", "ledger/documents", {
-            "account": account,
-            "limit": limit,
-            "under": under,
+            "account": account or None,
+            "limit": limit or None,
+            "under": under or None,
             "invoices": invoices,
         }, timeout)
 
@@ -4714,11 +4714,11 @@ class LedgerService(Service):
         the last entry.
         """
         return self._call(m.JournalResponse, "ledger/journal", {
-            "under": under,
-            "cursor": cursor,
-            "limit": limit,
-            "until_index": until_index,
-            "open_holds": open_holds,
+            "under": under or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
+            "until_index": until_index or None,
+            "open_holds": open_holds or None,
         }, timeout)
 
     def iter_journal(
@@ -4742,10 +4742,10 @@ class LedgerService(Service):
         the last entry.
         """
         return self._pages(m.JournalEntry, "entries", "ledger/journal", {
-            "under": under,
-            "limit": limit,
-            "until_index": until_index,
-            "open_holds": open_holds,
+            "under": under or None,
+            "limit": limit or None,
+            "until_index": until_index or None,
+            "open_holds": open_holds or None,
         }, timeout)
 
     def audit(
@@ -4789,17 +4789,17 @@ class LedgerService(Service):
         and require Read on /account. It excludes all other fields but cursor and limit.
         """
         return self._call(m.AuditResponse, "ledger/audit", {
-            "account": account,
-            "principal": principal,
-            "from_unix_nanos": from_unix_nanos,
-            "until_unix_nanos": until_unix_nanos,
-            "cursor": cursor,
-            "limit": limit,
-            "all": all,
-            "newest_first": newest_first,
-            "follow": follow,
-            "with_chain": with_chain,
-            "erasures": erasures,
+            "account": account or None,
+            "principal": principal or None,
+            "from_unix_nanos": from_unix_nanos or None,
+            "until_unix_nanos": until_unix_nanos or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
+            "all": all or None,
+            "newest_first": newest_first or None,
+            "follow": follow or None,
+            "with_chain": with_chain or None,
+            "erasures": erasures or None,
         }, timeout)
 
     def iter_audit(
@@ -4841,16 +4841,16 @@ class LedgerService(Service):
         and require Read on /account. It excludes all other fields but cursor and limit.
         """
         return self._pages(m.AuditLine, "lines", "ledger/audit", {
-            "account": account,
-            "principal": principal,
-            "from_unix_nanos": from_unix_nanos,
-            "until_unix_nanos": until_unix_nanos,
-            "limit": limit,
-            "all": all,
-            "newest_first": newest_first,
-            "follow": follow,
-            "with_chain": with_chain,
-            "erasures": erasures,
+            "account": account or None,
+            "principal": principal or None,
+            "from_unix_nanos": from_unix_nanos or None,
+            "until_unix_nanos": until_unix_nanos or None,
+            "limit": limit or None,
+            "all": all or None,
+            "newest_first": newest_first or None,
+            "follow": follow or None,
+            "with_chain": with_chain or None,
+            "erasures": erasures or None,
         }, timeout)
 
     def export_audit(
@@ -4864,7 +4864,7 @@ class LedgerService(Service):
         until_unix_nanos: Only lines before this time.
         """
         return self._call(m.ExportAuditResponse, "ledger/export-audit", {
-            "until_unix_nanos": until_unix_nanos,
+            "until_unix_nanos": until_unix_nanos or None,
         }, timeout)
 
     def drop_audit(
@@ -4943,12 +4943,12 @@ class NotifyService(Service):
         events: The event types to send, such as "request.waiting", or "request" for a group. Empty is all.
         """
         return self._call(m.PutMailServerResponse, "notify/put-mail-server", {
-            "address": address,
-            "from": from_,
-            "tls": tls,
-            "ca": ca,
-            "username": username,
-            "password": password,
+            "address": address or None,
+            "from": from_ or None,
+            "tls": tls or None,
+            "ca": ca or None,
+            "username": username or None,
+            "password": password or None,
             "events": events,
         }, timeout, idempotency_key)
 
@@ -4976,11 +4976,11 @@ class NotifyService(Service):
         new_secret: Replaces the secret of an existing webhook.
         """
         return self._call(m.PutWebhookResponse, "notify/put-webhook", {
-            "name": name,
-            "url": url,
-            "ca": ca,
+            "name": name or None,
+            "url": url or None,
+            "ca": ca or None,
             "events": events,
-            "new_secret": new_secret,
+            "new_secret": new_secret or None,
         }, timeout, idempotency_key)
 
     def remove_destination(
@@ -4992,7 +4992,7 @@ class NotifyService(Service):
     ) -> m.RemoveDestinationResponse:
         """RemoveDestination removes a destination and discards its messages."""
         return self._call(m.RemoveDestinationResponse, "notify/remove-destination", {
-            "name": name,
+            "name": name or None,
         }, timeout, idempotency_key)
 
     def send_test(
@@ -5010,8 +5010,8 @@ class NotifyService(Service):
         to: For mail: an e-mail address, or the path of a principal.
         """
         return self._call(m.SendTestResponse, "notify/send-test", {
-            "name": name,
-            "to": to,
+            "name": name or None,
+            "to": to or None,
         }, timeout, idempotency_key)
 
     def destinations(
@@ -5044,10 +5044,10 @@ class NotifyService(Service):
         limit: At most 1000; 0 is 100.
         """
         return self._call(m.NotificationsResponse, "notify/messages", {
-            "name": name,
-            "failed": failed,
-            "cursor": cursor,
-            "limit": limit,
+            "name": name or None,
+            "failed": failed or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_messages(
@@ -5067,9 +5067,9 @@ class NotifyService(Service):
         limit: At most 1000; 0 is 100.
         """
         return self._pages(m.Notification, "messages", "notify/messages", {
-            "name": name,
-            "failed": failed,
-            "limit": limit,
+            "name": name or None,
+            "failed": failed or None,
+            "limit": limit or None,
         }, timeout)
 
     def retry(
@@ -5084,7 +5084,7 @@ class NotifyService(Service):
         name: The destination.
         """
         return self._call(m.RetryNotificationsResponse, "notify/retry", {
-            "name": name,
+            "name": name or None,
         }, timeout, idempotency_key)
 
     def set_contact(
@@ -5105,7 +5105,7 @@ class NotifyService(Service):
         digest: Whether the principal gets the daily digest of routine warnings, which is the default.
         """
         return self._call(m.SetContactResponse, "notify/set-contact", {
-            "principal": principal,
+            "principal": principal or None,
             "email": email,
             "display_name": display_name,
             "digest": digest,
@@ -5123,7 +5123,7 @@ class NotifyService(Service):
         principal: Empty is the caller.
         """
         return self._call(m.ContactResponse, "notify/contact", {
-            "principal": principal,
+            "principal": principal or None,
         }, timeout)
 
     def set_centre(
@@ -5174,7 +5174,7 @@ class OauthService(Service):
         """
         return self._call(m.PutClientResponse, "oauth/put-client", {
             "client": client,
-            "new_secret": new_secret,
+            "new_secret": new_secret or None,
         }, timeout, idempotency_key)
 
     def remove_client(
@@ -5186,7 +5186,7 @@ class OauthService(Service):
     ) -> m.RemoveClientResponse:
         """RemoveClient unregisters a client and revokes its tokens. Requires Admin on the workload."""
         return self._call(m.RemoveClientResponse, "oauth/remove-client", {
-            "id": id,
+            "id": id or None,
         }, timeout, idempotency_key)
 
     def clients(
@@ -5209,7 +5209,7 @@ class OauthService(Service):
         principal: Empty is the caller.
         """
         return self._call(m.ConsentsResponse, "oauth/consents", {
-            "principal": principal,
+            "principal": principal or None,
         }, timeout)
 
     def revoke_consent(
@@ -5226,8 +5226,8 @@ class OauthService(Service):
         principal: Empty is the caller.
         """
         return self._call(m.RevokeConsentResponse, "oauth/revoke-consent", {
-            "client": client,
-            "principal": principal,
+            "client": client or None,
+            "principal": principal or None,
         }, timeout, idempotency_key)
 
 
@@ -5276,11 +5276,11 @@ class PeopleService(Service):
         limit: At most 1000; 0 means 100.
         """
         return self._call(m.SearchPeopleResponse, "people/search", {
-            "text": text,
-            "under": under,
-            "disabled": disabled,
-            "cursor": cursor,
-            "limit": limit,
+            "text": text or None,
+            "under": under or None,
+            "disabled": disabled or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_search(
@@ -5303,10 +5303,10 @@ class PeopleService(Service):
         limit: At most 1000; 0 means 100.
         """
         return self._pages(m.Person, "people", "people/search", {
-            "text": text,
-            "under": under,
-            "disabled": disabled,
-            "limit": limit,
+            "text": text or None,
+            "under": under or None,
+            "disabled": disabled or None,
+            "limit": limit or None,
         }, timeout)
 
     def set_terms(
@@ -5327,9 +5327,9 @@ class PeopleService(Service):
         remove: Removes the terms. The text must be empty.
         """
         return self._call(m.SetTermsResponse, "people/set-terms", {
-            "text": text,
-            "correction": correction,
-            "remove": remove,
+            "text": text or None,
+            "correction": correction or None,
+            "remove": remove or None,
         }, timeout, idempotency_key)
 
     def terms(
@@ -5347,8 +5347,8 @@ class PeopleService(Service):
         without_text: Leaves the text out of the response.
         """
         return self._call(m.TermsResponse, "people/terms", {
-            "principal": principal,
-            "without_text": without_text,
+            "principal": principal or None,
+            "without_text": without_text or None,
         }, timeout)
 
     def accept_terms(
@@ -5363,7 +5363,7 @@ class PeopleService(Service):
         version: The version that the caller has read. It must be the current one.
         """
         return self._call(m.AcceptTermsResponse, "people/accept-terms", {
-            "version": version,
+            "version": version or None,
         }, timeout, idempotency_key)
 
     def export(
@@ -5382,8 +5382,8 @@ class PeopleService(Service):
         cursor: The cursor of the previous page.
         """
         return self._call(m.ExportPersonResponse, "people/export", {
-            "user": user,
-            "cursor": cursor,
+            "user": user or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_export(
@@ -5398,7 +5398,7 @@ class PeopleService(Service):
         refused.
         """
         return self._pages(m.PersonalRecord, "records", "people/export", {
-            "user": user,
+            "user": user or None,
         }, timeout)
 
     def preview_erasure(
@@ -5416,8 +5416,8 @@ class PeopleService(Service):
         cursor: The cursor of the previous page.
         """
         return self._call(m.PreviewErasureResponse, "people/preview-erasure", {
-            "user": user,
-            "cursor": cursor,
+            "user": user or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_preview_erasure(
@@ -5431,7 +5431,7 @@ class PeopleService(Service):
         user: As in ExportPersonRequest.
         """
         return self._pages(m.ErasureCount, "counts", "people/preview-erasure", {
-            "user": user,
+            "user": user or None,
         }, timeout)
 
     def erase(
@@ -5448,7 +5448,7 @@ class PeopleService(Service):
         id: The id from PreviewErasure.
         """
         return self._call(m.ErasePersonResponse, "people/erase", {
-            "id": id,
+            "id": id or None,
         }, timeout, idempotency_key)
 
     def erasures(
@@ -5468,9 +5468,9 @@ class PeopleService(Service):
         limit: At most 1000; 0 means 100.
         """
         return self._call(m.ErasuresResponse, "people/erasures", {
-            "id": id,
-            "cursor": cursor,
-            "limit": limit,
+            "id": id or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
         }, timeout)
 
     def iter_erasures(
@@ -5487,8 +5487,8 @@ class PeopleService(Service):
         limit: At most 1000; 0 means 100.
         """
         return self._pages(m.Erasure, "erasures", "people/erasures", {
-            "id": id,
-            "limit": limit,
+            "id": id or None,
+            "limit": limit or None,
         }, timeout)
 
 
@@ -5540,16 +5540,16 @@ class ProjectService(Service):
         imported: The memberships are imported, as in AddMemberRequest. Requires format 6.
         """
         return self._call(m.CreateProjectResponse, "project/create", {
-            "path": path,
-            "title": title,
-            "description": description,
-            "manager": manager,
+            "path": path or None,
+            "title": title or None,
+            "description": description or None,
+            "manager": manager or None,
             "members": members,
             "claims": claims,
             "allocation": allocation,
             "fields": fields,
-            "quiet": quiet,
-            "imported": imported,
+            "quiet": quiet or None,
+            "imported": imported or None,
         }, timeout, idempotency_key)
 
     def add_member(
@@ -5573,11 +5573,11 @@ class ProjectService(Service):
         mapped group adopts it, and ends it when the user leaves the group. Requires format 6.
         """
         return self._call(m.AddMemberResponse, "project/add-member", {
-            "project": project,
-            "principal": principal,
-            "end_unix_nanos": end_unix_nanos,
-            "quiet": quiet,
-            "imported": imported,
+            "project": project or None,
+            "principal": principal or None,
+            "end_unix_nanos": end_unix_nanos or None,
+            "quiet": quiet or None,
+            "imported": imported or None,
         }, timeout, idempotency_key)
 
     def add_members(
@@ -5597,9 +5597,9 @@ class ProjectService(Service):
         quiet: Sends no welcome mail. Invitations are still sent.
         """
         return self._call(m.AddMembersResponse, "project/add-members", {
-            "project": project,
+            "project": project or None,
             "members": members,
-            "quiet": quiet,
+            "quiet": quiet or None,
         }, timeout, idempotency_key)
 
     def change_member(
@@ -5621,8 +5621,8 @@ class ProjectService(Service):
         member.
         """
         return self._call(m.ChangeMemberResponse, "project/change-member", {
-            "project": project,
-            "principal": principal,
+            "project": project or None,
+            "principal": principal or None,
             "end_unix_nanos": end_unix_nanos,
             "deputy": deputy,
         }, timeout, idempotency_key)
@@ -5635,7 +5635,7 @@ class ProjectService(Service):
     ) -> m.InvitationsResponse:
         """Invitations lists the open invitations of a project. Requires Admin on it."""
         return self._call(m.InvitationsResponse, "project/invitations", {
-            "project": project,
+            "project": project or None,
         }, timeout)
 
     def revoke_invitation(
@@ -5648,8 +5648,8 @@ class ProjectService(Service):
     ) -> m.RevokeInvitationResponse:
         """RevokeInvitation revokes an invitation. Requires Admin on the project."""
         return self._call(m.RevokeInvitationResponse, "project/revoke-invitation", {
-            "project": project,
-            "address": address,
+            "project": project or None,
+            "address": address or None,
         }, timeout, idempotency_key)
 
     def invitation_link(
@@ -5664,8 +5664,8 @@ class ProjectService(Service):
         that the caller is the inviter.
         """
         return self._call(m.InvitationLinkResponse, "project/invitation-link", {
-            "project": project,
-            "address": address,
+            "project": project or None,
+            "address": address or None,
         }, timeout, idempotency_key)
 
     def show_invitation(
@@ -5677,7 +5677,7 @@ class ProjectService(Service):
     ) -> m.Invitation:
         """ShowInvitation describes the invitation with a code. Requires no permission."""
         return self._call(m.Invitation, "project/show-invitation", {
-            "code": code,
+            "code": code or None,
         }, timeout, idempotency_key)
 
     def accept_invitation(
@@ -5689,7 +5689,7 @@ class ProjectService(Service):
     ) -> m.AcceptInvitationResponse:
         """AcceptInvitation makes the caller a member, and uses up the code. Requires no permission."""
         return self._call(m.AcceptInvitationResponse, "project/accept-invitation", {
-            "code": code,
+            "code": code or None,
         }, timeout, idempotency_key)
 
     def remove_member(
@@ -5704,8 +5704,8 @@ class ProjectService(Service):
         member except the manager may leave.
         """
         return self._call(m.RemoveMemberResponse, "project/remove-member", {
-            "project": project,
-            "principal": principal,
+            "project": project or None,
+            "principal": principal or None,
         }, timeout, idempotency_key)
 
     def change(
@@ -5733,10 +5733,10 @@ class ProjectService(Service):
         /project, on which the caller who archived it had Admin. It cannot be combined with another change.
         """
         return self._call(m.ChangeProjectResponse, "project/change", {
-            "path": path,
+            "path": path or None,
             "title": title,
             "description": description,
-            "manager": manager,
+            "manager": manager or None,
             "fields": fields,
             "archived": archived,
         }, timeout, idempotency_key)
@@ -5752,7 +5752,7 @@ class ProjectService(Service):
         principals remain, or a clause elsewhere names one of its roles. Requires Admin on the project.
         """
         return self._call(m.RemoveProjectResponse, "project/remove", {
-            "path": path,
+            "path": path or None,
         }, timeout, idempotency_key)
 
     def give_role(
@@ -5771,9 +5771,9 @@ class ProjectService(Service):
         role: Such as "sysadmin".
         """
         return self._call(m.GiveRoleResponse, "project/give-role", {
-            "project": project,
-            "principal": principal,
-            "role": role,
+            "project": project or None,
+            "principal": principal or None,
+            "role": role or None,
         }, timeout, idempotency_key)
 
     def take_role(
@@ -5787,9 +5787,9 @@ class ProjectService(Service):
     ) -> m.TakeRoleResponse:
         """TakeRole revokes a project role. Permissions are as for GiveRole."""
         return self._call(m.TakeRoleResponse, "project/take-role", {
-            "project": project,
-            "principal": principal,
-            "role": role,
+            "project": project or None,
+            "principal": principal or None,
+            "role": role or None,
         }, timeout, idempotency_key)
 
     def roles_of(
@@ -5804,8 +5804,8 @@ class ProjectService(Service):
         principal: Empty means the caller.
         """
         return self._call(m.RolesOfResponse, "project/roles-of", {
-            "project": project,
-            "principal": principal,
+            "project": project or None,
+            "principal": principal or None,
         }, timeout)
 
     def put_actions(
@@ -5822,7 +5822,7 @@ class ProjectService(Service):
         actions: At most 1000, and 4096 across all services. An empty list removes the service.
         """
         return self._call(m.PutActionsResponse, "project/put-actions", {
-            "service": service,
+            "service": service or None,
             "actions": actions,
         }, timeout, idempotency_key)
 
@@ -5837,7 +5837,7 @@ class ProjectService(Service):
         service: Empty means all.
         """
         return self._call(m.ActionsResponse, "project/actions", {
-            "service": service,
+            "service": service or None,
         }, timeout)
 
     def may(
@@ -5866,11 +5866,11 @@ class ProjectService(Service):
         project suffice.
         """
         return self._call(m.MayResponse, "project/may", {
-            "project": project,
-            "principal": principal,
+            "project": project or None,
+            "principal": principal or None,
             "actions": actions,
-            "owner": owner,
-            "resource": resource,
+            "owner": owner or None,
+            "resource": resource or None,
         }, timeout)
 
     def set_payer(
@@ -5912,14 +5912,14 @@ class ProjectService(Service):
         the resources.
         """
         return self._call(m.SetPayerResponse, "project/set-payer", {
-            "project": project,
+            "project": project or None,
             "accounts": accounts,
             "resources": resources,
-            "most": most,
-            "start_unix_nanos": start_unix_nanos,
-            "end_unix_nanos": end_unix_nanos,
+            "most": most or None,
+            "start_unix_nanos": start_unix_nanos or None,
+            "end_unix_nanos": end_unix_nanos or None,
             "shares": shares,
-            "keep_others": keep_others,
+            "keep_others": keep_others or None,
         }, timeout, idempotency_key)
 
     def payers(
@@ -5938,9 +5938,9 @@ class ProjectService(Service):
         history: Includes the payers that have ended.
         """
         return self._call(m.PayersResponse, "project/payers", {
-            "project": project,
-            "resource": resource,
-            "history": history,
+            "project": project or None,
+            "resource": resource or None,
+            "history": history or None,
         }, timeout)
 
     def describe(
@@ -5951,7 +5951,7 @@ class ProjectService(Service):
     ) -> m.ProjectDescription:
         """Describe returns a project. Requires View on it."""
         return self._call(m.ProjectDescription, "project/describe", {
-            "path": path,
+            "path": path or None,
         }, timeout)
 
     def projects(
@@ -5975,10 +5975,10 @@ class ProjectService(Service):
         fast for any number of projects.
         """
         return self._call(m.ProjectsResponse, "project/projects", {
-            "under": under,
-            "cursor": cursor,
-            "limit": limit,
-            "member": member,
+            "under": under or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
+            "member": member or None,
         }, timeout)
 
     def iter_projects(
@@ -5999,9 +5999,9 @@ class ProjectService(Service):
         fast for any number of projects.
         """
         return self._pages(m.ProjectDescription, "projects", "project/projects", {
-            "under": under,
-            "limit": limit,
-            "member": member,
+            "under": under or None,
+            "limit": limit or None,
+            "member": member or None,
         }, timeout)
 
     def members(
@@ -6023,10 +6023,10 @@ class ProjectService(Service):
         member: Only this member.
         """
         return self._call(m.ProjectMembersResponse, "project/members", {
-            "project": project,
-            "cursor": cursor,
-            "limit": limit,
-            "member": member,
+            "project": project or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
+            "member": member or None,
         }, timeout)
 
     def iter_members(
@@ -6044,9 +6044,9 @@ class ProjectService(Service):
         member: Only this member.
         """
         return self._pages(m.ProjectMember, "members", "project/members", {
-            "project": project,
-            "limit": limit,
-            "member": member,
+            "project": project or None,
+            "limit": limit or None,
+            "member": member or None,
         }, timeout)
 
     def put_field(
@@ -6070,10 +6070,10 @@ class ProjectService(Service):
         remove: Removes a field that the site has added, with its values.
         """
         return self._call(m.PutFieldResponse, "project/put-field", {
-            "name": name,
-            "label": label,
+            "name": name or None,
+            "label": label or None,
             "choices": choices,
-            "remove": remove,
+            "remove": remove or None,
         }, timeout, idempotency_key)
 
     def fields(
@@ -6109,10 +6109,10 @@ class ProjectService(Service):
         evidence: The basis of the certification, at most 1024 bytes.
         """
         return self._call(m.SetLevelsResponse, "project/set-levels", {
-            "path": path,
-            "levels": levels,
-            "expires_unix_nanos": expires_unix_nanos,
-            "evidence": evidence,
+            "path": path or None,
+            "levels": levels or None,
+            "expires_unix_nanos": expires_unix_nanos or None,
+            "evidence": evidence or None,
         }, timeout, idempotency_key)
 
     def levels(
@@ -6123,7 +6123,7 @@ class ProjectService(Service):
     ) -> m.LevelsResponse:
         """Levels returns the security levels of a path. Requires View on it."""
         return self._call(m.LevelsResponse, "project/levels", {
-            "path": path,
+            "path": path or None,
         }, timeout)
 
     def issue_certificate(
@@ -6146,10 +6146,10 @@ class ProjectService(Service):
         lifetime_seconds: At most 31622400 (366 days); 0 means 30 days.
         """
         return self._call(m.IssueCertificateResponse, "project/issue-certificate", {
-            "project": project,
-            "principal": principal,
-            "request": request,
-            "lifetime_seconds": lifetime_seconds,
+            "project": project or None,
+            "principal": principal or None,
+            "request": request or None,
+            "lifetime_seconds": lifetime_seconds or None,
         }, timeout, idempotency_key)
 
     def certificates(
@@ -6164,8 +6164,8 @@ class ProjectService(Service):
         principal: Empty means the caller.
         """
         return self._call(m.CertificatesResponse, "project/certificates", {
-            "project": project,
-            "principal": principal,
+            "project": project or None,
+            "principal": principal or None,
         }, timeout)
 
     def revoke_certificates(
@@ -6185,9 +6185,9 @@ class ProjectService(Service):
         serial: One certificate; empty means all.
         """
         return self._call(m.RevokeCertificatesResponse, "project/revoke-certificates", {
-            "project": project,
-            "principal": principal,
-            "serial": serial,
+            "project": project or None,
+            "principal": principal or None,
+            "serial": serial or None,
         }, timeout, idempotency_key)
 
 
@@ -6219,8 +6219,8 @@ class RequestService(Service):
         """
         return self._call(m.MakeRequestResponse, "request/make", {
             "command": command,
-            "reason": reason,
-            "until_unix_nanos": until_unix_nanos,
+            "reason": reason or None,
+            "until_unix_nanos": until_unix_nanos or None,
         }, timeout, idempotency_key)
 
     def approve(
@@ -6241,9 +6241,9 @@ class RequestService(Service):
         end_unix_nanos: Approves another end than AskedCommand.end_unix_nanos, under the same rule.
         """
         return self._call(m.ApproveRequestResponse, "request/approve", {
-            "id": id,
+            "id": id or None,
             "amount": amount,
-            "end_unix_nanos": end_unix_nanos,
+            "end_unix_nanos": end_unix_nanos or None,
         }, timeout, idempotency_key)
 
     def deny(
@@ -6259,8 +6259,8 @@ class RequestService(Service):
         reason: At most 1024 bytes.
         """
         return self._call(m.DenyRequestResponse, "request/deny", {
-            "id": id,
-            "reason": reason,
+            "id": id or None,
+            "reason": reason or None,
         }, timeout, idempotency_key)
 
     def withdraw(
@@ -6272,7 +6272,7 @@ class RequestService(Service):
     ) -> m.WithdrawRequestResponse:
         """Withdraw withdraws one of the caller's requests."""
         return self._call(m.WithdrawRequestResponse, "request/withdraw", {
-            "id": id,
+            "id": id or None,
         }, timeout, idempotency_key)
 
     def comment(
@@ -6289,8 +6289,8 @@ class RequestService(Service):
         text: At most 4096 bytes. The asker and the approvers can each add 20 comments to a request.
         """
         return self._call(m.CommentOnRequestResponse, "request/comment", {
-            "id": id,
-            "text": text,
+            "id": id or None,
+            "text": text or None,
         }, timeout, idempotency_key)
 
     def set_policy(
@@ -6336,7 +6336,7 @@ class RequestService(Service):
         permissions if an approver answered it or it waited for a week, and otherwise for 90 days.
         """
         return self._call(m.AskedCommand, "request/describe", {
-            "id": id,
+            "id": id or None,
         }, timeout)
 
     def requests(
@@ -6363,11 +6363,11 @@ class RequestService(Service):
         project: Only the requests about this project.
         """
         return self._call(m.RequestsResponse, "request/requests", {
-            "mine": mine,
-            "cursor": cursor,
-            "limit": limit,
-            "closed": closed,
-            "project": project,
+            "mine": mine or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
+            "closed": closed or None,
+            "project": project or None,
         }, timeout)
 
     def iter_requests(
@@ -6390,10 +6390,10 @@ class RequestService(Service):
         project: Only the requests about this project.
         """
         return self._pages(m.AskedCommand, "requests", "request/requests", {
-            "mine": mine,
-            "limit": limit,
-            "closed": closed,
-            "project": project,
+            "mine": mine or None,
+            "limit": limit or None,
+            "closed": closed or None,
+            "project": project or None,
         }, timeout)
 
 
@@ -6426,9 +6426,9 @@ class SourceService(Service):
         """
         return self._call(m.PutSourceResponse, "source/put", {
             "source": source,
-            "secret": secret,
-            "end_local_passwords": end_local_passwords,
-            "admit_guests": admit_guests,
+            "secret": secret or None,
+            "end_local_passwords": end_local_passwords or None,
+            "admit_guests": admit_guests or None,
         }, timeout, idempotency_key)
 
     def remove(
@@ -6440,7 +6440,7 @@ class SourceService(Service):
     ) -> m.RemoveSourceResponse:
         """Remove removes a source. Its users keep their principals, roles and keys. Requires Admin on /."""
         return self._call(m.RemoveSourceResponse, "source/remove", {
-            "name": name,
+            "name": name or None,
         }, timeout, idempotency_key)
 
     def list(
@@ -6471,9 +6471,9 @@ class SourceService(Service):
         memberships and roles that a group maps to, so users outside the group lose them. Requires format 6.
         """
         return self._call(m.SyncSourceResponse, "source/sync", {
-            "name": name,
-            "dry_run": dry_run,
-            "force": force,
+            "name": name or None,
+            "dry_run": dry_run or None,
+            "force": force or None,
             "adopt": adopt,
         }, timeout, idempotency_key)
 
@@ -6492,9 +6492,9 @@ class SourceService(Service):
         password: LDAP: the user's password, to check it too.
         """
         return self._call(m.TrySourceResponse, "source/try", {
-            "name": name,
-            "user": user,
-            "password": password,
+            "name": name or None,
+            "user": user or None,
+            "password": password or None,
         }, timeout)
 
     def unlink(
@@ -6512,9 +6512,9 @@ class SourceService(Service):
         account: Remove only this identifier, and let no account take the principal over.
         """
         return self._call(m.UnlinkSourceResponse, "source/unlink", {
-            "name": name,
-            "principal": principal,
-            "account": account,
+            "name": name or None,
+            "principal": principal or None,
+            "account": account or None,
         }, timeout, idempotency_key)
 
     def link(
@@ -6531,7 +6531,7 @@ class SourceService(Service):
         accounts: Up to 1000.
         """
         return self._call(m.LinkSourceResponse, "source/link", {
-            "name": name,
+            "name": name or None,
             "accounts": accounts,
         }, timeout, idempotency_key)
 
@@ -6549,10 +6549,10 @@ class SourceService(Service):
         by_name: Only the links that were, or may have been, made by name.
         """
         return self._call(m.SourceLinksResponse, "source/links", {
-            "name": name,
-            "by_name": by_name,
-            "limit": limit,
-            "cursor": cursor,
+            "name": name or None,
+            "by_name": by_name or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_links(
@@ -6568,9 +6568,9 @@ class SourceService(Service):
         by_name: Only the links that were, or may have been, made by name.
         """
         return self._pages(m.SourceLink, "links", "source/links", {
-            "name": name,
-            "by_name": by_name,
-            "limit": limit,
+            "name": name or None,
+            "by_name": by_name or None,
+            "limit": limit or None,
         }, timeout)
 
     def move_links(
@@ -6589,10 +6589,10 @@ class SourceService(Service):
         from_: OpenID issuers, or SAML entity ids.
         """
         return self._call(m.MoveSourceLinksResponse, "source/move-links", {
-            "name": name,
-            "from": from_,
-            "to": to,
-            "cursor": cursor,
+            "name": name or None,
+            "from": from_ or None,
+            "to": to or None,
+            "cursor": cursor or None,
         }, timeout, idempotency_key)
 
     def iter_move_links(
@@ -6608,9 +6608,9 @@ class SourceService(Service):
         from_: OpenID issuers, or SAML entity ids.
         """
         return self._pages(m.SourceProblem, "problems", "source/move-links", {
-            "name": name,
-            "from": from_,
-            "to": to,
+            "name": name or None,
+            "from": from_ or None,
+            "to": to or None,
         }, timeout)
 
 
@@ -6637,7 +6637,7 @@ class UsageService(Service):
         """
         return self._call(m.PutPlanResponse, "usage/put-plan", {
             "plan": plan,
-            "replace_unused": replace_unused,
+            "replace_unused": replace_unused or None,
         }, timeout, idempotency_key)
 
     def submit(
@@ -6658,7 +6658,7 @@ class UsageService(Service):
         """
         return self._call(m.SubmitUsageResponse, "usage/submit", {
             "records": records,
-            "only_if_funded": only_if_funded,
+            "only_if_funded": only_if_funded or None,
             "label": label,
         }, timeout, idempotency_key)
 
@@ -6697,14 +6697,14 @@ class UsageService(Service):
         lifetime_seconds: How long the money stays reserved, up to 7 days. 0 means 10 minutes.
         """
         return self._call(m.ReserveResponse, "usage/reserve", {
-            "id": id,
-            "authorization": authorization,
-            "resource": resource,
-            "project": project,
-            "plan": plan,
-            "action": action,
+            "id": id or None,
+            "authorization": authorization or None,
+            "resource": resource or None,
+            "project": project or None,
+            "plan": plan or None,
+            "action": action or None,
             "at_most": at_most,
-            "lifetime_seconds": lifetime_seconds,
+            "lifetime_seconds": lifetime_seconds or None,
         }, timeout, idempotency_key)
 
     def finish(
@@ -6727,7 +6727,7 @@ class UsageService(Service):
         abandon: Withdraws a call of Reserve whose work never began. Leave id and measures empty.
         """
         return self._call(m.FinishResponse, "usage/finish", {
-            "id": id,
+            "id": id or None,
             "measures": measures,
             "abandon": abandon,
         }, timeout, idempotency_key)
@@ -6749,9 +6749,9 @@ class UsageService(Service):
         reason: Why, for the audit log: 1 to 255 bytes.
         """
         return self._call(m.ReleaseSaleResponse, "usage/release-sale", {
-            "resource": resource,
-            "id": id,
-            "reason": reason,
+            "resource": resource or None,
+            "id": id or None,
+            "reason": reason or None,
         }, timeout, idempotency_key)
 
     def sales(
@@ -6775,10 +6775,10 @@ class UsageService(Service):
         cursor: From the previous page.
         """
         return self._call(m.SalesResponse, "usage/sales", {
-            "project": project,
-            "resource": resource,
-            "limit": limit,
-            "cursor": cursor,
+            "project": project or None,
+            "resource": resource or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_sales(
@@ -6798,9 +6798,9 @@ class UsageService(Service):
         limit: Up to 1000. 0 means 100.
         """
         return self._pages(m.Sale, "sales", "usage/sales", {
-            "project": project,
-            "resource": resource,
-            "limit": limit,
+            "project": project or None,
+            "resource": resource or None,
+            "limit": limit or None,
         }, timeout)
 
     def retry(
@@ -6823,11 +6823,11 @@ class UsageService(Service):
         after: The value of next in the previous response.
         """
         return self._call(m.RetryUsageResponse, "usage/retry", {
-            "resource": resource,
-            "source": source,
+            "resource": resource or None,
+            "source": source or None,
             "ids": ids,
-            "into_open": into_open,
-            "after": after,
+            "into_open": into_open or None,
+            "after": after or None,
         }, timeout, idempotency_key)
 
     def discard(
@@ -6847,10 +6847,10 @@ class UsageService(Service):
         reason: For the audit log, 1 to 255 bytes.
         """
         return self._call(m.DiscardUsageResponse, "usage/discard", {
-            "resource": resource,
-            "source": source,
+            "resource": resource or None,
+            "source": source or None,
             "ids": ids,
-            "reason": reason,
+            "reason": reason or None,
         }, timeout, idempotency_key)
 
     def settle(
@@ -6867,8 +6867,8 @@ class UsageService(Service):
         on the revenue account.
         """
         return self._call(m.SettleUsageResponse, "usage/settle", {
-            "project": project,
-            "refund_to": refund_to,
+            "project": project or None,
+            "refund_to": refund_to or None,
         }, timeout, idempotency_key)
 
     def set_terms(
@@ -6888,8 +6888,8 @@ class UsageService(Service):
         kept. Totals, lines and bills stay.
         """
         return self._call(m.SetUsageTermsResponse, "usage/set-terms", {
-            "slack_days": slack_days,
-            "keep_days": keep_days,
+            "slack_days": slack_days or None,
+            "keep_days": keep_days or None,
         }, timeout, idempotency_key)
 
     def void(
@@ -6916,11 +6916,11 @@ class UsageService(Service):
         on the revenue account.
         """
         return self._call(m.VoidUsageResponse, "usage/void", {
-            "resource": resource,
-            "source": source,
+            "resource": resource or None,
+            "source": source or None,
             "ids": ids,
-            "reason": reason,
-            "refund_to": refund_to,
+            "reason": reason or None,
+            "refund_to": refund_to or None,
         }, timeout, idempotency_key)
 
     def stop(
@@ -6947,12 +6947,12 @@ class UsageService(Service):
         on the revenue account.
         """
         return self._call(m.StopUsageResponse, "usage/stop", {
-            "resource": resource,
-            "instance": instance,
-            "project": project,
-            "at_unix_nanos": at_unix_nanos,
-            "reason": reason,
-            "refund_to": refund_to,
+            "resource": resource or None,
+            "instance": instance or None,
+            "project": project or None,
+            "at_unix_nanos": at_unix_nanos or None,
+            "reason": reason or None,
+            "refund_to": refund_to or None,
         }, timeout, idempotency_key)
 
     def import_(
@@ -6974,7 +6974,7 @@ class UsageService(Service):
         """
         return self._call(m.SubmitUsageResponse, "usage/import", {
             "records": records,
-            "charge": charge,
+            "charge": charge or None,
             "label": label,
         }, timeout, idempotency_key)
 
@@ -7000,11 +7000,11 @@ class UsageService(Service):
         on the revenue account.
         """
         return self._call(m.UndoImportResponse, "usage/undo-import", {
-            "resource": resource,
-            "name": name,
-            "reason": reason,
-            "limit": limit,
-            "refund_to": refund_to,
+            "resource": resource or None,
+            "name": name or None,
+            "reason": reason or None,
+            "limit": limit or None,
+            "refund_to": refund_to or None,
         }, timeout, idempotency_key)
 
     def imports(
@@ -7022,9 +7022,9 @@ class UsageService(Service):
         cursor: The cursor of the previous page.
         """
         return self._call(m.UsageImportsResponse, "usage/imports", {
-            "resource": resource,
-            "limit": limit,
-            "cursor": cursor,
+            "resource": resource or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_imports(
@@ -7039,8 +7039,8 @@ class UsageService(Service):
         limit: At most 1000; 0 means 100.
         """
         return self._pages(m.UsageImport, "imports", "usage/imports", {
-            "resource": resource,
-            "limit": limit,
+            "resource": resource or None,
+            "limit": limit or None,
         }, timeout)
 
     def report_queue(
@@ -7070,13 +7070,13 @@ class UsageService(Service):
         omitted: In the last part: how many more jobs the queue has.
         """
         return self._call(m.ReportQueueResponse, "usage/report-queue", {
-            "resource": resource,
-            "connector": connector,
-            "read_unix_nanos": read_unix_nanos,
-            "part": part,
-            "last": last,
+            "resource": resource or None,
+            "connector": connector or None,
+            "read_unix_nanos": read_unix_nanos or None,
+            "part": part or None,
+            "last": last or None,
             "jobs": jobs,
-            "omitted": omitted,
+            "omitted": omitted or None,
         }, timeout, idempotency_key)
 
     def slurm_jobs(
@@ -7120,18 +7120,18 @@ class UsageService(Service):
         cluster: Slurm's ClusterName. Only jobs that have ended have one.
         """
         return self._call(m.SlurmJobsResponse, "usage/slurm-jobs", {
-            "project": project,
-            "resource": resource,
-            "user": user,
-            "all": all,
-            "state": state,
-            "job": job,
-            "limit": limit,
-            "cursor": cursor,
-            "partition": partition,
-            "from_unix_nanos": from_unix_nanos,
-            "until_unix_nanos": until_unix_nanos,
-            "cluster": cluster,
+            "project": project or None,
+            "resource": resource or None,
+            "user": user or None,
+            "all": all or None,
+            "state": state or None,
+            "job": job or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
+            "partition": partition or None,
+            "from_unix_nanos": from_unix_nanos or None,
+            "until_unix_nanos": until_unix_nanos or None,
+            "cluster": cluster or None,
         }, timeout)
 
     def iter_slurm_jobs(
@@ -7171,17 +7171,17 @@ class UsageService(Service):
         cluster: Slurm's ClusterName. Only jobs that have ended have one.
         """
         return self._pages(m.SlurmJob, "jobs", "usage/slurm-jobs", {
-            "project": project,
-            "resource": resource,
-            "user": user,
-            "all": all,
-            "state": state,
-            "job": job,
-            "limit": limit,
-            "partition": partition,
-            "from_unix_nanos": from_unix_nanos,
-            "until_unix_nanos": until_unix_nanos,
-            "cluster": cluster,
+            "project": project or None,
+            "resource": resource or None,
+            "user": user or None,
+            "all": all or None,
+            "state": state or None,
+            "job": job or None,
+            "limit": limit or None,
+            "partition": partition or None,
+            "from_unix_nanos": from_unix_nanos or None,
+            "until_unix_nanos": until_unix_nanos or None,
+            "cluster": cluster or None,
         }, timeout)
 
     def refund_slurm_jobs(
@@ -7229,19 +7229,19 @@ class UsageService(Service):
         with that JobIDRaw.
         """
         return self._call(m.CorrectSlurmJobsResponse, "usage/refund-slurm-jobs", {
-            "resource": resource,
-            "cluster": cluster,
+            "resource": resource or None,
+            "cluster": cluster or None,
             "jobs": jobs,
-            "reason": reason,
-            "refund_to": refund_to,
-            "project": project,
-            "user": user,
-            "partition": partition,
-            "from_unix_nanos": from_unix_nanos,
-            "until_unix_nanos": until_unix_nanos,
-            "step_size": step_size,
-            "next_step": next_step,
-            "whole_arrays": whole_arrays,
+            "reason": reason or None,
+            "refund_to": refund_to or None,
+            "project": project or None,
+            "user": user or None,
+            "partition": partition or None,
+            "from_unix_nanos": from_unix_nanos or None,
+            "until_unix_nanos": until_unix_nanos or None,
+            "step_size": step_size or None,
+            "next_step": next_step or None,
+            "whole_arrays": whole_arrays or None,
         }, timeout, idempotency_key)
 
     def move_slurm_jobs(
@@ -7279,20 +7279,20 @@ class UsageService(Service):
         project: As in RefundSlurmJobsRequest.
         """
         return self._call(m.CorrectSlurmJobsResponse, "usage/move-slurm-jobs", {
-            "resource": resource,
-            "cluster": cluster,
+            "resource": resource or None,
+            "cluster": cluster or None,
             "jobs": jobs,
-            "to": to,
-            "reason": reason,
-            "refund_to": refund_to,
-            "project": project,
-            "user": user,
-            "partition": partition,
-            "from_unix_nanos": from_unix_nanos,
-            "until_unix_nanos": until_unix_nanos,
-            "step_size": step_size,
-            "next_step": next_step,
-            "whole_arrays": whole_arrays,
+            "to": to or None,
+            "reason": reason or None,
+            "refund_to": refund_to or None,
+            "project": project or None,
+            "user": user or None,
+            "partition": partition or None,
+            "from_unix_nanos": from_unix_nanos or None,
+            "until_unix_nanos": until_unix_nanos or None,
+            "step_size": step_size or None,
+            "next_step": next_step or None,
+            "whole_arrays": whole_arrays or None,
         }, timeout, idempotency_key)
 
     def withdraw_plan(
@@ -7309,9 +7309,9 @@ class UsageService(Service):
         version: A version that starts tomorrow (UTC) or later.
         """
         return self._call(m.WithdrawPlanResponse, "usage/withdraw-plan", {
-            "resource": resource,
-            "name": name,
-            "version": version,
+            "resource": resource or None,
+            "name": name or None,
+            "version": version or None,
         }, timeout, idempotency_key)
 
     def correct_price(
@@ -7347,16 +7347,16 @@ class UsageService(Service):
         class_: Corrects the price for this class of customer; empty is the ordinary price.
         """
         return self._call(m.CorrectPriceResponse, "usage/correct-price", {
-            "resource": resource,
-            "name": name,
-            "metric": metric,
-            "price": price,
-            "asset": asset,
-            "from_unix_nanos": from_unix_nanos,
-            "until_unix_nanos": until_unix_nanos,
-            "version": version,
-            "reason": reason,
-            "class": class_,
+            "resource": resource or None,
+            "name": name or None,
+            "metric": metric or None,
+            "price": price or None,
+            "asset": asset or None,
+            "from_unix_nanos": from_unix_nanos or None,
+            "until_unix_nanos": until_unix_nanos or None,
+            "version": version or None,
+            "reason": reason or None,
+            "class": class_ or None,
         }, timeout, idempotency_key)
 
     def write_off(
@@ -7383,12 +7383,12 @@ class UsageService(Service):
         undo: Makes what was written off due again.
         """
         return self._call(m.WriteOffResponse, "usage/write-off", {
-            "project": project,
-            "resource": resource,
-            "plan": plan,
-            "month_unix_nanos": month_unix_nanos,
-            "reason": reason,
-            "undo": undo,
+            "project": project or None,
+            "resource": resource or None,
+            "plan": plan or None,
+            "month_unix_nanos": month_unix_nanos or None,
+            "reason": reason or None,
+            "undo": undo or None,
         }, timeout, idempotency_key)
 
     def hold_month(
@@ -7406,8 +7406,8 @@ class UsageService(Service):
         until_unix_nanos: At most 366 days after the end of the month; 0 releases the hold.
         """
         return self._call(m.HoldMonthResponse, "usage/hold-month", {
-            "month_unix_nanos": month_unix_nanos,
-            "until_unix_nanos": until_unix_nanos,
+            "month_unix_nanos": month_unix_nanos or None,
+            "until_unix_nanos": until_unix_nanos or None,
         }, timeout, idempotency_key)
 
     def credit(
@@ -7445,15 +7445,15 @@ class UsageService(Service):
         month the default month. Jobs on acquired's own queues and prepaid storage cannot be credited by day.
         """
         return self._call(m.CreditResponse, "usage/credit", {
-            "project": project,
-            "resource": resource,
-            "plan": plan,
-            "month_unix_nanos": month_unix_nanos,
+            "project": project or None,
+            "resource": resource or None,
+            "plan": plan or None,
+            "month_unix_nanos": month_unix_nanos or None,
             "amount": amount,
-            "asset": asset,
-            "reason": reason,
-            "refund_to": refund_to,
-            "day_unix_nanos": day_unix_nanos,
+            "asset": asset or None,
+            "reason": reason or None,
+            "refund_to": refund_to or None,
+            "day_unix_nanos": day_unix_nanos or None,
         }, timeout, idempotency_key)
 
     def pay_debts(
@@ -7477,11 +7477,11 @@ class UsageService(Service):
         month_unix_nanos: Only the bills of the month that has this time; 0 is all months.
         """
         return self._call(m.PayDebtsResponse, "usage/pay-debts", {
-            "project": project,
-            "allocation": allocation,
-            "account": account,
-            "resource": resource,
-            "month_unix_nanos": month_unix_nanos,
+            "project": project or None,
+            "allocation": allocation or None,
+            "account": account or None,
+            "resource": resource or None,
+            "month_unix_nanos": month_unix_nanos or None,
         }, timeout, idempotency_key)
 
     def reassign(
@@ -7506,11 +7506,11 @@ class UsageService(Service):
         on the revenue account.
         """
         return self._call(m.ReassignResponse, "usage/reassign", {
-            "project": project,
-            "resource": resource,
-            "month_unix_nanos": month_unix_nanos,
-            "reason": reason,
-            "refund_to": refund_to,
+            "project": project or None,
+            "resource": resource or None,
+            "month_unix_nanos": month_unix_nanos or None,
+            "reason": reason or None,
+            "refund_to": refund_to or None,
         }, timeout, idempotency_key)
 
     def set_class(
@@ -7532,9 +7532,9 @@ class UsageService(Service):
         reassigned.
         """
         return self._call(m.SetClassResponse, "usage/set-class", {
-            "project": project,
-            "class": class_,
-            "start_unix_nanos": start_unix_nanos,
+            "project": project or None,
+            "class": class_ or None,
+            "start_unix_nanos": start_unix_nanos or None,
         }, timeout, idempotency_key)
 
     def receipt(
@@ -7557,10 +7557,10 @@ class UsageService(Service):
         id: The id of a finished sale, in place of the other fields.
         """
         return self._call(m.UsageReceiptResponse, "usage/receipt", {
-            "project": project,
-            "resource": resource,
-            "month_unix_nanos": month_unix_nanos,
-            "id": id,
+            "project": project or None,
+            "resource": resource or None,
+            "month_unix_nanos": month_unix_nanos or None,
+            "id": id or None,
         }, timeout, idempotency_key)
 
     def preview_reassign(
@@ -7583,11 +7583,11 @@ class UsageService(Service):
         on the revenue account.
         """
         return self._call(m.ReassignResponse, "usage/preview-reassign", {
-            "project": project,
-            "resource": resource,
-            "month_unix_nanos": month_unix_nanos,
-            "reason": reason,
-            "refund_to": refund_to,
+            "project": project or None,
+            "resource": resource or None,
+            "month_unix_nanos": month_unix_nanos or None,
+            "reason": reason or None,
+            "refund_to": refund_to or None,
         }, timeout)
 
     def classes(
@@ -7598,7 +7598,7 @@ class UsageService(Service):
     ) -> m.ClassesResponse:
         """Classes returns a project's classes of customer. Requires Read on the project."""
         return self._call(m.ClassesResponse, "usage/classes", {
-            "project": project,
+            "project": project or None,
         }, timeout)
 
     def recharges(
@@ -7631,13 +7631,13 @@ class UsageService(Service):
         account: Only the rows of this account, or of the allocation with this id.
         """
         return self._call(m.RechargesResponse, "usage/recharges", {
-            "project": project,
-            "month_unix_nanos": month_unix_nanos,
-            "cursor": cursor,
-            "final": final,
-            "by": by,
-            "account": account,
-            "allocation": allocation,
+            "project": project or None,
+            "month_unix_nanos": month_unix_nanos or None,
+            "cursor": cursor or None,
+            "final": final or None,
+            "by": by or None,
+            "account": account or None,
+            "allocation": allocation or None,
         }, timeout)
 
     def iter_recharges(
@@ -7667,12 +7667,12 @@ class UsageService(Service):
         account: Only the rows of this account, or of the allocation with this id.
         """
         return self._pages(m.Recharge, "rows", "usage/recharges", {
-            "project": project,
-            "month_unix_nanos": month_unix_nanos,
-            "final": final,
-            "by": by,
-            "account": account,
-            "allocation": allocation,
+            "project": project or None,
+            "month_unix_nanos": month_unix_nanos or None,
+            "final": final or None,
+            "by": by or None,
+            "account": account or None,
+            "allocation": allocation or None,
         }, timeout)
 
     def preview_price(
@@ -7706,16 +7706,16 @@ class UsageService(Service):
         class_: Corrects the price for this class of customer; empty is the ordinary price.
         """
         return self._call(m.CorrectPriceResponse, "usage/preview-price", {
-            "resource": resource,
-            "name": name,
-            "metric": metric,
-            "price": price,
-            "asset": asset,
-            "from_unix_nanos": from_unix_nanos,
-            "until_unix_nanos": until_unix_nanos,
-            "version": version,
-            "reason": reason,
-            "class": class_,
+            "resource": resource or None,
+            "name": name or None,
+            "metric": metric or None,
+            "price": price or None,
+            "asset": asset or None,
+            "from_unix_nanos": from_unix_nanos or None,
+            "until_unix_nanos": until_unix_nanos or None,
+            "version": version or None,
+            "reason": reason or None,
+            "class": class_ or None,
         }, timeout)
 
     def running(
@@ -7737,10 +7737,10 @@ class UsageService(Service):
         cursor: The cursor of the previous page.
         """
         return self._call(m.RunningUsageResponse, "usage/running", {
-            "project": project,
-            "resource": resource,
-            "limit": limit,
-            "cursor": cursor,
+            "project": project or None,
+            "resource": resource or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_running(
@@ -7758,9 +7758,9 @@ class UsageService(Service):
         limit: At most 1000; 0 is 100.
         """
         return self._pages(m.RunningInstance, "instances", "usage/running", {
-            "project": project,
-            "resource": resource,
-            "limit": limit,
+            "project": project or None,
+            "resource": resource or None,
+            "limit": limit or None,
         }, timeout)
 
     def plans(
@@ -7781,10 +7781,10 @@ class UsageService(Service):
         cursor: Where to go on: the cursor of an earlier answer.
         """
         return self._call(m.PlansResponse, "usage/plans", {
-            "resource": resource,
-            "name": name,
-            "limit": limit,
-            "cursor": cursor,
+            "resource": resource or None,
+            "name": name or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_plans(
@@ -7802,9 +7802,9 @@ class UsageService(Service):
         limit: At most 1000; 0 is 100.
         """
         return self._pages(m.UsagePlan, "plans", "usage/plans", {
-            "resource": resource,
-            "name": name,
-            "limit": limit,
+            "resource": resource or None,
+            "name": name or None,
+            "limit": limit or None,
         }, timeout)
 
     def report(
@@ -7843,15 +7843,15 @@ class UsageService(Service):
         count: Also counts the records of each row. It cannot be combined with "period".
         """
         return self._call(m.UsageReportResponse, "usage/report", {
-            "project": project,
-            "resource": resource,
-            "from_unix_nanos": from_unix_nanos,
-            "until_unix_nanos": until_unix_nanos,
+            "project": project or None,
+            "resource": resource or None,
+            "from_unix_nanos": from_unix_nanos or None,
+            "until_unix_nanos": until_unix_nanos or None,
             "by": by,
-            "limit": limit,
-            "cursor": cursor,
-            "at_unix_nanos": at_unix_nanos,
-            "count": count,
+            "limit": limit or None,
+            "cursor": cursor or None,
+            "at_unix_nanos": at_unix_nanos or None,
+            "count": count or None,
         }, timeout)
 
     def iter_report(
@@ -7886,14 +7886,14 @@ class UsageService(Service):
         count: Also counts the records of each row. It cannot be combined with "period".
         """
         return self._pages(m.UsageRow, "rows", "usage/report", {
-            "project": project,
-            "resource": resource,
-            "from_unix_nanos": from_unix_nanos,
-            "until_unix_nanos": until_unix_nanos,
+            "project": project or None,
+            "resource": resource or None,
+            "from_unix_nanos": from_unix_nanos or None,
+            "until_unix_nanos": until_unix_nanos or None,
             "by": by,
-            "limit": limit,
-            "at_unix_nanos": at_unix_nanos,
-            "count": count,
+            "limit": limit or None,
+            "at_unix_nanos": at_unix_nanos or None,
+            "count": count or None,
         }, timeout)
 
     def by_department(
@@ -7909,8 +7909,8 @@ class UsageService(Service):
         from_unix_nanos: As in UsageReportRequest.
         """
         return self._call(m.UsageReportResponse, "usage/by-department", {
-            "from_unix_nanos": from_unix_nanos,
-            "until_unix_nanos": until_unix_nanos,
+            "from_unix_nanos": from_unix_nanos or None,
+            "until_unix_nanos": until_unix_nanos or None,
         }, timeout)
 
     def bills(
@@ -7941,12 +7941,12 @@ class UsageService(Service):
         project, it lists those that the caller may Read.
         """
         return self._call(m.UsageBillsResponse, "usage/bills", {
-            "project": project,
-            "month_unix_nanos": month_unix_nanos,
-            "limit": limit,
-            "cursor": cursor,
-            "unpaid": unpaid,
-            "overdue": overdue,
+            "project": project or None,
+            "month_unix_nanos": month_unix_nanos or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
+            "unpaid": unpaid or None,
+            "overdue": overdue or None,
         }, timeout)
 
     def iter_bills(
@@ -7973,11 +7973,11 @@ class UsageService(Service):
         project, it lists those that the caller may Read.
         """
         return self._pages(m.UsageBill, "bills", "usage/bills", {
-            "project": project,
-            "month_unix_nanos": month_unix_nanos,
-            "limit": limit,
-            "unpaid": unpaid,
-            "overdue": overdue,
+            "project": project or None,
+            "month_unix_nanos": month_unix_nanos or None,
+            "limit": limit or None,
+            "unpaid": unpaid or None,
+            "overdue": overdue or None,
         }, timeout)
 
     def statement(
@@ -8008,12 +8008,12 @@ class UsageService(Service):
         without_payments: Leaves out payments and refunds, and with them the balances.
         """
         return self._call(m.UsageStatementResponse, "usage/statement", {
-            "project": project,
-            "month_unix_nanos": month_unix_nanos,
-            "last_month_unix_nanos": last_month_unix_nanos,
-            "paged": paged,
-            "cursor": cursor,
-            "without_payments": without_payments,
+            "project": project or None,
+            "month_unix_nanos": month_unix_nanos or None,
+            "last_month_unix_nanos": last_month_unix_nanos or None,
+            "paged": paged or None,
+            "cursor": cursor or None,
+            "without_payments": without_payments or None,
         }, timeout)
 
     def iter_statement(
@@ -8040,11 +8040,11 @@ class UsageService(Service):
         without_payments: Leaves out payments and refunds, and with them the balances.
         """
         return self._pages(m.UsageAssetStatement, "assets", "usage/statement", {
-            "project": project,
-            "month_unix_nanos": month_unix_nanos,
-            "last_month_unix_nanos": last_month_unix_nanos,
-            "paged": paged,
-            "without_payments": without_payments,
+            "project": project or None,
+            "month_unix_nanos": month_unix_nanos or None,
+            "last_month_unix_nanos": last_month_unix_nanos or None,
+            "paged": paged or None,
+            "without_payments": without_payments or None,
         }, timeout)
 
     def records(
@@ -8074,14 +8074,14 @@ class UsageService(Service):
         voided: Lists voided records instead.
         """
         return self._call(m.UsageRecordsResponse, "usage/records", {
-            "project": project,
-            "resource": resource,
-            "source": source,
-            "id": id,
-            "until_unix_nanos": until_unix_nanos,
-            "limit": limit,
-            "cursor": cursor,
-            "voided": voided,
+            "project": project or None,
+            "resource": resource or None,
+            "source": source or None,
+            "id": id or None,
+            "until_unix_nanos": until_unix_nanos or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
+            "voided": voided or None,
         }, timeout)
 
     def iter_records(
@@ -8107,13 +8107,13 @@ class UsageService(Service):
         voided: Lists voided records instead.
         """
         return self._pages(m.CountedUsage, "records", "usage/records", {
-            "project": project,
-            "resource": resource,
-            "source": source,
-            "id": id,
-            "until_unix_nanos": until_unix_nanos,
-            "limit": limit,
-            "voided": voided,
+            "project": project or None,
+            "resource": resource or None,
+            "source": source or None,
+            "id": id or None,
+            "until_unix_nanos": until_unix_nanos or None,
+            "limit": limit or None,
+            "voided": voided or None,
         }, timeout)
 
     def failed(
@@ -8131,9 +8131,9 @@ class UsageService(Service):
         cursor: The cursor of the previous page.
         """
         return self._call(m.FailedUsageResponse, "usage/failed", {
-            "resource": resource,
-            "limit": limit,
-            "cursor": cursor,
+            "resource": resource or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_failed(
@@ -8148,8 +8148,8 @@ class UsageService(Service):
         limit: At most 1000; 0 is 100.
         """
         return self._pages(m.FailedUsage, "failed", "usage/failed", {
-            "resource": resource,
-            "limit": limit,
+            "resource": resource or None,
+            "limit": limit or None,
         }, timeout)
 
     def terms(
@@ -8189,10 +8189,10 @@ class UsageService(Service):
         cursor: The cursor of the previous page.
         """
         return self._call(m.UnixNamesResponse, "usage/unix-names", {
-            "resource": resource,
-            "directory": directory,
-            "limit": limit,
-            "cursor": cursor,
+            "resource": resource or None,
+            "directory": directory or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_unix_names(
@@ -8210,9 +8210,9 @@ class UsageService(Service):
         limit: At most 1000; 0 means 100.
         """
         return self._pages(m.PrincipalUnixName, "principals", "usage/unix-names", {
-            "resource": resource,
-            "directory": directory,
-            "limit": limit,
+            "resource": resource or None,
+            "directory": directory or None,
+            "limit": limit or None,
         }, timeout)
 
     def pin_unix_names(
@@ -8229,7 +8229,7 @@ class UsageService(Service):
         principals: At most 1000.
         """
         return self._call(m.PinUnixNamesResponse, "usage/pin-unix-names", {
-            "resource": resource,
+            "resource": resource or None,
             "principals": principals,
         }, timeout, idempotency_key)
 
@@ -8259,11 +8259,11 @@ class UsageService(Service):
         for the first cap it is now.
         """
         return self._call(m.SetMemberCapResponse, "usage/set-member-cap", {
-            "project": project,
+            "project": project or None,
             "amount": amount,
-            "member": member,
-            "asset": asset,
-            "start_unix_nanos": start_unix_nanos,
+            "member": member or None,
+            "asset": asset or None,
+            "start_unix_nanos": start_unix_nanos or None,
         }, timeout, idempotency_key)
 
     def remove_member_cap(
@@ -8280,8 +8280,8 @@ class UsageService(Service):
         member: Removes this member's exception. Empty removes all caps of the project.
         """
         return self._call(m.RemoveMemberCapResponse, "usage/remove-member-cap", {
-            "project": project,
-            "member": member,
+            "project": project or None,
+            "member": member or None,
         }, timeout, idempotency_key)
 
     def member_caps(
@@ -8303,10 +8303,10 @@ class UsageService(Service):
         cursor: The cursor of the previous page.
         """
         return self._call(m.MemberCapsResponse, "usage/member-caps", {
-            "project": project,
-            "member": member,
-            "limit": limit,
-            "cursor": cursor,
+            "project": project or None,
+            "member": member or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_member_caps(
@@ -8324,9 +8324,9 @@ class UsageService(Service):
         limit: At most 1000; 0 means 100.
         """
         return self._pages(m.MemberCap, "members", "usage/member-caps", {
-            "project": project,
-            "member": member,
-            "limit": limit,
+            "project": project or None,
+            "member": member or None,
+            "limit": limit or None,
         }, timeout)
 
     def allow(
@@ -8374,19 +8374,19 @@ class UsageService(Service):
         unknown.
         """
         return self._call(m.AllowResponse, "usage/allow", {
-            "resource": resource,
-            "plan": plan,
-            "measure": measure,
-            "connector": connector,
-            "replaces": replaces,
+            "resource": resource or None,
+            "plan": plan or None,
+            "measure": measure or None,
+            "connector": connector or None,
+            "replaces": replaces or None,
             "records": records,
             "sizes": sizes,
             "aliases": aliases,
             "position": position,
             "restored": restored,
-            "cluster": cluster,
+            "cluster": cluster or None,
             "members": members,
-            "mode": mode,
+            "mode": mode or None,
         }, timeout, idempotency_key)
 
     def drop_allowances(
@@ -8402,8 +8402,8 @@ class UsageService(Service):
         project: Empty means all projects, up to 1000 in a call.
         """
         return self._call(m.DropAllowancesResponse, "usage/drop-allowances", {
-            "resource": resource,
-            "project": project,
+            "resource": resource or None,
+            "project": project or None,
         }, timeout, idempotency_key)
 
     def bind_account(
@@ -8424,9 +8424,9 @@ class UsageService(Service):
         that is known.
         """
         return self._call(m.BindAccountResponse, "usage/bind-account", {
-            "project": project,
-            "account": account,
-            "cluster": cluster,
+            "project": project or None,
+            "account": account or None,
+            "cluster": cluster or None,
         }, timeout, idempotency_key)
 
     def enforce_project(
@@ -8449,10 +8449,10 @@ class UsageService(Service):
         for funds. It cannot be combined with off.
         """
         return self._call(m.EnforceProjectResponse, "usage/enforce-project", {
-            "project": project,
-            "cluster": cluster,
-            "off": off,
-            "members_only": members_only,
+            "project": project or None,
+            "cluster": cluster or None,
+            "off": off or None,
+            "members_only": members_only or None,
         }, timeout, idempotency_key)
 
     def scheduler_accounts(
@@ -8473,9 +8473,9 @@ class UsageService(Service):
         cursor: The cursor of the previous page.
         """
         return self._call(m.SchedulerAccountsResponse, "usage/scheduler-accounts", {
-            "cluster": cluster,
-            "limit": limit,
-            "cursor": cursor,
+            "cluster": cluster or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_scheduler_accounts(
@@ -8493,8 +8493,8 @@ class UsageService(Service):
         limit: At most 1000; 0 means 100.
         """
         return self._pages(m.SchedulerAccount, "accounts", "usage/scheduler-accounts", {
-            "cluster": cluster,
-            "limit": limit,
+            "cluster": cluster or None,
+            "limit": limit or None,
         }, timeout)
 
     def save_associations(
@@ -8521,11 +8521,11 @@ class UsageService(Service):
         restore and Cluster.Resume, a new block is saved with its jobs held, and the call returns conflict.
         """
         return self._call(m.SaveAssociationsResponse, "usage/save-associations", {
-            "resource": resource,
-            "connector": connector,
+            "resource": resource or None,
+            "connector": connector or None,
             "associations": associations,
-            "disconnect": disconnect,
-            "holds_jobs": holds_jobs,
+            "disconnect": disconnect or None,
+            "holds_jobs": holds_jobs or None,
         }, timeout, idempotency_key)
 
     def saved_associations(
@@ -8547,10 +8547,10 @@ class UsageService(Service):
         and none if the cluster has no connector.
         """
         return self._call(m.SavedAssociationsResponse, "usage/saved-associations", {
-            "resource": resource,
-            "limit": limit,
-            "cursor": cursor,
-            "cluster": cluster,
+            "resource": resource or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
+            "cluster": cluster or None,
         }, timeout)
 
     def iter_saved_associations(
@@ -8569,9 +8569,9 @@ class UsageService(Service):
         and none if the cluster has no connector.
         """
         return self._pages(m.SavedAssociation, "associations", "usage/saved-associations", {
-            "resource": resource,
-            "limit": limit,
-            "cluster": cluster,
+            "resource": resource or None,
+            "limit": limit or None,
+            "cluster": cluster or None,
         }, timeout)
 
     def confirm_held(
@@ -8585,7 +8585,7 @@ class UsageService(Service):
         Admin on the resource.
         """
         return self._call(m.ConfirmHeldResponse, "usage/confirm-held", {
-            "resource": resource,
+            "resource": resource or None,
         }, timeout, idempotency_key)
 
     def roster(
@@ -8614,13 +8614,13 @@ class UsageService(Service):
         cluster: The cluster whose bindings to return.
         """
         return self._call(m.RosterResponse, "usage/roster", {
-            "resource": resource,
-            "plan": plan,
-            "measure": measure,
-            "tag": tag,
-            "limit": limit,
-            "cursor": cursor,
-            "cluster": cluster,
+            "resource": resource or None,
+            "plan": plan or None,
+            "measure": measure or None,
+            "tag": tag or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
+            "cluster": cluster or None,
         }, timeout)
 
     def iter_roster(
@@ -8645,12 +8645,12 @@ class UsageService(Service):
         cluster: The cluster whose bindings to return.
         """
         return self._pages(m.RosterProject, "projects", "usage/roster", {
-            "resource": resource,
-            "plan": plan,
-            "measure": measure,
-            "tag": tag,
-            "limit": limit,
-            "cluster": cluster,
+            "resource": resource or None,
+            "plan": plan or None,
+            "measure": measure or None,
+            "tag": tag or None,
+            "limit": limit or None,
+            "cluster": cluster or None,
         }, timeout)
 
     def allowances(
@@ -8672,10 +8672,10 @@ class UsageService(Service):
         cursor: The cursor of the previous page.
         """
         return self._call(m.AllowancesResponse, "usage/allowances", {
-            "project": project,
-            "resource": resource,
-            "limit": limit,
-            "cursor": cursor,
+            "project": project or None,
+            "resource": resource or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
         }, timeout)
 
     def iter_allowances(
@@ -8693,9 +8693,9 @@ class UsageService(Service):
         limit: At most 1000; 0 means 100.
         """
         return self._pages(m.Allowance, "allowances", "usage/allowances", {
-            "project": project,
-            "resource": resource,
-            "limit": limit,
+            "project": project or None,
+            "resource": resource or None,
+            "limit": limit or None,
         }, timeout)
 
 
@@ -8717,7 +8717,7 @@ class UserLimitService(Service):
         heaviest user, followed by the limits that are set for single principals.
         """
         return self._call(m.ListUserLimitsResponse, "user-limit/list", {
-            "principal": principal,
+            "principal": principal or None,
         }, timeout)
 
     def set(
@@ -8741,10 +8741,10 @@ class UserLimitService(Service):
         default.
         """
         return self._call(m.SetUserLimitResponse, "user-limit/set", {
-            "name": name,
-            "principal": principal,
+            "name": name or None,
+            "principal": principal or None,
             "limit": limit,
-            "restore_default": restore_default,
+            "restore_default": restore_default or None,
         }, timeout, idempotency_key)
 
 
@@ -8769,9 +8769,9 @@ class VisitService(Service):
         seconds: How long the guest stays; 0 is a minute.
         """
         return self._call(m.EnterResponse, "visit/enter", {
-            "account": account,
-            "id": id,
-            "seconds": seconds,
+            "account": account or None,
+            "id": id or None,
+            "seconds": seconds or None,
         }, timeout, idempotency_key)
 
     def guest(
@@ -8785,7 +8785,7 @@ class VisitService(Service):
         account: It takes Read.
         """
         return self._call(m.GuestResponse, "visit/guest", {
-            "account": account,
+            "account": account or None,
         }, timeout)
 
 

@@ -28,14 +28,14 @@ def scripted(*answers: tuple[str, Mapping[str, str], int]) -> Iterator[str]:
             pass
 
         def do_POST(self) -> None:
-            self.rfile.read(int(self.headers["Content-Length"]))
+            body = self.rfile.read(int(self.headers["Content-Length"]))
             kind, details, index = left.pop(0)
             if kind == "lost":
                 return
             self.send_response(503 if kind in ("unavailable", "proxy") else 400)
             self.send_header("Acquired-Index", str(index))
             self.send_header("Acquired-Generation", details.get("generation", "0"))
-            details = {**details, "required": self.headers.get("Acquired-Generation", "")}
+            details = {**details, "request": body.decode(), "required": self.headers.get("Acquired-Generation", "")}
             self.end_headers()
             if kind != "proxy":
                 self.wfile.write(json.dumps({"title": kind, "detail": kind, "details": details}).encode())
@@ -55,6 +55,16 @@ class OutcomeTest(unittest.TestCase):
             with self.assertRaises(acquired.Fault) as raised:
                 cluster.call(call)
         return raised.exception.kind, raised.exception.details.get("outcome")
+
+    def test_defaults_are_not_sent_because_older_clusters_may_lack_the_field(self) -> None:
+        refusal: tuple[str, Mapping[str, str], int] = ("invalid", {}, 0)
+        with scripted(refusal, refusal) as url, acquired.Client(url, token="token", timeout=120) as cluster:
+            with self.assertRaises(acquired.Fault) as created:
+                cluster.job.create_queue(path="/queue/a")
+            with self.assertRaises(acquired.Fault) as resumed:
+                cluster.job.change_queue(path="/queue/a", paused=False)
+        self.assertEqual(json.loads(created.exception.details["request"]), {"path": "/queue/a"})
+        self.assertEqual(json.loads(resumed.exception.details["request"]), {"path": "/queue/a", "paused": False})
 
     def test_only_a_cut_off_node_is_left_for_a_learned_one(self) -> None:
         stale = ("unavailable", {"outcome": "definite", "stale": "node1"}, 0)
