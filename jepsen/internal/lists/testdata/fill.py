@@ -153,6 +153,14 @@ def begin_uploads(paths: list[str]) -> list[str]:
     return [begun["id"] for begun in call("drive/begin", uploads=uploads)["uploads"]]
 
 
+def fill_sales() -> None:
+    key = call("identity/create-access-key", principal=USERS[0])
+    authorization = "Bearer %s:%s" % (key["id"], key["secret"])
+    for project in PROJECTS:
+        call("usage/reserve", authorization=authorization, resource=CORES, project=project, at_most=[{"name": "cores", "quantity": "1"}])
+    in_twos("usage/sales", resource=CORES)
+
+
 def fill_drives() -> None:
     for store in "main", "spare":
         call("bucket/put-store", store={"name": store, "folder": True})
@@ -219,6 +227,7 @@ fill_ledger()
 fill_claims()
 fill_usage()
 fill_scheduler()
+fill_sales()
 fill_drives()
 fill_large_drive()
 fill_datasets()
