@@ -23,11 +23,11 @@ type txObserver struct {
 }
 
 func (o *txObserver) watch(c *client.Client, after uint64) {
-	stream, err := c.Acl.Watch(o.t.Context(), &pb.WatchRequest{After: after})
+	stream, err := c.Acl.Watch(o.t.Context(), &pb.WatchRequest{After: after, Immediate: true})
 	for err == nil {
 		var page *pb.WatchResponse
 		page, err = stream.Recv()
-		if len(page.GetEvents()) > 0 {
+		if len(page.GetEvents()) > 0 || page.GetCheckAgain() {
 			close(o.watched)
 			return
 		}
