@@ -148,12 +148,23 @@ func testChdir(s *site) {
 
 	// A new job stores the results of a lost one, and a retry of that one keeps them.
 	s.wantEnd(lost, "failed", "")
-	s.wantEnd(s.submit(abandoned, resuming), "succeeded", `left them: "first"`)
+	s.wantEnd(s.submit(abandoned, resuming), "succeeded", `left in out/: "first"`)
 	s.Run("job", "retry", lost)
 	s.wantEnd(lost, "succeeded", "")
 	if stored := s.read(abandoned.Output); stored["first"] != "1\n" {
 		s.t.Errorf("the folder has %q, want the first result", stored)
 	}
+
+	// The log says where the files are that were written beside out.
+	s.wantEnd(s.submit(abandoned, "echo 1 >result"), "succeeded", "are in "+abandoned.Directory)
+
+	// A resumed run can remove a file that a failed one stored.
+	tidy := &pb.JobSpec{Directory: s.t.TempDir(), Output: s.createDrive("tidy", nil) + "/out"}
+	renamer := s.submit(tidy, "test -e done || { echo 1 >out/partial; touch done; exit 1; }; mv out/partial out/whole")
+	s.wantEnd(renamer, "failed", "is kept for the next run")
+	s.Run("job", "retry", renamer)
+	s.wantEnd(renamer, "succeeded", "")
+	s.wantResults(renamer, tidy.Output, map[string]string{"whole": "1\n"})
 
 	// Results that were discarded while storing are missing too.
 	small := s.createDrive("discarded", nil)
@@ -195,9 +206,9 @@ func testChdir(s *site) {
 	wantStudy("begun input out")
 }
 
-// rerunScript requires an empty out beside its input, and does one step in each run.
-const rerunScript = `top=$PWD; cd -P %s; mkdir sub; cat ../input >>sub/copy; echo $ACQUIRED_RUN >>runs
-echo begin >>whole
+// rerunScript requires out beside its input, and does one step in each run.
+const rerunScript = `top=$PWD; cd -P %s; mkdir -p sub; cat ../input >sub/copy; echo $ACQUIRED_RUN >>runs
+echo begin >whole
 if test $ACQUIRED_RUN -lt 3; then
 	echo made >result$ACQUIRED_RUN; touch $top/done$ACQUIRED_RUN; sleep 600
 fi
@@ -216,7 +227,11 @@ func testReruns(s *site) {
 		spec := &pb.JobSpec{Directory: publicDir(s.t), Inputs: []string{path + "/input"}, Output: path + "/out"}
 		jobs[s.submit(spec, fmt.Sprintf(rerunScript, out))] = spec
 	}
+	// With its checkpoints outside the directory, a script starts with an empty out and still loses no file.
+	outside, checkpoints := &pb.JobSpec{Directory: publicDir(s.t), Output: s.createDrive("outside", nil) + "/out"}, publicDir(s.t)
+	outsider := s.submit(outside, "echo $ACQUIRED_RUN >>out/runs; touch "+checkpoints+"/$ACQUIRED_RUN; test $ACQUIRED_RUN = 3 || sleep 600")
 	for i, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
+		eventually(s.t, "a step is done", func() bool { return exists(fmt.Sprint(checkpoints, "/", i+1)) })
 		for _, spec := range jobs {
 			eventually(s.t, "a step is done", func() bool { return exists(fmt.Sprintf("%s/done%d", spec.Directory, i+1)) })
 		}
@@ -225,15 +240,18 @@ func testReruns(s *site) {
 		worker = start(s.t, s.Command(context.Background(), cmd.Args[1:]...))
 	}
 	for id, spec := range jobs {
-		s.wantEnd(id, "succeeded", `run 1 left them: "interrupted-run-1/runs", "result1"`)
+		s.wantEnd(id, "succeeded", `run 2 left in out/: "result1", "result2"`)
 		s.wantResults(id, spec.Output, map[string]string{
 			"sub/copy": "data", "whole": "begin\nend\n", "result1": "made\n", "result2": "made\n",
-			"interrupted-run-1/runs": "1\n", "interrupted-run-2/runs": "2\n", "runs": "3\n",
+			"runs": "1\n2\n3\n",
 		})
 		if litter, _ := filepath.Glob(filepath.Join(spec.Directory, ".acquired*")); len(litter) > 0 {
 			s.t.Errorf("job %s left %v", id, litter)
 		}
 	}
+	s.wantEnd(outsider, "succeeded", `run 1 left them: "interrupted-run-1/runs"`)
+	s.wantResults(outsider, outside.Output, map[string]string{"interrupted-run-1/runs": "1\n", "interrupted-run-2/runs": "2\n", "runs": "3\n"})
+
 	// A read-only out does not keep the worker from storing a file beside it.
 	locked := &pb.JobSpec{Output: s.createDrive("locked", nil) + "/out"}
 	id := s.submit(locked, "echo 1 >target; ln -s ../target out/link; chmod 500 out")

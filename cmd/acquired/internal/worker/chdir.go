@@ -30,6 +30,8 @@ type links struct {
 	Resume resumeDirectory
 	Mark   unstoredMark
 	Run    uint32
+	// Logs are the logPaths of the job.
+	Logs []string
 }
 
 // sharedDirectory is the directory of a job with --chdir.
@@ -45,11 +47,15 @@ type sharedDirectory struct {
 	mark   unstoredMark
 	// hasStoredBefore is set if an earlier run of the job wrote to the output folder.
 	hasStoredBefore bool
-	notes           []string
+	// hasAllResults is set if a real "out" has all that the job has stored.
+	hasAllResults bool
+	// restored has the stored names of the files that were put back into "out".
+	restored map[string]bool
+	notes    []string
 }
 
 func newSharedDirectory(t *work.Task, a account, claimsOutput bool) sharedDirectory {
-	s := sharedDirectory{user: a.user, hasStoredBefore: len(t.EarlierResults) > 0}
+	s := sharedDirectory{user: a.user, hasStoredBefore: len(t.EarlierResults) > 0, restored: make(map[string]bool)}
 	if t.Results == nil {
 		return s
 	}
@@ -93,7 +99,10 @@ func (w *workspace) link(t *work.Task, a account) (shared sharedDirectory, err e
 		names = slices.Insert(names, 0, outputClaim)
 	}
 	shared = newSharedDirectory(t, a, hasOutput)
-	record := links{Directory: t.Directory, Names: names, User: a.user, Output: shared.output, Resume: shared.resume, Mark: shared.mark, Run: t.Run}
+	record := links{
+		Directory: t.Directory, Names: names, User: a.user,
+		Output: shared.output, Resume: shared.resume, Mark: shared.mark, Run: t.Run, Logs: logPaths(t),
+	}
 	if err := saveJSON(w.links(), record); err != nil {
 		return shared, err
 	}

@@ -41,6 +41,9 @@ func (s *stager) undoEarlierRuns(ctx context.Context, t *work.Task, w *workspace
 			return err
 		}
 		name := strings.TrimPrefix(file.Path, top)
+		if j.Undoable != nil && !j.Undoable[name] {
+			continue
+		}
 		if file.Folder || !inRanges(t.EarlierResults, file.Version) || name == t.Id+".out" || name == t.Id+".err" ||
 			hasContent(filepath.Join(w.collected(), name), file) {
 			continue

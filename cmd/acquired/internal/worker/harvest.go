@@ -21,11 +21,16 @@ import (
 // surveyOutput returns the files in the "out" of a shared directory. It returns nil if that is missing, or
 // the link of a run.
 func surveyOutput(output string) (fileSet, error) {
-	target, _ := os.Readlink(output)
-	if info, err := os.Stat(output); err != nil || !info.IsDir() || strings.Contains(target, "/"+workspacePrefix) {
+	if !isRealOutput(output) {
 		return nil, nil
 	}
 	return survey(output)
+}
+
+func isRealOutput(output string) bool {
+	target, _ := os.Readlink(output)
+	info, err := os.Stat(output)
+	return err == nil && info.IsDir() && !strings.Contains(target, "/"+workspacePrefix)
 }
 
 // beginRun notes what is in "out" before the command starts.
@@ -49,13 +54,7 @@ func (s *sharedDirectory) beginRun(t *work.Task) error {
 		s.record.beginRun(present)
 		return nil
 	})
-	hasEarlierResults := present != nil && s.record.IsComplete
-	if t.Run > 1 && !hasEarlierResults {
-		// The run may skip work whose results it does not have, so it must not undo them.
-		t.EarlierResults = nil
-		s.notes = append(s.notes, "this run began without the results of earlier runs. Files that they stored stay in the output folder, "+
-			"unless this run replaced them")
-	}
+	s.hasAllResults = present != nil && s.record.IsComplete
 	return err
 }
 
@@ -74,7 +73,11 @@ func (s *sharedDirectory) harvest(w *workspace, t *work.Task, room uint64, befor
 	err = asUser(s.user, func() (err error) {
 		s.noteOtherJobs(t)
 		if s.resume.isOwnedBy(s.user) {
-			rescued, err = s.resume.rescuedRuns(results)
+			rescued, err = s.resume.rescuedRuns()
+		}
+		for _, run := range rescued {
+			run.files.take(isNotRegular)
+			run.dropRepeated(results)
 		}
 		return err
 	})
@@ -94,11 +97,11 @@ func (s *sharedDirectory) harvest(w *workspace, t *work.Task, room uint64, befor
 			return err
 		}
 		for _, run := range rescued {
-			notes, err := run.moveTo(w, results)
+			added, err := run.moveTo(results, w.job())
 			if err != nil {
 				return err
 			}
-			s.notes = append(s.notes, notes...)
+			s.notes = append(s.notes, added.notes(fmt.Sprintf("stored as the interrupted run %d left them", run.number), "")...)
 		}
 		s.resume.removeIfEmpty()
 		return nil
@@ -140,6 +143,9 @@ func (s *sharedDirectory) ownFiles(scratchResults string) (fileSet, error) {
 
 func isNotRegular(_ string, stamp fileStamp) bool { return !stamp.kind.IsRegular() }
 
+// isSpecial matches what copyFile cannot copy.
+func isSpecial(_ string, stamp fileStamp) bool { return stamp.kind&^(fs.ModeDir|fs.ModeSymlink) != 0 }
+
 func fitInto(room uint64, sets ...fileSet) bool {
 	for _, files := range sets {
 		for _, stamp := range files {
@@ -160,7 +166,18 @@ func copyFiles(from, to string, files fileSet) (first error) {
 	return first
 }
 
+// copyFile copies a regular file, an empty directory or a symbolic link.
 func copyFile(from, to string, stamp fileStamp) error {
+	switch stamp.kind {
+	case fs.ModeDir:
+		return os.MkdirAll(to, 0o700)
+	case fs.ModeSymlink:
+		target, err := os.Readlink(from)
+		if err != nil {
+			return err
+		}
+		return errors.Join(os.MkdirAll(filepath.Dir(to), 0o700), os.Symlink(target, to))
+	}
 	source, err := openRegular(from, os.O_RDONLY, 0)
 	if err != nil {
 		return err

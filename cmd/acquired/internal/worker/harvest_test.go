@@ -26,7 +26,7 @@ func TestFirstRunAfterARestoreKeepsRescuedResults(t *testing.T) {
 	if err := shared.beginRun(&work.Task{TakenJob: &pb.TakenJob{Run: 1}}); err != nil {
 		t.Fatal(err)
 	}
-	runs, err := shared.resume.rescuedRuns(t.TempDir())
+	runs, err := shared.resume.rescuedRuns()
 	if err != nil || len(runs) != 1 || len(runs[0].files) != 1 {
 		t.Errorf("got %v, %v; want one run with one file", runs, err)
 	}

@@ -32,6 +32,10 @@ type journal struct {
 	// Failure is nil if the job succeeded or timed out.
 	Failure  *work.Failure
 	TimedOut bool
+	// NextHolder gets the mark once the results are stored. If it is empty, the mark is removed.
+	NextHolder string
+	// Undoable has the only stored files of earlier runs that this run may undo, unless it is nil.
+	Undoable map[string]bool
 
 	// Collected is set once the results have been moved out of the job's reach. There are then Files of them.
 	Collected bool

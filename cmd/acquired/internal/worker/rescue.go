@@ -11,14 +11,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	"acquired/client/work"
 )
 
-// The "out" in a scratch directory is empty at the start of each run. But a script that finds a checkpoint
-// in its shared directory does not write those results again, and an interrupted run cannot store them.
-// So they are copied to the job's resume directory, and the next run that finishes adds them to its own.
+// An interrupted run cannot store its results, so they are copied to the job's resume directory. If restore does
+// not put them back, the next run that finishes adds them to its own: the script may have checkpoints elsewhere.
 
 // rescuedPrefix, the number of an interrupted run, its token and its job name its results.
 const rescuedPrefix = "interrupted-run-"
@@ -33,7 +33,7 @@ func (w *workspace) rescue() error {
 	isCollected := exists(w.collected()) // such results are safe only once they are stored
 	if l.Resume == "" {                  // another job may have the user id by now, so the workspace stays closed
 		if !isCollected && !hasEntries(results) && !hasEntries(l.Output) {
-			w.removeMark()
+			w.releaseMark("")
 		}
 		return nil
 	}
@@ -41,7 +41,11 @@ func (w *workspace) rescue() error {
 		return err
 	}
 	return asUser(l.User, func() error {
-		if err := l.copyToResume(results); err != nil || isCollected || l.Mark.Path == "" || l.Mark.holder() != l.Mark.Run {
+		var suffix string
+		if hasEntries(results) && l.Mark.precedesChange(l.Logs) {
+			suffix = checkpointSuffix
+		}
+		if err := l.copyToResume(results, suffix); err != nil || isCollected || l.Mark.Path == "" || l.Mark.holder() != l.Mark.Run {
 			return err
 		}
 		if l.Resume.hasResults(l.User, l.Output) {
@@ -65,14 +69,14 @@ func (d resumeDirectory) hasResults(user *syscall.Credential, output string) boo
 }
 
 // copyToResume returns an error if the next run will not find all results.
-func (l links) copyToResume(results string) error {
+func (l links) copyToResume(results, suffix string) error {
 	run := fmt.Sprint(l.Run, "-", l.Mark.Run)
-	target := filepath.Join(string(l.Resume), rescuedPrefix+run)
+	target := filepath.Join(string(l.Resume), rescuedPrefix+run+suffix)
 	if info, err := os.Lstat(results); err != nil || !info.IsDir() || exists(target) {
 		return nil
 	}
 	files, unread := survey(results)
-	files.take(isNotRegular)
+	files.take(isSpecial)
 	if len(files) == 0 {
 		return unread
 	}
@@ -84,6 +88,7 @@ func (l links) copyToResume(results string) error {
 	}
 	// The next run may have begun on another worker, and must not find half a copy.
 	unfinished := filepath.Join(string(l.Resume), "copying-"+run)
+	_ = removeTree(unfinished) // of a worker that was killed
 	err := copyFiles(results, unfinished, files)
 	if isDiskFault(err) {
 		return errors.Join(err, removeTree(unfinished))
@@ -100,7 +105,7 @@ func (s *sharedDirectory) noteOtherJobs(t *work.Task) {
 	names, _ := fs.Glob(os.DirFS(t.Directory), resumePrefix+"*/"+rescuedPrefix+"*") // the pattern is valid
 	others := make(fileSet)
 	for _, name := range names {
-		if filepath.Dir(name) != s.resume.name() {
+		if filepath.Dir(name) != s.resume.name() && !strings.HasSuffix(name, failedSuffix) {
 			others[name] = fileStamp{}
 		}
 	}
@@ -116,8 +121,8 @@ type rescuedRun struct {
 	files     fileSet
 }
 
-// rescuedRuns returns the newest run first. It leaves out the files that the present run has written again.
-func (d resumeDirectory) rescuedRuns(results string) (runs []rescuedRun, err error) {
+// rescuedRuns returns the newest run first.
+func (d resumeDirectory) rescuedRuns() (runs []rescuedRun, err error) {
 	entries, err := os.ReadDir(string(d))
 	if err != nil {
 		return nil, err
@@ -130,8 +135,7 @@ func (d resumeDirectory) rescuedRuns(results string) (runs []rescuedRun, err err
 		if run.files, err = survey(run.directory); err != nil {
 			return nil, err
 		}
-		run.files.take(isNotRegular)
-		run.dropRepeated(results)
+		run.files.take(isSpecial)
 		runs = append(runs, run)
 	}
 	slices.SortFunc(runs, func(a, b rescuedRun) int {
@@ -143,6 +147,9 @@ func (d resumeDirectory) rescuedRuns(results string) (runs []rescuedRun, err err
 // dropRepeated forgets each file that is the beginning, or all, of the result with its name.
 func (r rescuedRun) dropRepeated(results string) {
 	r.files.take(func(name string, stamp fileStamp) bool {
+		if !stamp.kind.IsRegular() {
+			return exists(filepath.Join(results, name))
+		}
 		later := hashPrefix(filepath.Join(results, name), stamp.size)
 		return later != nil && bytes.Equal(later, hashPrefix(filepath.Join(r.directory, name), stamp.size))
 	})
@@ -162,12 +169,12 @@ func hashPrefix(name string, size int64) []byte {
 	return hash.Sum(nil)
 }
 
-// moveTo adds the files to the results of the present run, and returns notes for the job's log. A file whose
+// moveTo adds the files to the results of the present run, and returns them by their new names. A file whose
 // name is taken goes to a subdirectory: it may be the first part of something that the script appends to.
-func (r rescuedRun) moveTo(w *workspace, results string) (notes []string, err error) {
+func (r rescuedRun) moveTo(results, staging string) (fileSet, error) {
 	r.dropRepeated(results)
 	added := make(fileSet)
-	unfinished := filepath.Join(w.job(), "copying") // half a copy must not be rescued in turn
+	unfinished := filepath.Join(staging, ".acquired-copying") // half a copy must not be rescued in turn
 	for name, stamp := range r.files {
 		if err := copyFile(filepath.Join(r.directory, name), unfinished, stamp); err != nil {
 			return nil, err
@@ -184,5 +191,5 @@ func (r rescuedRun) moveTo(w *workspace, results string) (notes []string, err er
 		}
 		added[name] = stamp
 	}
-	return added.notes(fmt.Sprintf("stored as the interrupted run %d left them", r.number), ""), removeTree(r.directory)
+	return added, removeTree(r.directory)
 }

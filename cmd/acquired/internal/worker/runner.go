@@ -145,6 +145,15 @@ func (r *runner) runIn(ctx context.Context, t *work.Task, w *workspace) (j *jour
 		return nil, notStarted(ctx, t, err)
 	}
 	staged, _ := survey(w.scratch()) // the worker has just written it
+	if err := shared.restore(w, t); err != nil {
+		return nil, notStarted(ctx, t, err)
+	}
+	return r.runPrepared(ctx, t, w, a, &shared, staged)
+}
+
+// runPrepared is the rest of runIn, from the start of the command.
+func (r *runner) runPrepared(ctx context.Context, t *work.Task, w *workspace, a account, shared *sharedDirectory, staged fileSet) (j *journal, result error) {
+	undoable := shared.limitUndo(t)
 	e, err := r.execute(ctx, t, w, a)
 	if err != nil {
 		return nil, err
@@ -160,12 +169,16 @@ func (r *runner) runIn(ctx context.Context, t *work.Task, w *workspace) (j *jour
 		e.unsaved = shared.harvest(w, t, room, func() { r.beginHarvest(t, w, a) })
 	}
 	if mustStore || t.Results == nil && r.mayLeaveResults(t, w) {
-		e.settleStrays(t, w, a, &shared, staged)
+		e.settleStrays(t, w, a, shared, staged)
 	}
 	if isDiskFault(e.unsaved) && checkSpace(r.parent()) != nil { // the job can cause other errors
 		return nil, &work.WorkerError{Err: e.unsaved, Started: true}
 	}
 	result = r.resultOf(t, &e, cause)
+	var nextHolder string
+	if mustStore && (result != nil || cause == work.ErrCancelled) {
+		nextHolder = shared.keepFailed(w, t, func() { r.beginHarvest(t, w, a) })
+	}
 	t.Tail = withNotes(string(e.Stderr), slices.Concat(shared.notes, e.notes, r.problems(t, &e))...)
 	if !mustStore {
 		return nil, result
@@ -174,6 +187,7 @@ func (r *runner) runIn(ctx context.Context, t *work.Task, w *workspace) (j *jour
 	if j, err = r.newJournal(t, a, result); err != nil {
 		return nil, &work.WorkerError{Err: err, Started: true}
 	}
+	j.NextHolder, j.Undoable = nextHolder, undoable
 	if !t.Audit {
 		j.Followed = cmp.Or(t.LogAddress, w.log())
 	}

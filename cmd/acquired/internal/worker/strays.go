@@ -55,8 +55,12 @@ func (w *workspace) settleStrays(t *work.Task, shared *sharedDirectory, staged f
 	if !hasResults && len(kept) == 0 && s.mayHaveResults() && !shared.mayHaveResults(t) {
 		lost = errors.New("the job's only files were deleted: let it move its results to out/, or remove the files that it does not need")
 	}
+	if !hasResults && t.Directory != "" {
+		notes = []string{"this run stored no results, because it left no file in out/. Any files that it wrote to its directory are in " + t.Directory}
+	}
 	empty := results.take(func(_ string, stamp fileStamp) bool { return stamp.kind.IsDir() })
 	return slices.Concat(
+		notes,
 		kept.notes("stored, because the job left no file in out/", ""),
 		s.files.notes("deleted with the scratch directory (to keep them, move them to out/)", ""),
 		empty.notes("empty directories were not stored", t.Results.Name),

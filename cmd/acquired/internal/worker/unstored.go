@@ -17,7 +17,7 @@ import (
 
 // A run with --chdir can have its checkpoints in the shared directory, and its results on the worker's disk. If
 // that disk is lost, the next run would skip work whose results nobody has. So a mark in the shared directory
-// says where the results are until they are stored, and a run that cannot reach them does not start.
+// says where the results are while a run may need them, and one that cannot reach them does not start.
 
 const unstoredPrefix = ".acquired-unstored-"
 
@@ -52,6 +52,9 @@ func (m unstoredMark) holder() string {
 	return holder
 }
 
+// renew sets the time to the present, so that earlier changes no longer count as checkpoints.
+func (m unstoredMark) renew() { _ = unix.Lutimes(m.Path, nil) }
+
 // passTo changes the holder and keeps the time. If it fails, the old mark still stops later runs.
 func (m unstoredMark) passTo(holder string) {
 	info, err := os.Lstat(m.Path)
@@ -65,14 +68,18 @@ func (m unstoredMark) passTo(holder string) {
 	}
 }
 
-// removeMark records that the run's results are stored.
-func (w *workspace) removeMark() {
+// releaseMark records that the run's results are stored. It removes the mark, unless there is a next holder.
+func (w *workspace) releaseMark(next string) {
 	l, err := loadJSON[links](w.links())
 	if err != nil || l.Mark.Path == "" {
 		return
 	}
 	_ = asUser(l.User, func() error { // a run that finds the mark names it
 		if holder := l.Mark.holder(); holder != l.Mark.Run && holder != l.Resume.name() {
+			return nil
+		}
+		if next != "" {
+			l.Mark.passTo(next)
 			return nil
 		}
 		return os.Remove(l.Mark.Path)
@@ -89,7 +96,7 @@ func (s *sharedDirectory) takeMark(t *work.Task) error {
 	isReachable := holder == s.resume.name() && !isForeign || s.resume.hasResultsIn(s.user, s.output)
 	mayBeRunning := !s.isClaimed && !strings.HasSuffix(holder, "-job-"+t.Id)
 	if !isReachable && (mayBeRunning || s.hasChanged(t)) {
-		return &work.Postponed{Err: fmt.Errorf("the results of an earlier run (%s) are not stored yet, and this job might skip that work. "+
+		return &work.Postponed{Err: fmt.Errorf("the results of an earlier run (%s) are not stored yet or are out of reach, and this job might skip that work. "+
 			"Wait for that run's worker or job. To start afresh instead, remove your checkpoints, if any, and %s", holder, s.mark.Path)}
 	}
 	s.mark.passTo(s.mark.Run)
@@ -97,12 +104,15 @@ func (s *sharedDirectory) takeMark(t *work.Task) error {
 }
 
 // hasChanged reports whether the directory may have a checkpoint or result that is newer than the mark.
-func (s *sharedDirectory) hasChanged(t *work.Task) (changed bool) {
-	mark, err := os.Lstat(s.mark.Path)
+func (s *sharedDirectory) hasChanged(t *work.Task) bool { return s.mark.precedesChange(logPaths(t)) }
+
+// precedesChange is hasChanged for a job with these logs.
+func (m unstoredMark) precedesChange(logs []string) (changed bool) {
+	mark, err := os.Lstat(m.Path)
 	if err != nil {
 		return true
 	}
-	top, logs, seen := t.Directory+"/", logPaths(t), 0
+	top, seen := filepath.Dir(m.Path)+"/", 0
 	_ = filepath.WalkDir(top, func(at string, entry fs.DirEntry, err error) error {
 		if err != nil || at == top || slices.Contains(logs, at) {
 			return nil
