@@ -41,7 +41,7 @@ func (s *stager) undoEarlierRuns(ctx context.Context, t *work.Task, w *workspace
 			return err
 		}
 		name := strings.TrimPrefix(file.Path, top)
-		if j.Undoable != nil && !j.Undoable[name] {
+		if j.Undoable != nil && (!j.Undoable[name] || w.hasCollected(name)) { // a continued file only gets a new version
 			continue
 		}
 		if file.Folder || !inRanges(t.EarlierResults, file.Version) || name == t.Id+".out" || name == t.Id+".err" ||
@@ -101,6 +101,12 @@ func (s *stager) undoStep(ctx context.Context, t *work.Task, path string) (*pb.F
 		}
 	}
 	return step, nil
+}
+
+// hasCollected reports whether the run has a result with this name.
+func (w *workspace) hasCollected(name string) bool {
+	info, err := os.Lstat(filepath.Join(w.collected(), name))
+	return err == nil && !info.IsDir()
 }
 
 // hasContent reports whether a local file is the same as a stored one.
