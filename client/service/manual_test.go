@@ -52,7 +52,10 @@ type meteredBody struct {
 
 func (b meteredBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
-	b.sale.Add(service.Measures{"tokens": int64(bytes.Count(p[:n], []byte("\n")))})
+	lines := bytes.Count(p[:n], []byte("\n"))
+	if err := b.sale.Add(service.Measures{"tokens": int64(lines)}); err != nil {
+		return 0, err
+	}
 	return n, err
 }
 

@@ -81,6 +81,8 @@ type Sale struct {
 	Repeated bool
 
 	usage pb.UsageClient
+	// ordered has the names of the order's measures, which the cluster has accepted.
+	ordered []string
 	// detached has the values of Reserve's context, and is never cancelled.
 	detached context.Context
 
@@ -90,6 +92,8 @@ type Sale struct {
 	finishID string
 	// uncharged is what Close will charge.
 	uncharged Measures
+	// addErr is the first error of Add.
+	addErr error
 	// isFree means that Release has discarded the count, and hasEnded that the cluster has confirmed
 	// a Finish or a Release.
 	isFree, hasEnded bool
@@ -123,7 +127,7 @@ func (s *Service) Reserve(ctx context.Context, order Order) (*Sale, error) {
 	return &Sale{
 		ID: res.Sale.Id, User: res.Sale.User, Project: res.Sale.Project,
 		Expires: time.Unix(0, res.Sale.ExpiresUnixNanos), Repeated: res.Repeated,
-		usage: s.client.Usage, detached: context.WithoutCancel(ctx),
+		usage: s.client.Usage, ordered: slices.Sorted(maps.Keys(order.AtMost)), detached: context.WithoutCancel(ctx),
 	}, nil
 }
 

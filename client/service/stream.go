@@ -6,32 +6,56 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
+	"math"
+	"slices"
+	"strings"
 
 	"acquired/proto/fault"
 )
 
 // Add counts work that has been done, such as a part of a streamed answer, for Close to charge.
 // It does not call the cluster, and does nothing after Finish, Release or Close.
-func (s *Sale) Add(used Measures) {
+//
+// It returns an Invalid fault for a measure that is negative or is not named in Order.AtMost, and counts the
+// others. The first such fault is also logged, and returned by Close.
+func (s *Sale) Add(used Measures) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.finishID != "" || s.isFree {
-		return
+		return nil
 	}
 	if s.uncharged == nil {
 		s.uncharged = make(Measures)
 	}
+	var err error
 	for name, quantity := range used {
-		s.uncharged[name] += quantity
+		err = cmp.Or(err, s.count(name, quantity))
 	}
+	if err != nil && s.addErr == nil {
+		s.addErr = err
+		slog.Error("a measure of a sale is not charged", "sale", s.ID, "error", err)
+	}
+	return err
+}
+
+// count rejects a measure for which the cluster might refuse the whole charge.
+func (s *Sale) count(name string, quantity int64) error {
+	if !slices.Contains(s.ordered, name) {
+		return fault.Invalid.New("cannot add measure %s: the order's AtMost has only %s", fault.Quote(name), strings.Join(s.ordered, ", "))
+	}
+	if quantity < 0 || quantity > math.MaxInt64-s.uncharged[name] {
+		return fault.Invalid.New("cannot add %d to measure %s: it must not be negative, and the total must be below 2^63", quantity, name)
+	}
+	s.uncharged[name] += quantity
+	return nil
 }
 
 // Close charges for what Add has counted, and releases the rest of the reservation. Defer it after
 // Reserve, so that it also runs if the user hangs up or the handler panics. It charges nothing after a
 // successful Finish or a Release.
 //
-// You can ignore its error. After an Unavailable fault it keeps trying in the background for 10 minutes,
-// and it logs a final failure to the default logger of log/slog. Further calls return the first one's result.
+// An error means that some work may be unpaid. After an Unavailable fault it keeps trying in the background for
+// 10 minutes. It logs a final failure to the default logger of log/slog. Further calls return the first one's result.
 func (s *Sale) Close() error {
 	s.closeOnce.Do(func() { s.closeErr = s.close() })
 	return s.closeErr
@@ -40,7 +64,7 @@ func (s *Sale) Close() error {
 func (s *Sale) close() error {
 	s.mu.Lock()
 	s.finishID = cmp.Or(s.finishID, rand.Text()) // this also stops Add
-	finishID, used, hasEnded := s.finishID, s.uncharged, s.hasEnded
+	finishID, used, hasEnded, addErr := s.finishID, s.uncharged, s.hasEnded, s.addErr
 	s.mu.Unlock()
 	if hasEnded {
 		return nil
@@ -59,7 +83,7 @@ func (s *Sale) close() error {
 	} else if err != nil {
 		log.Error("cannot close a sale", "error", err)
 	}
-	return err
+	return cmp.Or(err, addErr)
 }
 
 // charge finishes the sale, or releases it if that is refused.

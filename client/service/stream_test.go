@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -98,12 +99,34 @@ func TestCloseChargesOnce(t *testing.T) {
 			s.wantFunds(test.usedInTotal, "0.00")
 		}
 		misspelt := s.reserve(t.Context())
-		misspelt.Add(service.Measures{"token": 1})
+		if err := misspelt.Add(service.Measures{"token": 1}); !errors.Is(err, fault.Invalid) {
+			t.Errorf("adding a misspelt measure: got %v, want it invalid", err)
+		}
 		if err := misspelt.Close(); !errors.Is(err, fault.Invalid) {
 			t.Errorf("a misspelt measure: got %v, want it invalid", err)
 		}
 		s.wantFunds("2.12", "0.00")
 	})
+}
+
+func TestCloseChargesBesideAnInvalidMeasure(t *testing.T) {
+	for _, parts := range [][]service.Measures{
+		{tokens(5), {"bytes": 3}},
+		{{"": 1, "bytes": 3, "tokens": 5}},
+		{tokens(2), tokens(-9), tokens(3)},
+		{tokens(5), tokens(math.MaxInt64)},
+	} {
+		withShop(t, func(t *testing.T, s *shop) {
+			sale := s.reserve(t.Context())
+			for _, part := range parts {
+				sale.Add(part)
+			}
+			if err := sale.Close(); !errors.Is(err, fault.Invalid) {
+				t.Errorf("%v: got %v, want it invalid", parts, err)
+			}
+			s.wantFunds("0.05", "0.00")
+		})
+	}
 }
 
 // The tests of sessions run in virtual time. Five minutes cost 0.30 USD.

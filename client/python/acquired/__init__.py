@@ -139,7 +139,7 @@ class Client(Services):
             id=id or "", authorization=authorization or "", resource=resource, project=project or "", plan=plan, action=action,
             at_most=sorted_measures(at_most), lifetime_seconds=lifetime_seconds,
         )
-        return Sale(self.usage, response)
+        return Sale(self.usage, response, at_most)
 
     def submit(self, queue: str = "", *words: str | os.PathLike[str], **spec: object) -> str:
         """Submits a job and returns its id. Keyword arguments are fields of JobSpec:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import decimal
 import uuid
-from typing import Mapping, Union
+from typing import Iterable, Mapping, Union
 
 from . import types
 from ._messages import encode
@@ -14,6 +14,9 @@ from ._transport import Fault, is_outage
 from .services import UsageService
 
 Measures = Mapping[str, Union[int, str, decimal.Decimal]]
+
+# No plan allows more decimal places in a quantity.
+_MAX_PLACES = 9
 
 
 class Sale:
@@ -26,7 +29,7 @@ class Sale:
                finish succeeds, so refuse a repeated sale if your work has any effect before that
     """
 
-    def __init__(self, usage: UsageService, response: types.ReserveResponse) -> None:
+    def __init__(self, usage: UsageService, response: types.ReserveResponse, ordered: Iterable[str] = ()) -> None:
         sale = response.sale
         assert sale is not None
         if sale.state != "reserved":
@@ -36,6 +39,8 @@ class Sale:
         self.project = sale.project
         self.repeated = response.repeated
         self._usage = usage
+        # The names of the order's measures, which the cluster has accepted.
+        self._ordered = sorted(ordered)
         # The key of a finish that was or may have been applied. Reusing it tells our retries from a duplicate's finish.
         self._finish_key = ""
         # What close will charge.
@@ -48,25 +53,51 @@ class Sale:
     def __enter__(self) -> Sale:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        with contextlib.suppress(Fault):  # close logs it
+    def __exit__(self, exception_type: object, *_: object) -> None:
+        try:
             self.close()
+        except Fault as fault:  # close has logged it
+            if fault.kind == "invalid" and exception_type is None:
+                raise
 
     def add(self, used: Measures) -> None:
         """Counts work that has been done, such as a part of a streamed answer, for close to charge.
 
         It does not call the cluster, and does nothing after finish, release or close.
+
+        It raises ValueError for a measure that is negative, is not a number or is not named in at_most, and TypeError
+        for a float. The other measures still count.
         """
         if self._finish_key or self._is_free or self._close_fault:
             return
-        for measure in sorted_measures(used):
-            self._uncharged[measure.name] = self._uncharged.get(measure.name, 0) + decimal.Decimal(measure.quantity)
+        errors = []
+        for name, quantity in used.items():
+            try:
+                self._count(name, quantity)
+            except (TypeError, ValueError) as error:
+                errors.append(error)
+        if errors:
+            raise errors[0]
+
+    def _count(self, name: str, quantity: object) -> None:
+        """Rejects a measure for which the cluster might refuse the whole charge."""
+        if name not in self._ordered:
+            raise ValueError("cannot add measure %r: at_most has only %s" % (name, ", ".join(self._ordered)))
+        with contextlib.suppress(decimal.DecimalException):  # it is not a number
+            number = decimal.Decimal(encode(quantity))
+            total = self._uncharged.get(name, 0) + number
+            if number >= 0 and total < 2**63:
+                self._uncharged[name] = total
+                return
+        raise ValueError("cannot add %r to measure %s: it must be a number from 0, and the total must be below 2^63" % (quantity, name))
 
     def close(self) -> None:
         """Charges for what add has counted, and releases the rest. It charges nothing after a successful finish or a release.
 
         After an "unavailable" Fault it keeps trying in the background for 10 minutes. It logs a final failure.
         Further calls have the first one's result.
+
+        A total with more decimal places than the plan allows is rounded down and charged. It then raises an "invalid" Fault.
         """
         if self._close_fault:
             raise self._close_fault
@@ -77,6 +108,8 @@ class Sale:
             subject = "%s with the usage %s" % (self.id, {name: str(quantity) for name, quantity in self._uncharged.items()})
             if is_outage(fault):
                 clean_up(charges if self._uncharged else releases, subject, self._end)
+            elif fault.kind == "invalid" and self._finish_key:
+                log.error("closed %s, rounded down: %s", subject, fault)
             else:
                 log.error("cannot close %s: %s", subject, fault)
             raise
@@ -90,10 +123,23 @@ class Sale:
         try:
             self._finish(self._uncharged, timeout)
         except Fault as fault:
-            if is_refusal(fault):
+            if fault.kind == "invalid" and self._drop_decimal_place():
+                self._finish_key = ""
+                self._end(timeout)
+            elif is_refusal(fault):
                 with contextlib.suppress(Fault):  # the reservation also expires
                     self._release(timeout)
             raise
+
+    def _drop_decimal_place(self) -> bool:
+        """Rounds the totals down, and reports whether that changed any. Only the cluster knows what the plan allows."""
+        for places in range(_MAX_PLACES, -1, -1):
+            step = decimal.Decimal(10) ** -places
+            rounded = {name: total.quantize(step, decimal.ROUND_DOWN) for name, total in self._uncharged.items()}
+            if rounded != self._uncharged:
+                self._uncharged = rounded
+                return True
+        return False
 
     def finish(self, used: Measures) -> types.Sale:
         """Charges for what the work used, and releases the rest. Give the user the result only if this succeeds.

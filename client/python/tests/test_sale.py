@@ -100,10 +100,22 @@ class SaleTest(unittest.TestCase):
         self.assertEqual(self.stored(finished), ("finished", ["7"]))
         self.assertEqual(self.stored(released), ("released", []))
 
-    def test_refused_close_is_logged(self) -> None:
-        with self.assertLogs("acquired"), self.sale() as sale:
-            sale.add({"token": 1})
-        self.assertEqual(self.stored(sale), ("released", []))
+    def test_invalid_measure_raises_and_the_rest_is_charged(self) -> None:
+        quantities: list[Any] = [-9, "many", "NaN", "Infinity", 10**40, 0.5, None]
+        for invalid in [{"bytes": 3}] + [{"tokens": quantity} for quantity in quantities]:
+            with self.assertRaises((ValueError, TypeError)), self.sale(id=None) as sale:
+                sale.add({"tokens": 5})
+                sale.add(invalid)
+            self.assertEqual(self.stored(sale), ("finished", ["5"]), invalid)
+        with self.assertRaisesRegex(ValueError, "bytes"), self.sale() as sale:
+            sale.add({"bytes": 3, "tokens": 5})
+        self.assertEqual(self.stored(sale), ("finished", ["5"]))
+
+    def test_excess_decimal_places_raise_and_the_rest_is_charged(self) -> None:
+        with self.assertLogs("acquired"), self.assertRaisesRegex(acquired.Fault, "decimal"), self.sale() as sale:
+            sale.add({"tokens": 5})
+            sale.add({"tokens": Decimal(2) / 3})
+        self.assertEqual(self.stored(sale), ("finished", ["5"]))
 
     @contextlib.contextmanager
     def losing_answers(self, error: type[BaseException]) -> Iterator[None]:
