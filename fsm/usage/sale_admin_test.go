@@ -59,6 +59,27 @@ func TestWhoSeesOpenSales(t *testing.T) {
 	wantText(t, "an auditor's", s.openSales(s.auditor(), "", ""), "1.00 3.00")
 }
 
+func TestAServiceSeesWhomItSellsTo(t *testing.T) {
+	s := newShop(t, "0.01")
+	s.reserve("", 100)
+	service, reader := s.Principal("/workload/llm", "/role/provider"), s.Principal("/user/reader", "/role/reader")
+	s.Clause(llm, command.Read, "/role/reader")
+
+	sale := ask(s.estate, service, usage.Sales, &pb.SalesRequest{}).Sales[0]
+	wantText(t, "the customer", sale.User+" "+sale.Project, bo+" "+physics)
+	wantText(t, "the project's", s.openSales(service, physics, ""), "1.00")
+	wantText(t, "a reader's", ask(s.estate, reader, usage.Sales, &pb.SalesRequest{}).Sales[0].Project, "/project/~hidden")
+	_, err := fsmtest.Ask(reader, usage.Sales, &pb.SalesRequest{Project: physics})
+	wantRefusal(t, err, fault.NotFound, "nothing at")
+	_, err = fsmtest.Ask(s.Operator, usage.Sales, &pb.SalesRequest{Project: "/project/none", Resource: llm})
+	wantRefusal(t, err, fault.NotFound, "nothing at")
+
+	fsmtest.Must(service, usage.Finish, &pb.FinishRequest{Id: sale.Id})
+	for _, project := range []string{physics, "/project/none"} {
+		wantText(t, project, s.openSales(service, project, llm), "")
+	}
+}
+
 func TestAnAdministratorReleasesASale(t *testing.T) {
 	s := newShop(t, "0.01")
 	sale := s.reserve("", 9000)

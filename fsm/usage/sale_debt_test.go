@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/usage"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 func (s *shop) hasSaleDebts() (found bool) {
@@ -38,5 +39,36 @@ func TestADebtThatEndsLeavesNoRow(t *testing.T) {
 		if s.hasSaleDebts() {
 			t.Errorf("%s: the debt is still stored", name)
 		}
+	}
+}
+
+func TestAMaximumOfZeroRequiresFunds(t *testing.T) {
+	for name, exhaust := range map[string]func(*shop){
+		"reserved": func(s *shop) { s.reserve("", 10_000) },
+		"spent":    func(s *shop) { s.finish(s.reserve("", 1), 10_000) },
+		"in debt":  func(s *shop) { s.finish(s.reserve("", 1), 10_020) },
+		"released to a debt": func(s *shop) {
+			other := s.reserve("", 9000)
+			s.finish(s.reserve("", 1), 10_020)
+			fsmtest.Must(s.cloud, usage.Finish, &pb.FinishRequest{Id: other.Id})
+		},
+		"capped": func(s *shop) {
+			fsmtest.Must(s.Operator, usage.SetMemberCap, &pb.SetMemberCapRequest{Project: physics, Amount: "1"})
+			s.finish(s.reserve("", 100), 100)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newShop(t, "0.01")
+			free := llmPlan("0")
+			free.Name = "free"
+			s.put(free)
+			wantText(t, "reserved with funds", s.reserve("", 0).Reserved, "0.00")
+			exhaust(s)
+			order := s.order(bo, "", 0)
+			_, err := fsmtest.Do(s.cloud, usage.Reserve, order)
+			wantRefusal(t, err, fault.Insufficient, physics)
+			order.Plan = free.Name
+			fsmtest.Must(s.cloud, usage.Reserve, order)
+		})
 	}
 }

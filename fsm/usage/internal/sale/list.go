@@ -38,19 +38,25 @@ func parseCursor(cursor string) (timeKey, error) {
 // list needs no index, because open sales are in memory and limited to maxOpen.
 func list(v *command.Reading, req *pb.SalesRequest) (*pb.SalesResponse, error) {
 	in, _ := meter.ParseScope(req.Project, req.Resource)
-	if err := checkVisible(v, in); err != nil {
-		return nil, err
+	if isHidden(v, in.Resource) {
+		return nil, command.NotFound(in.Resource)
 	}
+	isProjectHidden := isHidden(v, in.Project)
 	limit, _ := command.Lines(req.Limit)
 	first, _ := parseCursor(req.Cursor)
 	caller := tree.RefTo(v, v.Caller.Principal)
 	reads := acl.MayOne(v, &v.Caller, v.Time, command.Read)
-	oversees := acl.MayOne(v, &v.Caller, v.Time, command.Read, command.Meter, command.Admin)
+	oversees := acl.MayOne(v, &v.Caller, v.Time, command.Read, command.Admin)
+	sells := acl.MayOne(v, &v.Caller, v.Time, command.Meter)
 	names := acl.NamesFor(v, &v.Caller, v.Time)
 
 	res := &pb.SalesResponse{}
 	for s := range openSales.From(v, first) {
-		isListed := s.isIn(in) && (s.user.Born == caller.Born || reads(s.project.Path) || oversees(s.resource.Path))
+		if !s.isIn(in) {
+			continue
+		}
+		isSeller := sells(s.resource.Path)
+		isListed := isSeller || !isProjectHidden && (s.user.Born == caller.Born || reads(s.project.Path) || oversees(s.resource.Path))
 		if !isListed {
 			continue
 		}
@@ -59,20 +65,29 @@ func list(v *command.Reading, req *pb.SalesRequest) (*pb.SalesResponse, error) {
 			res.Cursor = schema.EncodeCursor(next.fields)
 			break
 		}
-		res.Sales = append(res.Sales, s.describeWith(v, names))
+		if isSeller { // Reserve has told it the names
+			res.Sales = append(res.Sales, s.describe(v))
+		} else {
+			res.Sales = append(res.Sales, s.describeWith(v, names))
+		}
+	}
+	// A misspelt project must not pass for one without sales, except to a service, which sees no projects.
+	if isProjectHidden && len(res.Sales) == 0 && req.Cursor == "" && !isServiceOf(v, in.Resource) {
+		return nil, command.NotFound(in.Project)
 	}
 	return res, nil
 }
 
-// checkVisible keeps a misspelt name from passing for one without sales.
-func checkVisible(v *command.Reading, in meter.Scope) error {
+// isHidden reports whether a filter names nothing that the caller may View.
+func isHidden(v *command.Reading, filter path.Path) bool {
 	sees := acl.MayOne(v, &v.Caller, v.Time, command.View)
-	for _, p := range [...]path.Path{in.Project, in.Resource} {
-		if p != "" && (tree.Find(v, p) == nil || !sees(p)) {
-			return command.NotFound(p)
-		}
-	}
-	return nil
+	return filter != "" && (tree.Find(v, filter) == nil || !sees(filter))
+}
+
+func isServiceOf(v *command.Reading, resource path.Path) bool {
+	sells := acl.MayOne(v, &v.Caller, v.Time, command.Meter)
+	administers := acl.MayOne(v, &v.Caller, v.Time, command.Admin)
+	return resource != "" && sells(resource) && !administers(resource)
 }
 
 func (s *sale) isIn(in meter.Scope) bool {

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"errors"
+	"math/big"
+	"slices"
+	"strings"
 
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
@@ -137,10 +140,35 @@ func (s *sale) hold(tx *command.Tx, customer *funds.Admission, maximum *meter.Su
 		return err
 	}
 	settle.BeforePurchase(tx, &quote.Funds)
+	if tx.Format >= zeroMaximumFormat && s.reserved.IsZero() {
+		if err := s.checkZeroMaximum(tx, customer, *maximum); err != nil {
+			return err
+		}
+	}
 	s.reservation.Name = "sale#" + tx.NewID().String()
 	description := "Reserved for " + s.id.String() + " to " + string(s.user.Path) + " until " + calendar.Format(s.expires) +
 		" by " + string(s.project.Path) + " on " + string(s.resource.Path)
 	return s.reservation.Reserve(tx, &quote.Funds, s.project.Path, s.resource.Path, s.reserved, description)
+}
+
+// zeroMaximumFormat requires funds for priced work whose maximum is 0.
+const zeroMaximumFormat = 6
+
+// checkZeroMaximum requires some money, and room under the user's cap, unless the order's measures are free.
+// Work may exceed its maximum, so a project could otherwise add to its debt without limit.
+func (s *sale) checkZeroMaximum(tx *command.Tx, customer *funds.Admission, maximum meter.SubmittedRecord) error {
+	maximum.Measures = slices.Clone(maximum.Measures)
+	for i, m := range maximum.Measures {
+		if strings.Trim(m.Quantity, "0.") == "" {
+			maximum.Measures[i].Quantity = "1"
+		}
+	}
+	quote, err := meter.NewBatch(tx).Quote(&maximum, s.planKey())
+	if err != nil || quote.Most.Sign() <= 0 {
+		return err
+	}
+	smallest := money.FromBig(big.NewInt(1))
+	return customer.CheckMoney(tx, &quote.Funds, quote.CapAsset, smallest, smallest)
 }
 
 func (s *sale) setCost(quote *meter.Quote) error {
