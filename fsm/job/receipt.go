@@ -20,6 +20,9 @@ func mayHaveReceipt(_ kv.Reader, req *pb.JobReceiptRequest) ([]command.Need, err
 
 func receipt(tx *command.Tx, req *pb.JobReceiptRequest) (*pb.JobReceiptResponse, error) {
 	j, _, as, err := seeRef(tx, &tx.Caller, tx.Time, req.Id)
+	if !as.money && usage.GetsAllReceipts(tx) {
+		j, _, as, err = seeRef(tx, &command.Caller{Principal: command.System}, tx.Time, req.Id)
+	}
 	switch {
 	case err != nil:
 		return nil, err
