@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"errors"
+	"fmt"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
@@ -15,6 +16,7 @@ import (
 	"acquired/fsm/internal/partial"
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
+	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -67,6 +69,22 @@ type transaction struct {
 
 func transact(tx *command.Tx, req *pb.TransactRequest) (*pb.TransactResponse, error) {
 	return new(transaction).run(tx, req)
+}
+
+// predictRetry returns what the real run of a dry run would get, if its request id has been used.
+func (m *Machine) predictRetry(tx *command.Tx, c *statev1.Command, req *pb.TransactRequest) (Result, bool) {
+	realRun := proto.CloneOf(c)
+	realRun.Body = encode(&pb.TransactRequest{Steps: req.Steps})
+	stored, ok := m.answered(tx, realRun, askerOf(tx, realRun))
+	if !ok || stored.Err != nil {
+		return stored, ok
+	}
+	res := new(pb.TransactResponse)
+	if err := proto.Unmarshal(stored.Body, res); err != nil {
+		panic(fmt.Sprintf("stored response to request %q: %v", c.RequestId, err))
+	}
+	res.DryRun = true
+	return Result{Index: stored.Index, Response: res, Body: encode(res)}, true
 }
 
 var errUndo = errors.New("undo the transaction")

@@ -63,7 +63,16 @@ func TestTransactionRetries(t *testing.T) {
 	if retry.Index != first.Index || !slices.Equal(retry.Body, first.Body) {
 		t.Errorf("the retry returned %v, want %v", retry, first)
 	}
-	c.wantRefusal(send("enough", true, "9").Err, 0, fault.Exists, "/user/ada")
+	want := proto.CloneOf(first.Response.(*pb.TransactResponse))
+	want.DryRun = true
+	if late := send("enough", true, "9"); !proto.Equal(late.Response, want) {
+		t.Errorf("a dry run of the retry returned %v and %v, want %v", late.Response, late.Err, want)
+	}
+	if err := send("enough", true, "8").Err; !errors.Is(err, fault.Conflict) {
+		t.Errorf("a dry run of other steps with a used id returned %v, want a conflict", err)
+	}
+	c.wantRefusal(send("short", true, "1").Err, 4, fault.Insufficient, "/account/ada has 1.00 USD")
+	c.wantRefusal(send("unused", true, "9").Err, 0, fault.Exists, "/user/ada")
 	c.wantAuditLines("enough", "acl.change", "project.add_member", "ledger.open_account", "ledger.transfer", "ledger.transfer")
 }
 

@@ -137,6 +137,17 @@ func TestTransactionOnboardsAUser(t *testing.T) {
 		if err := tx.Commit(t.Context()); !errors.Is(err, fault.Exists) || granted.Allocation != nil {
 			t.Errorf("with a new request id: got %v, %v; want only a refusal", granted, err)
 		}
+		for _, fingerprint := range []string{"", "times"} {
+			retry := client.WithRequestID(t.Context(), "open"+fingerprint)
+			if fingerprint != "" {
+				retry = client.WithRequestFingerprint(retry, fingerprint)
+			}
+			open := client.NewTransaction(c)
+			open.Ledger.OpenAccount(retry, &pb.OpenAccountRequest{Path: "/account/a" + fingerprint, Asset: "EUR"})
+			if err := errors.Join(open.Commit(retry), open.DryRun(retry)); err != nil {
+				t.Errorf("a dry run after Commit, with the fingerprint %q: %v", fingerprint, err)
+			}
+		}
 		tx.Usage.PreviewReassign(ctx, &pb.ReassignRequest{})
 		if err := tx.Commit(ctx); !strings.Contains(fmt.Sprint(err), "step 8: usage.preview_reassign cannot be") {
 			t.Errorf("with a preview: got %v, want it refused", err)

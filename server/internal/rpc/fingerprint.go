@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/anypb"
 
+	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
@@ -18,6 +19,9 @@ import (
 func retryFingerprint(callers string, req proto.Message) (string, error) {
 	timeless := proto.Clone(req)
 	clearTimes(timeless.ProtoReflect(), true)
+	if transaction, ok := timeless.(*pb.TransactRequest); ok {
+		transaction.DryRun = false // a dry run looks up the response to its real run
+	}
 	body, err := proto.MarshalOptions{Deterministic: true}.Marshal(timeless)
 	if err != nil {
 		return "", fault.Invalid.New("the request is malformed: %v", err)
