@@ -36,7 +36,7 @@ type Worker struct {
 	Host string
 	// Size is what it has for jobs. Nil is all cores of the machine, and no memory or GPUs.
 	Size *pb.JobSize
-	// Lease is how long it may be silent before others get its jobs. Zero is a minute.
+	// Lease is how long it may be silent before others get its jobs: 15 seconds to 7 days. Zero is a minute.
 	Lease time.Duration
 	// Grace is how long jobs may go on when the context of Run has ended. After that they are
 	// stopped and given back. Zero is not at all.
