@@ -55,6 +55,8 @@ type term struct {
 	// class is the project's class at the start of the term.
 	class    string
 	reserved usage.Reservation
+	// corrections are those that were listed at the start of the term.
+	corrections usage.Corrections
 }
 
 func (b *billing) fields(f kv.Fields) kv.Fields {
@@ -63,10 +65,14 @@ func (b *billing) fields(f kv.Fields) kv.Fields {
 	})
 	t := &b.term
 	f = f.Int(&t.from, &t.until).With(t.plan.Fields).Path(&t.payer).Text(&t.asset).Amount(&t.held, &t.paid)
-	if f.End(t.class == "" && t.reserved.Name == "") {
+	if f.End(t.class == "" && t.reserved.Name == "" && t.corrections.IsZero()) {
 		return f
 	}
-	return f.Text(&t.class).With(t.reserved.Fields, t.reserved.ShareFields)
+	f = f.Text(&t.class).With(t.reserved.Fields, t.reserved.ShareFields)
+	if f.End(t.corrections.IsZero()) {
+		return f
+	}
+	return f.With(t.corrections.Fields)
 }
 
 func wholeMilliseconds(nanos int64) int64 { return nanos - nanos%millisecond }
@@ -114,7 +120,7 @@ func (d *drive) report(tx *command.Tx) {
 			Measures: []usage.Measure{{Name: planName, Quantity: a.byteMilliseconds.Big()}},
 		}
 		if a.tier == d.tier && b.end <= b.term.until {
-			record.Plan = b.term.plan
+			record.Plan, record.Corrections = b.term.plan, b.term.corrections
 			record.Record(tx)
 		} else if plan, err := usage.FindPlan(tx, record.Resource, planName, record.End); err == nil {
 			if b.end <= b.term.until && plan.ID.Resource == b.term.plan.Resource && isRetired(tx, a.tier) {
@@ -178,7 +184,8 @@ func (d *drive) holdName() string {
 // termCost returns the price of the term up to a time, in minor units.
 func (d *drive) termCost(r kv.Reader, until int64) (money.Amount, error) {
 	t := &d.billing.term
-	parts, err := t.plan.Find(r).ForClass(t.class).Cost(t.asset, []usage.Measure{{Name: planName, Quantity: storageOver(d.size, until-t.from)}}, usage.Down)
+	plan := t.plan.Find(r).ForClass(t.class).Corrected(t.corrections)
+	parts, err := plan.Cost(t.asset, []usage.Measure{{Name: planName, Quantity: storageOver(d.size, until-t.from)}}, usage.Down)
 	return money.FromBig(new(big.Int).Div(parts.Big(), big.NewInt(1e9))), err
 }
 
@@ -218,6 +225,7 @@ func (d *drive) prepay(tx *command.Tx, payer path.Path, until int64) error {
 	d.report(tx)
 	t := &d.billing.term
 	*t = term{from: now, until: until, plan: plan.ID, payer: payer, asset: funds.Asset, class: usage.ClassOf(tx, d.project, tx.Time)}
+	t.corrections = plan.CorrectionsAt(tx, t.asset, t.class, now)
 	if t.held, err = d.termCost(tx, until); err != nil {
 		return err
 	}

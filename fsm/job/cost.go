@@ -21,7 +21,11 @@ type tabCost struct {
 }
 
 func (c *tabCost) fields(f kv.Fields) kv.Fields {
-	return f.With(c.job.Fields, c.tab.Fields, c.price.fields).Text(&c.price.class).Amount(&c.cost)
+	f = f.With(c.job.Fields, c.tab.Fields, c.price.fields).Text(&c.price.class).Amount(&c.cost)
+	if f.End(c.price.corrections.IsZero()) {
+		return f
+	}
+	return f.With(c.price.corrections.Fields)
 }
 
 type jobAndTab struct{ job, tab command.ID }

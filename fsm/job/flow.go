@@ -223,7 +223,7 @@ func (j *record) account(tx *command.Tx, o *order, milliseconds uint64) {
 			Project: o.project, Resource: j.price.resource, Plan: j.price.plan, Source: "job", ID: fmt.Sprintf("%s/%d", j.id.String(), j.runs),
 			Instance: string(o.queue), Consumer: string(o.who.currentPath(tx)),
 			Start: j.started, End: j.started + int64(milliseconds)*1e6, Measures: measuresOf(o.size, milliseconds), Charge: charge,
-			Person: o.who.ref(),
+			Person: o.who.ref(), Corrections: j.price.corrections,
 		}).Record(tx)
 	}
 	if j.tab == (command.ID{}) {

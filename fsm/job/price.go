@@ -18,9 +18,11 @@ type price struct {
 	asset    string
 	// class is that of the job's project at submission.
 	class string
+	// corrections are those that were listed at submission.
+	corrections usage.Corrections
 }
 
-// fields leaves out class, which format 4 added.
+// fields leaves out class and corrections, which later formats added.
 func (p *price) fields(f kv.Fields) kv.Fields {
 	return f.With(p.plan.Fields).Path(&p.resource).Text(&p.asset)
 }
@@ -32,7 +34,7 @@ func (p price) cost(r kv.Reader, s size, milliseconds uint64, to usage.Rounding)
 	if p.isFree() {
 		return money.Amount{}, nil
 	}
-	return p.plan.Find(r).ForClass(p.class).Cost(p.asset, measuresOf(s, milliseconds), to)
+	return p.plan.Find(r).ForClass(p.class).Corrected(p.corrections).Cost(p.asset, measuresOf(s, milliseconds), to)
 }
 
 // measuresOf gives what a run used, as plans name it.

@@ -202,7 +202,8 @@ func charge(r kv.Reader, now int64, q *queue, o *order, j *record, bills []*bill
 		return nil, admission.Funds.Refuse(r, o.project, refusal)
 	}
 	b.tab.payee = to.Path
-	j.price = price{plan.ID, q.resource, b.tab.asset, usage.ClassOf(r, o.project, now)}
+	class := usage.ClassOf(r, o.project, now)
+	j.price = price{plan.ID, q.resource, b.tab.asset, class, plan.CorrectionsAt(r, b.tab.asset, class, now)}
 	return b.add(r, now, o, j, bills)
 }
 

@@ -195,7 +195,7 @@ func (j *record) fields(f kv.Fields) kv.Fields {
 	f = f.Amount(&j.most, &j.cost).Bool(&j.unfunded).Uint32(&j.failures, &j.again, &j.losses, &j.runs)
 	f = f.Uint(&j.token).Bytes(&j.completed).With(j.worker.fields).Int32(&j.exit).Uint(&j.used).Bool(&j.capped)
 	f = f.Int(&j.submitted, &j.started, &j.ended, &j.startBy).Bytes(&j.result).Text(&j.log, &j.tail)
-	endsAtClass := j.partner == "" && !j.parked && !j.doubtful
+	endsAtClass := j.partner == "" && !j.parked && !j.doubtful && j.price.corrections.IsZero()
 	plain := j.array == command.ID{} && !j.forwarded && j.price.class == "" && endsAtClass
 	if f.End(j.output == "" && plain) {
 		return f
@@ -210,10 +210,14 @@ func (j *record) fields(f kv.Fields) kv.Fields {
 		return f
 	}
 	f = f.Text(&j.partner).Bool(&j.parked)
-	if f.End(!j.doubtful) {
+	if f.End(!j.doubtful && j.price.corrections.IsZero()) {
 		return f
 	}
-	return f.Bool(&j.doubtful)
+	f = f.Bool(&j.doubtful)
+	if f.End(j.price.corrections.IsZero()) {
+		return f
+	}
+	return f.With(j.price.corrections.Fields)
 }
 
 // due is when something happens to a job, a tab or a sweep.

@@ -67,6 +67,21 @@ func TestAllowanceGrowsAsFarAsTheFundsGo(t *testing.T) {
 	e.verify()
 }
 
+func TestAllowanceReservesAtTheHighestListedPrice(t *testing.T) {
+	t.Parallel()
+	e := withCluster(funded(t))
+	correct := func(price string) {
+		fsmtest.Must(e.Operator, usage.CorrectPrice, &pb.CorrectPriceRequest{Resource: hpc, Name: "basic", Metric: "billing", Price: price, Reason: "a typo"})
+	}
+	correct("4")
+	e.resize(&pb.AllowanceSize{Want: 5000}, "250 250 250")
+	correct("0.5") // next month still costs 1
+	e.resize(&pb.AllowanceSize{Want: 5000}, "1000 1000 1000")
+	e.put(hpcPlan("0.5"))
+	e.resize(&pb.AllowanceSize{Want: 5000}, "2000 2000 2000")
+	e.verify()
+}
+
 func TestBillsArePaidFromTheAllowance(t *testing.T) {
 	t.Parallel()
 	e := withCluster(funded(t))

@@ -83,8 +83,9 @@ func ShowCredits(tx *command.Tx, credits []*pb.Credited) (shown []*pb.Credited) 
 // Paid is usage for which another domain charges itself, such as the run of a job.
 type Paid struct {
 	Project, Resource path.Path
-	// Plan has the price.
-	Plan PlanID
+	// Plan and Corrections have the price.
+	Plan        PlanID
+	Corrections Corrections
 	// Source and ID name the record: of a source, each id is counted once.
 	Source, ID                string
 	Instance, Space, Consumer string
@@ -118,7 +119,7 @@ func (p *Paid) Bill(tx *command.Tx) error { return p.internal().Bill(tx) }
 
 func (p *Paid) internal() *meter.Paid {
 	paid := &meter.Paid{
-		Project: p.Project, Resource: p.Resource, Plan: plan.ID(p.Plan),
+		Project: p.Project, Resource: p.Resource, Plan: plan.ID(p.Plan), Corrections: p.Corrections.prices,
 		Source: p.Source, ID: p.ID, Instance: p.Instance, Space: p.Space, Consumer: p.Consumer,
 		Start: p.Start, End: p.End, Measures: internalMeasures(p.Measures), Person: p.Person,
 	}

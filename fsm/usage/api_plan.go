@@ -75,6 +75,28 @@ func (p *Plan) ForClass(class string) *Plan {
 	return &priced
 }
 
+// Corrections are the corrected prices that a job or a prepaid term keeps. The zero value has none.
+type Corrections struct{ prices plan.Corrections }
+
+// Fields is its [kv.Layout].
+func (c *Corrections) Fields(f kv.Fields) kv.Fields { return c.prices.Fields(f) }
+
+// IsZero reports whether the plan's own prices apply.
+func (c Corrections) IsZero() bool { return len(c.prices) == 0 }
+
+// CorrectionsAt returns the corrected prices that a class of customer pays now.
+func (p *Plan) CorrectionsAt(r kv.Reader, asset, class string, now int64) Corrections {
+	return Corrections{p.version.CorrectionsAt(r, plan.Tariff{Asset: asset, Class: class}, now)}
+}
+
+// Corrected returns the plan with corrected prices.
+func (p *Plan) Corrected(c Corrections) *Plan {
+	if c.IsZero() {
+		return p
+	}
+	return newPlan(p.version.Corrected(c.prices))
+}
+
 // Rate returns what a metric charges in an asset for one record, before rounding. For a gauge or an
 // interval, that is the cost of one millisecond.
 func Rate(metric *pb.UsageMetric, asset string, measures []Measure) (*big.Rat, error) {

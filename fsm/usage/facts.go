@@ -63,20 +63,20 @@ func addPrices(o *facts.Object, metric string, prices []plan.Price) {
 	}
 }
 
-var _ = facts.Watch(bill.CorrectedPrices, func(r kv.Reader, p *bill.CorrectedPrice, s *facts.Set) {
+var _ = facts.Watch(plan.CorrectedPrices, func(r kv.Reader, p *plan.CorrectedPrice, s *facts.Set) {
 	addCorrectedPriceFacts(p, s, p.Key.PlanPrices(r))
 })
 
 // A correction that continues in the background is recorded when it starts.
-var _ = facts.Watch(bill.PendingPrices, func(r kv.Reader, p *bill.CorrectedPrice, s *facts.Set) {
-	if earlier := bill.CorrectedPrices.Ref(r, p.Key); earlier != nil {
+var _ = facts.Watch(bill.PendingPrices, func(r kv.Reader, p *plan.CorrectedPrice, s *facts.Set) {
+	if earlier := plan.CorrectedPrices.Ref(r, p.Key); earlier != nil {
 		addCorrectedPriceFacts(p, s, earlier.Prices)
 		return
 	}
 	addCorrectedPriceFacts(p, s, p.Key.PlanPrices(r))
 })
 
-func addCorrectedPriceFacts(p *bill.CorrectedPrice, s *facts.Set, earlier []plan.Price) {
+func addCorrectedPriceFacts(p *plan.CorrectedPrice, s *facts.Set, earlier []plan.Price) {
 	revision := p.Key.Revision
 	name := p.Key.Metric + " in " + schema.MonthName(p.Key.Month) + " in plan " + revision.Name + " revision " + strconv.FormatUint(uint64(revision.Version), 10)
 	o := s.Add(facts.WithID(revision.Resource), "corrected price", name)

@@ -79,7 +79,7 @@ func GaugeLine(r kv.Reader, k LineKey, w plan.Window) Line {
 		case l.Key == k:
 			return l
 		case l.Key.ProjectPlanKey == k.ProjectPlanKey && l.Key.Metric == k.Metric:
-			return Line{k, l.Paths, new(big.Int), l.Rate, w.From}
+			return Line{Key: k, Paths: l.Paths, Quantity: new(big.Int), Rate: l.Rate, Until: w.From}
 		}
 		break
 	}

@@ -17,6 +17,8 @@ type Line struct {
 	Quantity, Rate *big.Int
 	// Until is the time of the last change of a gauge: no earlier time can be asked for.
 	Until int64
+	// Corrected has the parts of a paid line that were bought at corrected prices.
+	Corrected []CorrectedUsage
 }
 
 // Fields is its [kv.Layout].
@@ -24,7 +26,11 @@ func (l *Line) Fields(f kv.Fields) kv.Fields {
 	f = f.With(l.Key.ProjectPlanKey.Fields).Text(&l.Key.Metric).Int(&l.Key.Month).Uint32(&l.Key.Revision).Int(&l.Key.Late)
 	f = f.Bool(&l.Key.Paid).Path(&l.ProjectPath, &l.ResourcePath)
 	f = schema.BigField(&l.Quantity, f)
-	return schema.BigField(&l.Rate, f).Int(&l.Until)
+	f = schema.BigField(&l.Rate, f).Int(&l.Until)
+	if f.End(len(l.Corrected) == 0) {
+		return f
+	}
+	return kv.List(f, &l.Corrected, schema.MaxPrices, (*CorrectedUsage).fields)
 }
 
 // LineKey names a project's plan, and a window of one of its metrics.

@@ -10,51 +10,15 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// CorrectedPrice overrides the prices of a metric's revision for the usage of one month. The plan's
-// version stays as it is, because jobs keep the price of their submission.
-type CorrectedPrice struct {
-	Key    PriceKey
-	Prices []plan.Price
-}
-
-func (p *CorrectedPrice) fields(f kv.Fields) kv.Fields {
-	f = f.With(p.Key.Revision.Fields).Text(&p.Key.Metric).Int(&p.Key.Month)
-	return kv.List(f, &p.Prices, schema.MaxPrices+plan.MaxClassPrices, (*plan.Price).Fields)
-}
-
-// PriceKey names a revision of a metric, and a month.
-type PriceKey struct {
-	Revision plan.ID
-	Metric   string
-	Month    int64
-}
-
-// AppendKey implements kv.Key.
-func (k PriceKey) AppendKey(b []byte) []byte {
-	return kv.AppendUint64Key(kv.StringKey(k.Metric).AppendKey(k.Revision.AppendKey(b)), uint64(k.Month))
-}
-
-// CorrectedPrices has the price corrections that apply to all projects.
-var CorrectedPrices = kv.NewTable(&schema.Tables, "usage/corrected_price", (*CorrectedPrice).fields,
-	func(p CorrectedPrice) PriceKey { return p.Key }, kv.Resident)
-
 // PricedMetric returns a revision of a metric with the prices that apply to a project's usage of a month.
 func PricedMetric(r kv.Reader, versions plan.Versions, project uint64, name string, revision uint32, month int64) (*plan.Version, *plan.Metric) {
 	version, m := versions.Revision(name, revision)
-	if p := correctedPriceFor(r, project, PriceKey{version.ID, name, month}); p != nil {
+	if p := correctedPriceFor(r, project, plan.PriceKey{Revision: version.ID, Metric: name, Month: month}); p != nil {
 		corrected := *m
 		corrected.Prices = p.Prices
 		m = &corrected
 	}
 	return version, m
-}
-
-// PlanPrices returns the prices of the metric without any correction.
-func (k PriceKey) PlanPrices(r kv.Reader) []plan.Price {
-	if version := plan.Table.Ref(r, k.Revision); version != nil && version.Metric(k.Metric) != nil {
-		return version.Metric(k.Metric).Prices
-	}
-	return nil
 }
 
 // A price correction goes through the projects in steps. Each project gets the new price in the same
@@ -84,19 +48,19 @@ var (
 	Repricings = kv.NewTable(&schema.Tables, "usage/repricing", (*Repricing).fields,
 		func(j Repricing) schema.NodeID { return schema.NodeID(j.Resource) }, kv.Resident)
 
-	// PendingPrices are the new prices of the repricings. They move to CorrectedPrices with the last step.
-	PendingPrices = kv.NewTable(&schema.Tables, "usage/pending_price", (*CorrectedPrice).fields,
-		func(p CorrectedPrice) PriceKey { return p.Key }, kv.Resident)
+	// PendingPrices are the new prices of the repricings. They move to plan.CorrectedPrices with the last step.
+	PendingPrices = kv.NewTable(&schema.Tables, "usage/pending_price", (*plan.CorrectedPrice).Fields,
+		func(p plan.CorrectedPrice) plan.PriceKey { return p.Key }, kv.Resident)
 )
 
 // correctedPriceFor returns the corrected price that applies to a project, or nil.
-func correctedPriceFor(r kv.Reader, project uint64, key PriceKey) *CorrectedPrice {
+func correctedPriceFor(r kv.Reader, project uint64, key plan.PriceKey) *plan.CorrectedPrice {
 	if job := Repricings.Ref(r, schema.NodeID(key.Revision.Resource)); job != nil && project < job.Next {
 		if p := PendingPrices.Ref(r, key); p != nil {
 			return p
 		}
 	}
-	return CorrectedPrices.Ref(r, key)
+	return plan.CorrectedPrices.Ref(r, key)
 }
 
 // Lines returns the lines of the resource, for the projects that still have the old price.
@@ -106,10 +70,10 @@ func (j *Repricing) Lines(r kv.Reader) iter.Seq[Line] {
 
 // Finish makes the new prices apply to all projects.
 func (j *Repricing) Finish(tx *command.Tx) {
-	first, end := PriceKey{Revision: plan.ID{Resource: j.Resource}}, PriceKey{Revision: plan.ID{Resource: j.Resource + 1}}
+	first, end := plan.PriceKey{Revision: plan.ID{Resource: j.Resource}}, plan.PriceKey{Revision: plan.ID{Resource: j.Resource + 1}}
 	for _, p := range slices.Collect(PendingPrices.Between(tx, first, end)) {
 		PendingPrices.Delete(tx.Tx, p.Key)
-		CorrectedPrices.Put(tx.Tx, p)
+		plan.CorrectedPrices.Put(tx.Tx, p)
 	}
 	Repricings.Delete(tx.Tx, schema.NodeID(j.Resource))
 }

@@ -128,7 +128,7 @@ func (a *Allocation) reservedAhead(r kv.Reader, now int64) (ahead money.Amount) 
 	for one := range Allowances.Between(r, AllowanceKey{Project: a.Project.Born}, AllowanceKey{Project: a.Project.Born + 1}) {
 		c, _ := Connectors.Get(r, schema.NodeID(one.Key.Resource))
 		versions := plan.VersionsOf(r, one.Key.Resource, c.Plan)
-		price := HighestPrice(versions, c.Measure, one.Asset, now, ClassesBelow(r, one.ProjectPath, now))
+		price := HighestPrice(r, versions, c.Measure, one.Asset, now, ClassesBelow(r, one.ProjectPath, now))
 		state := AllowanceState{Allowance: one, Price: price}
 		running := state.Cost(one.Running)
 		for _, p := range one.Reservation.holds {

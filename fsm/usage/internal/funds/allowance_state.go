@@ -37,8 +37,14 @@ type AllowanceState struct {
 
 // HighestPrice returns what one unit of a measure can cost any of the classes from now on, in minor units. It returns nil
 // if a version of the plan has no price in the asset, or charges for anything else.
-func HighestPrice(versions plan.Versions, measure, asset string, now int64, classes []string) *big.Rat {
+func HighestPrice(r kv.Reader, versions plan.Versions, measure, asset string, now int64, classes []string) *big.Rat {
 	var highest *big.Rat
+	consider := func(version *plan.Version) {
+		if price := version.PriceOfOne(measure, asset); highest == nil || price.Cmp(highest) > 0 {
+			highest = price
+		}
+	}
+	_, nextMonth := calendar.Month(now)
 	for i := range versions {
 		if i+1 < len(versions) && versions[i+1].From <= now {
 			continue
@@ -48,8 +54,15 @@ func HighestPrice(versions plan.Versions, measure, asset string, now int64, clas
 			return nil
 		}
 		for _, class := range classes {
-			if price := version.ForClass(class).PriceOfOne(measure, asset); highest == nil || price.Cmp(highest) > 0 {
-				highest = price
+			priced := version.ForClass(class)
+			var corrections plan.Corrections
+			if version.From < nextMonth {
+				corrections = version.CorrectionsAt(r, plan.Tariff{Asset: asset, Class: class}, now)
+			}
+			consider(priced.Corrected(corrections))
+			outlastsMonth := i+1 == len(versions) || versions[i+1].From > nextMonth
+			if len(corrections) > 0 && outlastsMonth {
+				consider(priced)
 			}
 		}
 	}

@@ -109,7 +109,7 @@ func (u *MemberUse) setRunning(tx *command.Tx, running schedulerRunning) {
 // rate converts between the money of the caps and a connector's measure. It has no price if the plan has none in their asset.
 func (caps *ProjectCaps) rate(r kv.Reader, of path.Path, resource uint64, planName, measure string, now int64) *AllowanceState {
 	class := ClassAt(r, of, now)
-	return &AllowanceState{Pays: true, Price: HighestPrice(plan.VersionsOf(r, resource, planName), measure, caps.Asset, now, []string{class})}
+	return &AllowanceState{Pays: true, Price: HighestPrice(r, plan.VersionsOf(r, resource, planName), measure, caps.Asset, now, []string{class})}
 }
 
 // CheckMembersRunning validates a connector's report of its members' running jobs.

@@ -22,8 +22,9 @@ import (
 // Paid is usage for which another domain charges itself, such as the run of a job.
 type Paid struct {
 	Project, Resource path.Path
-	// Plan has the price.
-	Plan plan.ID
+	// Plan and Corrections have the price.
+	Plan        plan.ID
+	Corrections plan.Corrections
 	// Source and ID name the record: of a source, each id is counted once.
 	Source, ID                string
 	Instance, Space, Consumer string
@@ -50,14 +51,19 @@ type PaidCharge struct {
 type recordCharge struct {
 	record bill.SeenKey
 	PaidCharge
+	corrections plan.Corrections
 }
 
 func (c *recordCharge) fields(f kv.Fields) kv.Fields {
 	f = f.With(c.record.Fields, c.Item.fields).Amount(&c.Cost)
-	if f.End(!c.NamedAccount) {
+	if f.End(!c.NamedAccount && len(c.corrections) == 0) {
 		return f
 	}
-	return f.Bool(&c.NamedAccount)
+	f = f.Bool(&c.NamedAccount)
+	if f.End(len(c.corrections) == 0) {
+		return f
+	}
+	return f.With(c.corrections.Fields)
 }
 
 var recordCharges = kv.NewTable(&schema.Tables, "usage/record_charge", (*recordCharge).fields,
@@ -76,8 +82,12 @@ func (p *Paid) Record(tx *command.Tx) {
 		batch.attribution.assign(key, p.Person)
 	}
 	refusal := batch.count(&s, key, CountOptions{paid: true, version: p.Plan.Version})
+	if refusal == "" && len(p.Corrections) > 0 {
+		record, _ := bill.RecordsSeen.Find(tx, key)
+		bill.CountCorrected(tx, &record, p.Corrections, schema.Add)
+	}
 	if refusal == "" && p.Charge != nil && tx.Format >= 4 {
-		recordCharges.Put(tx.Tx, recordCharge{key, *p.Charge})
+		recordCharges.Put(tx.Tx, recordCharge{key, *p.Charge, p.Corrections})
 		p.countForCap(tx, s.End)
 	}
 }
@@ -107,6 +117,7 @@ func refundPaidRecord(tx *command.Tx, r *bill.Record, cause *posting.Cause) ([]*
 			fault.Quote(r.ID)).With("id", r.ID)
 	}
 	recordCharges.Delete(tx.Tx, r.Seen)
+	bill.CountCorrected(tx, r, charge.corrections, schema.Sub)
 	batch := NewBatch(tx)
 	batch.paidOnly = true
 	if err := batch.uncount([]bill.Record{*r}); err != nil || charge.Item.Purchase == "" {

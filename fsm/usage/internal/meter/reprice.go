@@ -37,9 +37,9 @@ const maxRepriced = 20_000
 // DescribeCorrectedPrices lists the prices that replace those of a plan's metric.
 func DescribeCorrectedPrices(r kv.Reader, version *plan.Version, m *plan.Metric) (list []*pb.CorrectedPrice) {
 	revision := plan.ID{Resource: version.ID.Resource, Name: version.ID.Name, Version: m.Revision}
-	first := bill.PriceKey{Revision: revision, Metric: m.Name}
-	end := bill.PriceKey{Revision: revision, Metric: m.Name, Month: schema.MaxTime}
-	for c := range bill.CorrectedPrices.Between(r, first, end) {
+	first := plan.PriceKey{Revision: revision, Metric: m.Name}
+	end := plan.PriceKey{Revision: revision, Metric: m.Name, Month: schema.MaxTime}
+	for c := range plan.CorrectedPrices.Between(r, first, end) {
 		for _, one := range c.Prices {
 			if one.Amount != m.ForClass(one.Class).UnitPrice(one.Asset) {
 				amount := schema.TrimZeros(one.Amount.Format(plan.PriceScale))
@@ -114,14 +114,14 @@ func (batch *Batch) repriceAtOnce(req *pb.CorrectPriceRequest) error {
 		}
 	}
 	for _, p := range prices {
-		bill.CorrectedPrices.Put(batch.tx.Tx, p)
+		plan.CorrectedPrices.Put(batch.tx.Tx, p)
 	}
 	batch.scheduleRepriced(job.Metric)
 	return nil
 }
 
 // planRepricing checks a correction, and returns it with the new prices.
-func (batch *Batch) planRepricing(req *pb.CorrectPriceRequest) (job bill.Repricing, changed []bill.CorrectedPrice, err error) {
+func (batch *Batch) planRepricing(req *pb.CorrectPriceRequest) (job bill.Repricing, changed []plan.CorrectedPrice, err error) {
 	resource, err := schema.FindResource(batch.tx, req.Resource)
 	if err != nil {
 		return job, nil, err
@@ -153,7 +153,7 @@ func (batch *Batch) planRepricing(req *pb.CorrectPriceRequest) (job bill.Reprici
 			if err != nil {
 				return job, nil, err
 			}
-			changed = append(changed, bill.CorrectedPrice{Key: bill.PriceKey{Revision: version.ID, Metric: m.Name, Month: month}, Prices: prices})
+			changed = append(changed, plan.CorrectedPrice{Key: plan.PriceKey{Revision: version.ID, Metric: m.Name, Month: month}, Prices: prices})
 		}
 	}
 	if len(changed) == 0 {

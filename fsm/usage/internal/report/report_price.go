@@ -68,17 +68,21 @@ type lineOfBill struct {
 // ratesOf returns a rate for each tariff of a line.
 func (b *builder) ratesOf(s *bill.Series, month int64, line bill.LineID) []*rate {
 	key := lineOfBill{schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}, line}
-	if only := b.onlyRate(s, key); only != nil {
-		return only
-	}
 	rates, ok := b.lineRates[key]
 	if ok {
 		return rates
+	}
+	paid := b.paidLineOf(key)
+	if only := b.onlyRate(s, key); only != nil && paid == nil {
+		return only
 	}
 	version, m := bill.PricedMetric(b.v, b.versions(s), s.Project, line.Metric, line.Revision, bill.UsageMonth(month, line.Late))
 	shares := b.tariffs(s, m, month, line)
 	for _, share := range shares {
 		rate := b.rateOf(version, m, share.Tariff)
+		if paid != nil && m.Function == plan.Sum {
+			rate = b.averageRate(rate, paid, version, share.Tariff)
+		}
 		if len(shares) > 1 {
 			rate = rate.times(share.fraction)
 		}

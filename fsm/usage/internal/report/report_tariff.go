@@ -22,12 +22,14 @@ type tariffCache struct {
 	// prices has no projects in its keys, unless a price correction has reached only some of them.
 	prices      map[lineOfBill]*linePrices
 	isRepricing bool
+	// corrected caches wasCorrected.
+	corrected map[uint64]bool
 }
 
 func newTariffCache(r kv.Reader) tariffCache {
 	c := tariffCache{
 		readSpans: make(map[schema.Span]bool), billTariffs: make(map[schema.BillKey]plan.Tariff),
-		prices: make(map[lineOfBill]*linePrices),
+		prices: make(map[lineOfBill]*linePrices), corrected: make(map[uint64]bool),
 	}
 	for range bill.Repricings.All(r) {
 		c.isRepricing = true

@@ -26,7 +26,7 @@ func LoadAllowance(r kv.Reader, of, resource *tree.Node, planName, measure strin
 			state.Asset, state.Scale = valid.Asset, valid.Scale
 		}
 	}
-	state.Price = funds.HighestPrice(plan.VersionsOf(r, resource.Born, planName), measure, state.Asset, now, funds.ClassesBelow(r, of.Path, now))
+	state.Price = funds.HighestPrice(r, plan.VersionsOf(r, resource.Born, planName), measure, state.Asset, now, funds.ClassesBelow(r, of.Path, now))
 	addUpBills(r, state)
 	return state
 }

@@ -219,6 +219,6 @@ func currentQueuePrice(v *command.Reading, project path.Path, resource *tree.Nod
 	if !ok {
 		return queuePrice{}
 	}
-	perUnit := funds.HighestPrice(plan.VersionsOf(v, resource.Born, c.Plan), c.Measure, valid.Asset, v.Time, []string{valid.Class})
+	perUnit := funds.HighestPrice(v, plan.VersionsOf(v, resource.Born, c.Plan), c.Measure, valid.Asset, v.Time, []string{valid.Class})
 	return queuePrice{perUnit, valid.Asset, valid.Scale}
 }
