@@ -49,6 +49,41 @@ var priceStories = map[string]func(*priceTrial){
 		p.want(p.change("3 USD per gpu-hour"), "4 cores for 1 hour cost 1.50", "not been reported yet")
 		p.want(p.change("96 USD per GPU-day"), "4 cores for 1 hour cost 2 ")
 	},
+	"a typo is fixed on the same day": func(p *priceTrial) {
+		p.put(sumOf("core", "core-hour", ""))
+		p.want(p.run("job create-queue --plan basic --resource", p.resource, p.name), "--op Submit")
+		submit := "job submit --project lab /queue/" + p.name + " --cores 1 --time 1h -- true"
+		p.run(submit)
+		p.want(p.change("0.2", "--start", "-1h"), "hint: .*price correct")
+		correct := regexp.MustCompile("price correct .*").FindString(p.change("0.2"))
+		p.want(p.change("0.2", "--start", "-1h"), "hint: .*price correct")
+		p.want(p.run(correct+" --apply --reason typo"), "keep their old price.*job refund")
+		p.want(p.run(submit), "reserved 0.20 USD")
+		p.want(p.put(sumOf("core", "core-hour", "")), "scheduled for .*: core at 0.20? USD per core-hour")
+	},
+	"an unchanged file": func(p *priceTrial) {
+		p.put(sumOf("cpu", "core-hour", ""), sumOf("ram", "GB-hour", ""))
+		p.run("job create-queue --plan basic --resource", p.resource, p.name)
+		p.want(p.put(sumOf("cpu", "core-hour", ""), sumOf("ram", "GB-hour", "")), "basic +1 +-")
+	},
+	"a count of things with another name": func(p *priceTrial) {
+		p.want(p.put(sumOf("light", "1000 calls", "")), "light=1000 costs")
+		p.want(p.change("3 USD per million calls"), "light=1000000 costs")
+		p.put(sumOf("light", "1000 calls", "per: 1"))
+		p.want(p.put(sumOf("light", "1000 calls", "")), "light=1 costs", "keeps its per")
+	},
+	"a tier": func(p *priceTrial) {
+		const price = "0.10 USD per GiB-month"
+		p.run("drive store put --folder archive")
+		p.want(p.run("price set storage/archiv --revenue", mainRevenue, price), `no store has a tier "archiv".*archive`)
+		p.want(p.run("price set storage/archive --revenue", mainRevenue, price), "^/resource/storage/archive costs")
+		p.want(p.run("drive create /drive/lab/a --tier archive --size 100GiB --paid-until +30d"), "reserved 10.00 USD")
+		p.submit("/do/create-drive", url.Values{"path": {"lab/b"}, "tier": {"archive"}})
+		p.want(p.run("drive show /drive/lab/b"), "archive")
+	},
+	"an overdraft that jobs cannot use": func(p *priceTrial) {
+		p.want(p.run("budget set lab 1 --account /account/pool --resource", p.resource), "--hold-overdraft")
+	},
 	"typos": func(p *priceTrial) {
 		p.put(sumOf("bytes", "GB", ""))
 		p.want(p.change("3 USD per GB", "--metric", "bytse"), "also charges for bytes")

@@ -155,3 +155,14 @@ func (p *Plan) reprice(m *pb.UsageMetric, price *pb.UsagePrice, text string, per
 	}
 	return p.deriveAfter(m, stored)
 }
+
+// KeptPrices says what keeps its price when that of the plan is corrected, or returns "".
+func (p *Plan) KeptPrices() string {
+	switch p.known {
+	case queueJobs:
+		return "jobs submitted before a correction keep their old price: refund them with acquired job refund ID AMOUNT --reason TEXT"
+	case drives:
+		return "terms prepaid before a correction keep their old price: refund what they have paid with acquired usage credit"
+	}
+	return ""
+}

@@ -14,7 +14,7 @@ import (
 // conversion says how much of a measure is one unit of a metric.
 type conversion struct {
 	per *big.Rat
-	// isAssumed is set if the names do not say, so that the measure is taken to be in the price's unit.
+	// isAssumed is set if the names do not say, so that per is a guess.
 	isAssumed bool
 }
 
@@ -75,6 +75,9 @@ func convertNamed(m *pb.UsageMetric, measured unit, name string) (conversion, er
 	}
 	if isKnownWhole(m.Unit, accrued) {
 		return conversion{per: priced.in(accrued)}, nil
+	}
+	if isPlainCount(m.Unit) && !accrued.hasDimension() && isOne(measured.count) && !statesScale(name, priced) {
+		return conversion{per: priced.count, isAssumed: true}, nil
 	}
 	// The unit is a label, except for the time over which the function charges.
 	hasCount := !isOne(priced.count)

@@ -63,7 +63,27 @@ func (p *Plan) deriveAfter(m, stored *pb.UsageMetric) error {
 		m.Terms = stored.Terms
 		return setPer(m, multiply(perOf(stored), parseUnit(m.Unit).in(parseUnit(stored.Unit))))
 	}
-	return p.deriveFromUnit(m)
+	hadTerms := len(m.Terms) > 0
+	if err := p.deriveFromUnit(m); err != nil {
+		return err
+	}
+	if !hadTerms && lacksOnlyOwnName(m, stored) {
+		m.Terms = stored.Terms // so that an unchanged file adds no version
+	}
+	return nil
+}
+
+// lacksOnlyOwnName reports whether a stored metric differs only by the term that deriveSynonym adds while
+// the reporter is not certain.
+func lacksOnlyOwnName(m, stored *pb.UsageMetric) bool {
+	if len(m.Terms) != 1 || len(stored.GetTerms()) != 2 || perOf(m).Cmp(perOf(stored)) != 0 {
+		return false
+	}
+	return isSameTerm(m.Terms[0], stored.Terms[0]) && slices.Equal(stored.Terms[1].Measures, []string{m.Name})
+}
+
+func isSameTerm(a, b *pb.UsageTerm) bool {
+	return cmp.Or(a.Factor, 1) == cmp.Or(b.Factor, 1) && a.DecimalFactor == b.DecimalFactor && slices.Equal(a.Measures, b.Measures)
 }
 
 // canFollow reports whether a metric can keep the scale of its previous version, which may hold what no name
@@ -72,9 +92,6 @@ func (p *Plan) canFollow(m, stored *pb.UsageMetric) bool {
 	if stored == nil || m.Unit == "" || stored.Function != m.Function || p.problemWith(stored) != "" {
 		return false
 	}
-	isSameTerm := func(a, b *pb.UsageTerm) bool {
-		return cmp.Or(a.Factor, 1) == cmp.Or(b.Factor, 1) && a.DecimalFactor == b.DecimalFactor && slices.Equal(a.Measures, b.Measures)
-	}
 	before, after := parseUnit(stored.Unit), parseUnit(m.Unit)
 	if !after.isMultipleOf(before) || !slices.EqualFunc(termsOf(m), termsOf(stored), isSameTerm) {
 		return false
@@ -82,7 +99,7 @@ func (p *Plan) canFollow(m, stored *pb.UsageMetric) bool {
 	if isOne(after.in(before)) || slices.Equal(mainMeasures(m), []string{billing}) {
 		return true
 	}
-	mayDescribeThing := len(after.things) > 0 && after.count.Cmp(before.count) != 0
+	mayDescribeThing := len(after.things) > 0 && after.count.Cmp(before.count) != 0 && !isPlainCount(m.Unit)
 	return !mayDescribeThing && !p.isConvertible(m)
 }
 
@@ -112,7 +129,10 @@ func (p *Plan) deriveFromUnit(m *pb.UsageMetric) error {
 		return err
 	}
 	names := mainMeasures(m)
-	if c.isAssumed {
+	if c.isAssumed && isPlainCount(m.Unit) && !isOne(c.per) {
+		p.assume(m, "%s is taken to count single items, of which %s make %q: if the example is wrong, give per (--per)",
+			strings.Join(names, " * "), c.per.RatString(), m.Unit)
+	} else if c.isAssumed {
 		p.assume(m, "%s is taken to be in the unit of its price, %q: if the example is wrong, give per (--per), or measured_in in a plan file",
 			strings.Join(names, " * "), m.Unit)
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 // DeriveForService sets the per of a paid service's metric, and returns what a sale costs in an asset. It refuses
-// to assume a size or a count, and a given per that contradicts a count.
+// to assume a size or an unclear count, and a given per that contradicts a count.
 func DeriveForService(m *pb.UsageMetric, asset string) (example string, err error) {
 	if err := setServicePer(m); err != nil {
 		return "", err
@@ -31,7 +31,8 @@ func setServicePer(m *pb.UsageMetric) error {
 	}
 	isPlainWord := !mayBeMultiple(m.Unit) && priced.count.Cmp(one()) <= 0
 	isPlainTime := priced.time != nil && priced.size == nil && isOne(priced.count) && !priced.hasUnclearNumber()
-	if c.isAssumed && !isPlainWord && !isPlainTime {
+	isConvertedCount := isPlainCount(m.Unit) && !isOne(c.per)
+	if c.isAssumed && !isPlainWord && !isPlainTime && !isConvertedCount {
 		return fault.Invalid.New("the price is per %s: say with --per how many %s that is", m.Unit, m.Name)
 	}
 	return setPer(m, c.per)

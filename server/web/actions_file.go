@@ -22,8 +22,9 @@ var (
 var fileActions = map[string]action{
 	"create-drive": {
 		title: "New drive", call: pb.Drive_Create_FullMethodName,
-		inputs: prepayInputs(input{field: "path", label: "Project and name", help: "Such as climate/results.", under: "/drive", creates: true}, true),
-		done:   "Created {path}.", answer: confirmPrepayment, next: toFile,
+		inputs: append(prepayInputs(input{field: "path", label: "Project and name", help: "Such as climate/results.", under: "/drive", creates: true}, true),
+			input{field: "tier", label: "Storage tier", help: "Such as archive. It decides the price. Without one, the default tier is used.", optional: true}),
+		done: "Created {path}.", answer: confirmPrepayment, next: toFile,
 	},
 	"prepay-drive": {
 		title: "Prepay {path}", call: pb.Drive_Change_FullMethodName, allowed: mayInDrive("Admin"), button: "Prepay",

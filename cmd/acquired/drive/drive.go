@@ -170,7 +170,9 @@ func (f *settingsFlags) parse(cmd *cobra.Command) (s *pb.DriveSettings, err erro
 		s.SizeBytes = &size
 	}
 	if f.paidUntil != "" {
-		s.PaidUntilUnixNanos, err = cli.ParseInstant("paid-until", f.paidUntil, time.Now())
+		// The term starts when the request arrives, and +30d must not fall short of 30 days.
+		arrival := time.Now().Truncate(time.Second).Add(2 * time.Second)
+		s.PaidUntilUnixNanos, err = cli.ParseInstant("paid-until", f.paidUntil, arrival)
 	}
 	return s, err
 }

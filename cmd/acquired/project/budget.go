@@ -57,6 +57,7 @@ Allocations are outside the budget. For periods and shares, see "acquired projec
 		},
 		WholeSeconds: true,
 		Hint:         cli.HintVisible,
+		Warning:      warnOfOverdraft,
 	}.With(g, req)
 	cli.Check(cmd, func(cmd *cobra.Command, args []string) error {
 		amount := args[1]

@@ -72,6 +72,7 @@ func payerCommand(g *cli.Globals) *cobra.Command {
 
 func setPayerCommand(g *cli.Globals) *cobra.Command {
 	req, verb := &pb.SetPayerRequest{}, setPayer
+	verb.Warning = warnOfOverdraft
 	verb.Print = func(w io.Writer, answer proto.Message) {
 		res := answer.(*pb.SetPayerResponse)
 		said := proto.CloneOf(req)

@@ -159,7 +159,8 @@ Later months keep their price: change that with "acquired price set".`,
 				fmt.Fprintln(w, "This is a preview. To correct the price, add --apply and --reason.")
 			}
 		},
-		Hint: cli.HintVisible,
+		Hint:    cli.HintVisible,
+		Warning: warnOfKeptPrices,
 	}
 	cmd := withPreview(g, verb, pb.Usage_PreviewPrice_FullMethodName, req, &apply)
 	cmd.Flags().BoolVar(&apply, "apply", false, "correct the price instead of showing a preview")

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -71,6 +72,7 @@ func storePlan(ctx context.Context, cmd *cobra.Command, c *client.Client, plan *
 	for _, warning := range plan.Warnings() {
 		cli.Warn(cmd, warning)
 	}
+	before := versionAt(ctx, c, plan, planStart(plan.FromUnixNanos))
 	var res *pb.PutPlanResponse
 	var err error
 	switch {
@@ -84,7 +86,13 @@ func storePlan(ctx context.Context, cmd *cobra.Command, c *client.Client, plan *
 	if err != nil {
 		return planPut{}, cli.HintVisible(err)
 	}
-	if res.Version > 1 && res.FromUnixNanos == 0 {
+	switch {
+	case before.GetVersion() == res.Version: // nothing has changed
+	case before.GetFromUnixNanos() == res.FromUnixNanos && res.FromUnixNanos > time.Now().UnixNano():
+		if replaced := replacedPrices(before, plan.UsagePlan); len(replaced) > 0 {
+			cli.Warn(cmd, "this replaces prices that were scheduled for "+cli.FormatNanos(res.FromUnixNanos)+": "+strings.Join(replaced, ", "))
+		}
+	case res.Version > 1 && res.FromUnixNanos == 0:
 		fmt.Fprintf(cmd.ErrOrStderr(), "Version %d of plan %s applies at once, also to usage that has not been reported yet\n", res.Version, plan.Name)
 	}
 	return planPut{plan.Resource, plan.Name, res.Version, cli.FormatNanos(res.FromUnixNanos), res.Index}, nil
@@ -99,6 +107,8 @@ func putTierPlan(ctx context.Context, cmd *cobra.Command, c *client.Client, plan
 	if _, err := c.Claim.PutResource(ctx, &pb.PutResourceRequest{Path: plan.Resource}); err != nil {
 		return nil, err
 	}
-	cli.Warn(cmd, "created "+plan.Resource+", because no drive uses this tier yet: acquired drive store list shows the names of the tiers")
+	if warning := warnOfUnknownTier(ctx, c, plan.Resource); warning != "" {
+		cli.Warn(cmd, warning)
+	}
 	return pricing.Put(ctx, c.Usage, plan)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -84,8 +85,14 @@ func (p *priceChange) apply(ctx context.Context, cmd *cobra.Command, c *client.C
 	}
 	plan.Version, plan.FromUnixNanos = 0, p.from
 	done, err := storePlan(ctx, cmd, c, plan)
+	if errors.Is(err, fault.Conflict) && p.startsBeforeTomorrow() {
+		return nil, cli.WithHint(err, sameDayHint)
+	}
 	if err != nil {
 		return nil, err
+	}
+	if command := correctionFor(ctx, c, plan, metric, changed); command != "" && p.from == 0 {
+		fmt.Fprintln(cmd.ErrOrStderr(), "If the old price was a mistake, also correct it for this month:", command)
 	}
 	said := unit.Price(changed.Amount, changed.Asset, metric.Unit)
 	if done.From != "" {
@@ -93,6 +100,10 @@ func (p *priceChange) apply(ctx context.Context, cmd *cobra.Command, c *client.C
 	}
 	return cli.Say(plansPut{Plans: []planPut{done}}, "%s costs %s\n%s", plan.Resource, said, plan.Example(metric, changed.Asset)), nil
 }
+
+const sameDayHint = "leave out --start; to fix a wrong price today, then run acquired price correct"
+
+func (p *priceChange) startsBeforeTomorrow() bool { return p.from != 0 && p.from < planStart(0) }
 
 // planToChange returns the version that applies at the start, or an empty new plan. A later version would undo the change.
 func (p *priceChange) planToChange(versions []*pb.UsagePlan, start int64) (plan *pb.UsagePlan, err error) {
@@ -107,8 +118,11 @@ func (p *priceChange) planToChange(versions []*pb.UsagePlan, start int64) (plan 
 		}
 	}
 	if plan.FromUnixNanos > start {
-		return nil, cli.WithHint(cli.Usage("version %d of plan %s starts later, at %s, and would undo this price", plan.Version, name, cli.FormatNanos(plan.FromUnixNanos)),
-			"use that time as --start, or first run acquired price withdraw %s %s --version %d", p.resource, name, plan.Version)
+		err := cli.Usage("version %d of plan %s starts later, at %s, and would undo this price", plan.Version, name, cli.FormatNanos(plan.FromUnixNanos))
+		if p.startsBeforeTomorrow() {
+			return nil, cli.WithHint(err, sameDayHint)
+		}
+		return nil, cli.WithHint(err, "use that time as --start, or first run acquired price withdraw %s %s --version %d", p.resource, name, plan.Version)
 	}
 	for _, m := range plan.Metrics {
 		m.CorrectedPrices = nil
@@ -189,7 +203,8 @@ func (p *priceChange) setRevenue(plan *pricing.Plan, asset string) error {
 	case p.revenue == "" || slices.Contains(plan.Revenue, p.revenue):
 		return nil
 	case len(plan.Revenue) > 0:
-		return cli.WithHint(cli.Usage("--revenue is for the first price: plan %s pays %s", plan.Name, strings.Join(plan.Revenue, ", ")), "change that with acquired price put")
+		return cli.WithHint(cli.Usage("--revenue is for the first price: plan %s pays %s", plan.Name, strings.Join(plan.Revenue, ", ")),
+			"to add an asset or change the account, edit the output of acquired price show %s -o yaml, and give it to acquired price put", p.resource)
 	}
 	plan.Revenue = []string{p.revenue}
 	return nil

@@ -1,0 +1,31 @@
+package project
+
+import (
+	"context"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
+	pb "acquired/proto/acquired/v1"
+)
+
+// warnOfOverdraft returns a warning if a paying account has no money but an overdraft that cannot be reserved.
+func warnOfOverdraft(ctx context.Context, c *client.Client, request, _ proto.Message) string {
+	for _, path := range request.(*pb.SetPayerRequest).Accounts {
+		account, err := c.Ledger.Account(ctx, &pb.AccountRequest{Path: path})
+		if err != nil || account.HoldOverdraft || !isAboveZero(account.Overdraft) {
+			continue
+		}
+		balance, err := c.Ledger.Balance(ctx, &pb.BalanceRequest{Path: path})
+		if err == nil && !isAboveZero(balance.Balance) {
+			return "jobs and sales cannot reserve the overdraft of " + path + ": to allow that, run acquired ledger limits " + path + " --hold-overdraft"
+		}
+	}
+	return ""
+}
+
+// isAboveZero accepts a decimal or "unlimited".
+func isAboveZero(amount string) bool {
+	return !strings.HasPrefix(amount, "-") && strings.Trim(amount, "0.") != ""
+}

@@ -1,0 +1,107 @@
+package usage
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
+	"acquired/fsm/unit"
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/pricing"
+)
+
+// versionAt returns the version of a plan that applies at a time, or nil if none can be read.
+func versionAt(ctx context.Context, c *client.Client, plan *pricing.Plan, at int64) *pb.UsagePlan {
+	versions, _ := plansFrom(ctx, c, plan.Resource, at)
+	for _, version := range versions {
+		if version.Name == plan.Name && version.FromUnixNanos <= at {
+			return version
+		}
+	}
+	return nil
+}
+
+// correctionFor returns the command that makes a new price apply to this month, or "" if none would.
+func correctionFor(ctx context.Context, c *client.Client, plan *pricing.Plan, m *pb.UsageMetric, price *pb.UsagePrice) string {
+	version := versionAt(ctx, c, plan, time.Now().UnixNano())
+	current := pricing.FindMetric(version, m.Name)
+	differs := func(old *pb.UsagePrice) bool {
+		return old.Asset == price.Asset && !isSameNumber(old.Amount, price.Amount)
+	}
+	if !slices.ContainsFunc(current.GetPrices(), differs) || current.Per != m.Per || current.Unit != m.Unit {
+		return ""
+	}
+	return fmt.Sprintf("acquired price correct %s %s --version %d --metric %s --price %s --asset %s",
+		plan.Resource, plan.Name, version.Version, m.Name, price.Amount, price.Asset)
+}
+
+func isSameNumber(a, b string) bool {
+	x, isX := parseNumber(a)
+	y, isY := parseNumber(b)
+	return isX && isY && x.Cmp(y) == 0
+}
+
+// replacedPrices describes the prices of a version that the next one does not have.
+func replacedPrices(old, next *pb.UsagePlan) (replaced []string) {
+	for _, m := range old.Metrics {
+		successor := pricing.FindMetric(next, m.Name)
+		for _, price := range allPrices(m) {
+			isSame := func(other *pb.ClassPrice) bool {
+				return other.Class == price.Class && other.Asset == price.Asset && isSameNumber(other.Amount, price.Amount)
+			}
+			if successor.GetUnit() == m.Unit && slices.ContainsFunc(allPrices(successor), isSame) {
+				continue
+			}
+			text := m.Name + " at " + unit.Price(price.Amount, price.Asset, m.Unit)
+			if price.Class != "" {
+				text += " for class " + price.Class
+			}
+			replaced = append(replaced, text)
+		}
+	}
+	return replaced
+}
+
+// allPrices returns the ordinary prices, which have no class, and then the others.
+func allPrices(m *pb.UsageMetric) (all []*pb.ClassPrice) {
+	for _, price := range m.GetPrices() {
+		all = append(all, &pb.ClassPrice{Asset: price.Asset, Amount: price.Amount})
+	}
+	return append(all, m.GetClassPrices()...)
+}
+
+func warnOfKeptPrices(ctx context.Context, c *client.Client, request, _ proto.Message) string {
+	req := request.(*pb.CorrectPriceRequest)
+	cluster := pricing.Cluster{ACL: c.Acl, Job: c.Job}
+	plan, err := cluster.Open(ctx, &pb.UsagePlan{Resource: req.Resource, Name: req.Name})
+	if err != nil {
+		return "earlier jobs and prepaid terms keep their old price"
+	}
+	return plan.KeptPrices()
+}
+
+// warnOfUnknownTier returns a warning unless a store has the tier of a resource.
+func warnOfUnknownTier(ctx context.Context, c *client.Client, resource string) string {
+	name := path.Base(resource)
+	res, err := c.Bucket.Stores(ctx, &pb.StoresRequest{})
+	if err != nil {
+		return "no drive uses the tier " + name + " yet, and its name could not be checked: " + err.Error()
+	}
+	var tiers []string
+	for _, registered := range res.Stores {
+		for _, tier := range registered.GetStore().GetTiers() {
+			tiers = append(tiers, tier.Name)
+		}
+	}
+	if slices.Contains(tiers, name) {
+		return ""
+	}
+	return fmt.Sprintf("no store has a tier %q, so no drive pays this price (tiers: %s)", name, cmp.Or(strings.Join(tiers, ", "), "none"))
+}
