@@ -75,7 +75,7 @@ func (m *reportModel) expected(req *pb.UsageReportRequest) (rows []string) {
 	}
 	for _, run := range m.runs {
 		price, isCorrected := m.cents[schema.MonthName(run.sent.EndUnixNanos)]
-		if !isCorrected {
+		if !isCorrected || run.isPaid { // these jobs were submitted at the price of the plan
 			price = 100
 		}
 		sum := sums[run.rowOf(req)]

@@ -183,7 +183,7 @@ type builder struct {
 	usesSums   bool
 	incomplete map[schema.BillKey]bool
 	rates      map[rateKey]*rate
-	lineRates  map[lineOfBill][]*rate
+	lineRates  map[chargedLine][]*rate
 	assets     map[schema.BillKey]string
 	charges    map[schema.BillKey][]bill.Charge
 	timelines  map[schema.ProjectPlanKey]funds.Timeline
@@ -198,7 +198,7 @@ func newBuilder(v *command.Reading, by []string) *builder {
 	b := &builder{
 		sumReader: newSumReader(v), window: window{rows: make(map[row]*sums)}, incomplete: make(map[schema.BillKey]bool),
 		isByPerson: slices.Contains(by, byPerson), told: acl.NamesFor(v, &v.Caller, v.Time),
-		rates: make(map[rateKey]*rate), lineRates: make(map[lineOfBill][]*rate),
+		rates: make(map[rateKey]*rate), lineRates: make(map[chargedLine][]*rate),
 		assets: make(map[schema.BillKey]string), charges: make(map[schema.BillKey][]bill.Charge),
 		timelines: make(map[schema.ProjectPlanKey]funds.Timeline), dayNames: make(map[int64]string),
 		tariffCache: newTariffCache(v),
@@ -214,7 +214,7 @@ func newBuilder(v *command.Reading, by []string) *builder {
 func (b *builder) addLine(l *bill.Line) {
 	s, w := seriesOfLine(l), l.Key.MonthWindow()
 	quantity := bill.AdjustedQuantity(b.v, &l.Key, b.metricOf(&l.Key), l.At(b.v.Time, w))
-	b.enter(s, b.versions(s), l.Key.Metric, w, quantity, l.Key.Late)
+	b.enter(s, b.versions(s), l.Key.Metric, w, quantity, l.Key.Late, paidIf(l.Key.Paid))
 }
 
 func (b *builder) versions(s *bill.Series) plan.Versions { return b.versionsOf(s.PlanKey()) }

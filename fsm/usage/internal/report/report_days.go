@@ -154,7 +154,7 @@ func (d *dailyBuilder) add(r *bill.Record, s *bill.Series) {
 		}
 		if d.from <= booked && booked < d.until {
 			d.day = schema.DayName(day)
-			d.enter(s, versions, m.Name, plan.Window{Month: booked, Revision: m.Revision}, n, meter.TotalIn(s, m, month, r.Month).Late)
+			d.enter(s, versions, m.Name, plan.Window{Month: booked, Revision: m.Revision}, n, meter.TotalIn(s, m, month, r.Month).Late, paidIf(r.Paid))
 		}
 	}
 }
@@ -166,7 +166,7 @@ func (d *dailyBuilder) show(one *intervalDays, until int64) {
 		is := one.AtMonth(min(one.next+calendar.Day, d.v.Time))
 		if n := new(big.Int).Sub(is, one.shown); n.Sign() != 0 && d.from <= one.Key.Month && one.Key.Month < d.until {
 			d.day = schema.DayName(one.next)
-			d.enter(one.s, d.versions(one.s), one.Key.Metric, plan.Window{Month: one.Key.Month, Revision: one.Key.Revision}, n, 0)
+			d.enter(one.s, d.versions(one.s), one.Key.Metric, plan.Window{Month: one.Key.Month, Revision: one.Key.Revision}, n, 0, billedUsage)
 		}
 		one.shown = is
 	}

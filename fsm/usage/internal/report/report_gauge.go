@@ -83,5 +83,5 @@ func (b *builder) enterGauge(s *bill.Series, name string, w plan.Window, n *big.
 	if b.by[dayColumn] {
 		b.day = b.dayName(w.From)
 	}
-	b.enter(s, b.versions(s), name, w, n, 0)
+	b.enter(s, b.versions(s), name, w, n, 0, billedUsage)
 }

@@ -2,6 +2,7 @@ package report
 
 import (
 	"math/big"
+	"strings"
 
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/plan"
@@ -10,10 +11,39 @@ import (
 
 // A price correction does not change what earlier jobs and prepaid terms pay, so one line can have several prices.
 
+// charging says whether a quantity is on a bill, was paid by a job or a term, or may have some of both.
+type charging uint8
+
+const (
+	billedUsage charging = iota
+	paidUsage
+	mixedUsage
+)
+
+type chargedLine struct {
+	lineOfBill
+	how charging
+}
+
+func paidIf(isPaid bool) charging {
+	if isPaid {
+		return paidUsage
+	}
+	return billedUsage
+}
+
+// chargingOf is for the totals of a series, which do not keep the two apart.
+func chargingOf(s *bill.Series) charging {
+	if strings.HasPrefix(s.Instance, "/drive/") {
+		return mixedUsage
+	}
+	return paidIf(s.IsOfQueue())
+}
+
 // paidLineOf returns the usage of jobs and prepaid terms in a line. It returns nil if there is none, or
-// if the resource's prices have never been corrected.
-func (b *builder) paidLineOf(key lineOfBill) *bill.Line {
-	if !b.isRepricing && !b.wasCorrected(key.bill.Resource) {
+// if no correction can affect the quantity.
+func (b *builder) paidLineOf(key lineOfBill, how charging) *bill.Line {
+	if how == billedUsage || !b.isRepricing && !b.wasCorrected(key.bill.Resource) {
 		return nil
 	}
 	return bill.Lines.Ref(b.v, bill.LineKey{
@@ -34,12 +64,12 @@ func (b *builder) wasCorrected(resource uint64) bool {
 	return found
 }
 
-// averageRate returns the rate at which a paid line and the billed usage beside it add up to their charges.
-func (b *builder) averageRate(billed *rate, paid *bill.Line, version *plan.Version, tariff plan.Tariff) *rate {
+// averageRate returns the rate at which a paid line adds up to its charges. For mixed usage, it includes the billed line.
+func (b *builder) averageRate(billed *rate, paid *bill.Line, version *plan.Version, tariff plan.Tariff, how charging) *rate {
 	cost, quantity := paid.PaidCost(version, tariff), paid.Quantity
 	key := paid.Key
 	key.Paid = false
-	if l := bill.Lines.Ref(b.v, key); l != nil {
+	if l := bill.Lines.Ref(b.v, key); l != nil && how == mixedUsage {
 		cost.Add(cost, new(big.Rat).Mul(billed.cost, new(big.Rat).SetInt(l.Quantity)))
 		quantity = schema.Add(quantity, l.Quantity)
 	}

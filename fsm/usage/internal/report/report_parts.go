@@ -222,7 +222,8 @@ func (r *monthsReport) addSeries(s *bill.Series, isOnly bool) {
 			break
 		}
 		_, m := versions.Revision(t.Key.Metric, t.Key.Revision)
-		r.enter(s, versions, t.Key.Metric, plan.Window{Month: t.Key.Month, Revision: t.Key.Revision}, meter.CountedQuantity(r.v, s, &t, m, r.v.Time), t.Key.Late)
+		r.enter(s, versions, t.Key.Metric, plan.Window{Month: t.Key.Month, Revision: t.Key.Revision},
+			meter.CountedQuantity(r.v, s, &t, m, r.v.Time), t.Key.Late, chargingOf(s))
 	}
 	thisMonth, _ := calendar.Month(r.v.Time)
 	for _, name := range versions.Gauges() {

@@ -94,7 +94,7 @@ func (b *builder) addPeriods(in meter.Scope, reads *acl.History, at int64) error
 		for _, p := range periods {
 			for _, w := range versions.Windows(name, b.enterPeriod(p)) {
 				if n := bill.GaugeQuantity(b.v, bill.PointKey{Series: s.ID, Metric: name, From: min(w.To, p.to, at)}, max(w.From, p.from)); n.Sign() != 0 {
-					b.enter(s, versions, name, w, n, 0)
+					b.enter(s, versions, name, w, n, 0, billedUsage)
 				}
 			}
 		}
@@ -127,7 +127,8 @@ func (b *builder) addPeriods(in meter.Scope, reads *acl.History, at int64) error
 		}
 	})
 	for _, f := range order {
-		b.enter(f.s, b.versions(f.s), f.m.Name, plan.Window{Month: b.enterPeriod(f.period), Revision: f.m.Revision}, f.At(at, f.period.from, f.period.to), 0)
+		b.enter(f.s, b.versions(f.s), f.m.Name, plan.Window{Month: b.enterPeriod(f.period), Revision: f.m.Revision},
+			f.At(at, f.period.from, f.period.to), 0, chargingOf(f.s))
 	}
 	return err
 }

@@ -19,17 +19,17 @@ type pricedShare struct {
 }
 
 // enter adds a quantity, unless the daily sums had it. late is the closed month that it corrects, or 0.
-func (b *builder) enter(s *bill.Series, versions plan.Versions, name string, w plan.Window, n *big.Int, late int64) {
+func (b *builder) enter(s *bill.Series, versions plan.Versions, name string, w plan.Window, n *big.Int, late int64, how charging) {
 	_, m := versions.Revision(name, w.Revision)
 	if !b.isSummed(schema.BillKey{Month: w.Month, ProjectPlanKey: s.PlanKey()}, m) {
-		b.addQuantity(s, w.Month, bill.LineID{Metric: name, Revision: w.Revision, Late: late}, n, m.Function == plan.Sum)
+		b.addQuantity(s, w.Month, bill.LineID{Metric: name, Revision: w.Revision, Late: late}, n, m.Function == plan.Sum, how)
 	}
 }
 
 // addQuantity adds a quantity to its rows, one for each asset. uncounted says that it is the sum of an
 // unknown number of records.
-func (b *builder) addQuantity(s *bill.Series, month int64, line bill.LineID, n *big.Int, uncounted bool) {
-	for _, rate := range b.ratesOf(s, month, line) {
+func (b *builder) addQuantity(s *bill.Series, month int64, line bill.LineID, n *big.Int, uncounted bool, how charging) {
+	for _, rate := range b.ratesOf(s, month, line, how) {
 		r := b.rowOf(s, month, line, rate.asset)
 		sum := b.sumsOf(&r)
 		if sum != nil {
@@ -66,13 +66,13 @@ type lineOfBill struct {
 }
 
 // ratesOf returns a rate for each tariff of a line.
-func (b *builder) ratesOf(s *bill.Series, month int64, line bill.LineID) []*rate {
+func (b *builder) ratesOf(s *bill.Series, month int64, line bill.LineID, how charging) []*rate {
 	key := lineOfBill{schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}, line}
-	rates, ok := b.lineRates[key]
+	rates, ok := b.lineRates[chargedLine{key, how}]
 	if ok {
 		return rates
 	}
-	paid := b.paidLineOf(key)
+	paid := b.paidLineOf(key, how)
 	if only := b.onlyRate(s, key); only != nil && paid == nil {
 		return only
 	}
@@ -81,14 +81,14 @@ func (b *builder) ratesOf(s *bill.Series, month int64, line bill.LineID) []*rate
 	for _, share := range shares {
 		rate := b.rateOf(version, m, share.Tariff)
 		if paid != nil && m.Function == plan.Sum {
-			rate = b.averageRate(rate, paid, version, share.Tariff)
+			rate = b.averageRate(rate, paid, version, share.Tariff, how)
 		}
 		if len(shares) > 1 {
 			rate = rate.times(share.fraction)
 		}
 		rates = append(rates, rate)
 	}
-	b.lineRates[key] = rates
+	b.lineRates[chargedLine{key, how}] = rates
 	return rates
 }
 

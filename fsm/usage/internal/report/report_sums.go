@@ -95,7 +95,7 @@ func (r *monthsReport) appendTargets(targets []target, group *daily.Group) []tar
 	skipsZero := group.Late != 0 && !r.by[dayColumn] && !r.count && len(versions.Gauges()) > 0
 	for i, m := range daily.Metrics(&versions[group.Version-1]) {
 		line := bill.LineID{Metric: m.Name, Revision: m.Revision, Late: group.Late}
-		for _, rate := range r.ratesOf(s, group.Month, line) {
+		for _, rate := range r.ratesOf(s, group.Month, line, paidIf(group.Paid)) {
 			targets = append(targets, target{metric: i, line: line, rate: rate, skipsZero: skipsZero})
 		}
 	}
@@ -149,7 +149,7 @@ func (r *monthsReport) addVoidedSeries(e daily.Exception) {
 	for t := range r.totalsOf(e) {
 		if t.Quantity.Sign() == 0 {
 			line := bill.LineID{Metric: t.Key.Metric, Revision: t.Key.Revision, Late: t.Key.Late}
-			r.addQuantity(s, e.Bill.Month, line, new(big.Int), false)
+			r.addQuantity(s, e.Bill.Month, line, new(big.Int), false, billedUsage)
 		}
 	}
 }
@@ -159,7 +159,7 @@ func (r *monthsReport) addVoidedLines(key schema.BillKey) {
 	for l := range linesOfProject(r.v, key.Project).near(key.Month, end) {
 		if billOfLine(&l.Key) == key && l.Quantity.Sign() == 0 && r.metricOf(&l.Key).Function == plan.Sum {
 			line := bill.LineID{Metric: l.Key.Metric, Revision: l.Key.Revision, Late: l.Key.Late}
-			r.addQuantity(seriesOfLine(&l), key.Month, line, l.Quantity, false)
+			r.addQuantity(seriesOfLine(&l), key.Month, line, l.Quantity, false, billedUsage)
 		}
 	}
 }
