@@ -124,36 +124,7 @@ func Authorize(v *command.Reading, dataset string, operations []command.Operatio
 		return Access{}, err
 	}
 	placement, err := placementOf(v, p)
-	return Access{placement, allowedUntil(v, &v.Caller, p, operations, v.Time, limit)}, err
-}
-
-// allowedUntil returns the first time after now at which the caller loses one of the operations, or limit.
-// That can only happen when its login or account expires, or a role or a clause starts or ends.
-func allowedUntil(r kv.Reader, caller *command.Caller, p path.Path, operations []command.Operation, now, limit int64) int64 {
-	if caller.Expires != 0 {
-		limit = min(limit, caller.Expires)
-	}
-	if end := identity.EndOf(r, caller.Principal); end != 0 {
-		limit = min(limit, end)
-	}
-	var changes []int64
-	for above := range caller.Principal.Ancestors() {
-		for _, role := range identity.Applied(r, above) {
-			changes = append(changes, role.Start, role.End)
-		}
-	}
-	for above := range p.Ancestors() {
-		for _, clause := range tree.Clauses(r, above) {
-			changes = append(changes, clause.Start, clause.End)
-		}
-	}
-	slices.Sort(changes)
-	for _, at := range slices.Compact(changes) {
-		if now < at && at < limit && acl.Allow(r, caller, at, loanNeeds(p, operations)) != nil {
-			return at
-		}
-	}
-	return limit
+	return Access{placement, acl.AllowedUntil(v, &v.Caller, p, operations, v.Time, limit)}, err
 }
 
 // RecordLoan authorizes a loan again and records it. The server reveals the key only if it succeeds.
@@ -191,7 +162,7 @@ func recordLoan(tx *command.Tx, req *statev1.RecordLoanRequest) (*statev1.Record
 		return nil, err
 	}
 	expires := req.ExpiresUnixNanos
-	if placement.key() != locationKey(req.Store, req.Bucket, req.Prefix) || allowedUntil(tx, &tx.Caller, p, operations, tx.Time, expires) < expires {
+	if placement.key() != locationKey(req.Store, req.Bucket, req.Prefix) || acl.AllowedUntil(tx, &tx.Caller, p, operations, tx.Time, expires) < expires {
 		return nil, fault.Conflict.New("the placement of %s or your permissions changed meanwhile: try again", p)
 	}
 	pruneLoans(tx)

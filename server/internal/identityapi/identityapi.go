@@ -86,7 +86,11 @@ func (a *API) vouch(ctx context.Context, v *command.Reading, req *pb.VouchReques
 		ID: token.NewID(), Subject: subject.Subject, Method: command.ByVouching, Actors: actorsOf(identity.ActorsOf(v, &v.Caller)),
 		Origin: identity.Origin(v, &v.Caller),
 	}
-	return a.authn.Issue(ctx, v, claims, lifetimeOf(req.LifetimeSeconds), v.Caller.Expires)
+	until, err := a.latestExpiry(v, path.Path(subject.Subject), []string{command.VouchFor.String()}, nil)
+	if err != nil {
+		return nil, err
+	}
+	return a.authn.Issue(ctx, v, claims, lifetimeOf(req.LifetimeSeconds), until)
 }
 
 func actorsOf(actors []command.Actor) (all []token.Actor) {
@@ -121,7 +125,11 @@ func (a *API) Delegate(ctx context.Context, req *pb.DelegateRequest) (*pb.Delega
 	if claims.ID == "" {
 		claims.ID = token.NewID()
 	}
-	signed, err := a.authn.Issue(ctx, v, claims, lifetimeOf(req.LifetimeSeconds), caller.Expires)
+	until, err := a.latestExpiry(v, at, req.Operations, res.Roles)
+	if err != nil {
+		return nil, err
+	}
+	signed, err := a.authn.Issue(ctx, v, claims, lifetimeOf(req.LifetimeSeconds), until)
 	if err != nil {
 		return nil, err
 	}

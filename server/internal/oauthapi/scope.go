@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/notify"
@@ -71,19 +72,30 @@ func userClaims(v *command.Reading, now int64, g *identity.Grant, c *identity.Cl
 		claims["email"] = email
 	}
 	if slices.Contains(g.Scopes, scopeGroups) {
-		claims["groups"] = groups(identity.HeldRoles(v, g.Principal.Path, now), c.Groups)
+		claims["groups"] = groups(reportedRoles(v, now, g, c))
 	}
 	return claims
 }
 
-// groups returns the held roles that are under the reported ones, and the names of their projects for
-// those that make a member. Roles begin with a slash and projects do not, so neither passes for the other.
-func groups(held, reported []path.Path) []string {
+// reportedRoles returns the principal's roles that the grant shows to its client.
+func reportedRoles(v *command.Reading, now int64, g *identity.Grant, c *identity.Client) []path.Path {
+	if !slices.Contains(g.Scopes, scopeGroups) {
+		return nil
+	}
+	held := identity.HeldRoles(v, g.Principal.Path, now)
+	return slices.DeleteFunc(held, func(role path.Path) bool { return !slices.ContainsFunc(c.Groups, role.Under) })
+}
+
+// claimsValidUntil returns when the principal's account or a role in userClaims expires, or limit.
+func claimsValidUntil(v *command.Reading, now int64, g *identity.Grant, c *identity.Client, limit int64) int64 {
+	return acl.HeldUntil(v, &command.Caller{Principal: g.Principal.Path}, reportedRoles(v, now, g, c), now, limit)
+}
+
+// groups returns the roles, and the names of their projects for those that make a member.
+// Roles begin with a slash and projects do not, so neither passes for the other.
+func groups(roles []path.Path) []string {
 	names := []string{}
-	for _, role := range held {
-		if !slices.ContainsFunc(reported, role.Under) {
-			continue
-		}
+	for _, role := range roles {
 		names = append(names, string(role))
 		if role.Under(tree.ProjectRoles) && role.Base() == tree.MemberRole {
 			names = append(names, strings.TrimPrefix(string(tree.ProjectOf(role)), string(tree.Projects)+"/"))

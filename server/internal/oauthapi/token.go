@@ -167,7 +167,7 @@ func (p *Provider) issue(ctx context.Context, i issuance, key *jose.JSONWebKey) 
 		if slices.Contains(g.Scopes, scopeOpenID) {
 			idClaims = userClaims(v, now, &g, &c)
 			idClaims["iss"], idClaims["aud"] = p.issuer, c.Workload.Path
-			idClaims["iat"], idClaims["exp"] = p.unix(now), p.unix(expires)
+			idClaims["iat"], idClaims["exp"] = p.unix(now), p.unix(claimsValidUntil(v, now, &g, &c, expires))
 			if g.Authenticated != 0 { // not every identity provider says when
 				idClaims["auth_time"] = p.unix(g.Authenticated)
 			}

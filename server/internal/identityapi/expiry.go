@@ -1,0 +1,37 @@
+package identityapi
+
+import (
+	"time"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/path"
+	"acquired/proto/fault"
+	"acquired/server/token"
+)
+
+// latestExpiry returns the log time by which a token must expire, if it states roles of the caller and
+// rests on the caller's permission for the operations on p.
+func (a *API) latestExpiry(v *command.Reading, p path.Path, operationNames, roleNames []string) (int64, error) {
+	operations := []command.Operation{command.View}
+	for _, name := range operationNames {
+		o, err := command.ParseOperation(name)
+		if err != nil {
+			return 0, err
+		}
+		operations = append(operations, o)
+	}
+	var roles []path.Path
+	for _, name := range roleNames {
+		roles = append(roles, path.Path(name))
+	}
+	now := a.server.Clock().Now()
+	until := acl.AllowedUntil(v, &v.Caller, p, operations, v.Time, now.Add(token.MaxLifetime).UnixNano())
+	until = acl.HeldUntil(v, &v.Caller, roles, v.Time, until)
+
+	// Tokens expire at whole seconds. Issue reports an expired login, which is true only if the login set the limit.
+	if until != v.Caller.Expires && time.Unix(0, until).Unix() <= now.Unix() {
+		return 0, fault.Conflict.New("your role or permission for %s expires within a second, which is too soon for a token", p)
+	}
+	return until, nil
+}
