@@ -16,6 +16,11 @@ import (
 	"acquired/proto/fault"
 )
 
+const (
+	vouchFor    = "VouchFor"
+	vouchAdvice = "VouchFor on %s lets a role act as anybody there, including admins. To limit it to one directory, see docs/connect/identity-plugin.md"
+)
+
 func aclAllowCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	var flags clauseFlags
@@ -46,6 +51,9 @@ the role there, or repeat --to to give the permission only to those who also mee
 					return nil, hintAllow(err, flags.to)
 				}
 				printWarnings(cmd, answer)
+				if vouchesForAll(args[0], wanted.GetClause()) {
+					fmt.Fprintf(cmd.ErrOrStderr(), "warning: "+vouchAdvice+"\n", args[0])
+				}
 				saved, may := annotatedBy(answer), "may now"
 				if saved.Unique == 0 {
 					may = "may already"
@@ -60,9 +68,17 @@ the role there, or repeat --to to give the permission only to those who also mee
 	return cmd
 }
 
+// vouchesForAll reports whether a clause gives VouchFor on all users or all workloads.
+func vouchesForAll(at string, clause *pb.Clause) bool {
+	p, _ := cli.ParsePath(at) // the cluster has accepted it
+	return clause.Operation == vouchFor && !clause.Local && (p == "/" || p == "/user" || p == "/workload")
+}
+
 func hintAllow(err error, to []string) error {
 	f, ok := errors.AsType[*fault.Fault](err)
 	switch {
+	case ok && f.Details["at"] != "" && f.Details["operation"] == vouchFor:
+		return cli.WithHint(err, vouchAdvice, f.Details["at"])
 	case ok && f.Details["at"] != "":
 		return cli.WithHint(err, "require that clause's role with another --to, or give %[2]s on ALL of %[1]s: acquired acl allow %[1]s --op %[2]s --to %[3]s",
 			f.Details["at"], f.Details["operation"], strings.Join(to, " --to "))

@@ -113,7 +113,12 @@ func (f *universeFlags) plan(ctx context.Context, c *client.Client, u universe.U
 		plan, err = f.planWholeTree(ctx, c, u, existing, mode)
 		return plan, principals, err
 	}
+	var notes []universe.Note
+	if f.format == oldUniverse {
+		notes = markNewPrincipals(u.Nodes, existing)
+	}
 	plan, err = u.Plan(existing, mode)
+	plan.Notes = append(plan.Notes, notes...)
 	if errors.Is(err, fault.Exists) {
 		err = cli.WithHint(err, "--merge adds what is missing, --replace makes the tree match the file; --dry-run shows what would change")
 	}

@@ -94,15 +94,13 @@ func (o *loginOptions) run(g *cli.Globals, cmd *cobra.Command, args []string) er
 			return loginElsewhere(cmd.Context(), cmd.ErrOrStderr(), c)
 		})
 	}
-	principal, err := cli.ParsePath(args[0])
-	if err != nil && o.password && strings.ContainsAny(args[0], `@\`) { // a directory's name with its domain
-		principal, err = args[0], nil
-		if !strings.HasPrefix(principal, "/") {
-			principal = "/user/" + principal
-		}
+	name := args[0]
+	if !strings.HasPrefix(name, "/") && !strings.HasPrefix(name, "am://") {
+		name = "/user/" + name
 	}
-	if err != nil && !strings.Contains(args[0], "/") {
-		return cli.WithHint(err, "give a path such as /user/alice, or use: acquired login NAME")
+	principal, err := cli.ParsePath(name)
+	if err != nil && o.password && strings.ContainsAny(name, `@\`) { // a directory's name with its domain
+		principal, err = name, nil
 	}
 	if err != nil {
 		return err

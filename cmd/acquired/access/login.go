@@ -65,9 +65,6 @@ func (o *loginOptions) runAsUser(g *cli.Globals, cmd *cobra.Command, name string
 	if _, err := g.LoadStoredContext(); err != nil {
 		return err
 	}
-	if !strings.HasPrefix(name, "/") && !strings.HasPrefix(name, "am://") {
-		name = "/user/" + name
-	}
 	args := []string{name}
 	if o.password || o.keyFile != "" {
 		return o.run(g, cmd, args)

@@ -116,6 +116,9 @@ func HintOf(err error) string {
 		return "the cluster was rebuilt: check that its new nodes run, and that their addresses are in: acquired context show"
 	}
 	if hinted, ok := errors.AsType[*hintedError](err); ok {
+		if strings.Contains(hinted.hint, "/~hidden") { // no command accepts such a path
+			return "~hidden stands for a path that you may not View: ask its manager or an admin"
+		}
 		return hinted.hint
 	}
 	switch {

@@ -100,3 +100,10 @@ func TestHintWithoutLeader(t *testing.T) {
 		}
 	}
 }
+
+func TestHintSuggestsNoCommandWithHiddenPath(t *testing.T) {
+	err := WithHint(fault.Insufficient.New("quota exceeded"), "acquired quota list %s", "/project/~hidden")
+	if hint := HintOf(err); strings.Contains(hint, "acquired ") {
+		t.Errorf("the hint is %q", hint)
+	}
+}

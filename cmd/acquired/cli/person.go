@@ -69,13 +69,13 @@ func (g *Globals) findPeopleFirst(cmd *cobra.Command) {
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		for i, word := range strings.Fields(cmd.Use)[1:] {
 			if strings.Trim(word, "[]") == "PRINCIPAL" && i < len(args) && !strings.Contains(cmd.Use, "--") {
-				if args[i], err = g.findPerson(cmd.Context(), args[i]); err != nil {
+				if args[i], err = g.FindPerson(cmd.Context(), args[i]); err != nil {
 					return err
 				}
 			}
 		}
 		if flag := cmd.Flags().Lookup("principal"); flag != nil && flag.Value.Type() == "string" && flag.Usage != serviceLoginHelp {
-			found, err := g.findPerson(cmd.Context(), flag.Value.String())
+			found, err := g.FindPerson(cmd.Context(), flag.Value.String())
 			if err != nil {
 				return err
 			}
@@ -85,8 +85,8 @@ func (g *Globals) findPeopleFirst(cmd *cobra.Command) {
 	}
 }
 
-// findPerson connects only if the name is not a path.
-func (g *Globals) findPerson(ctx context.Context, name string) (string, error) {
+// FindPerson is like the function FindPerson, and connects only if the name is not a path.
+func (g *Globals) FindPerson(ctx context.Context, name string) (string, error) {
 	if name == "" || person.IsPath(name) {
 		return name, nil
 	}

@@ -53,6 +53,8 @@ func Run(ctx context.Context, nouns func(g *Globals) []*cobra.Command, args []st
 		err = WithHint(err, "--as works only in demo mode, for principals without credentials: acquired acl load FILE --demo")
 	case g.tookTokenVariable && errors.Is(err, fault.Unauthenticated):
 		err = WithHint(err, "the token comes from %s: set it to a new one, or unset it", contextfile.TokenVariable)
+	case errors.Is(err, fault.Denied):
+		err = g.hintAccountAdmin(ctx, err)
 	}
 	f := FailureOf(err)
 	f.print(errOut, g.Output)

@@ -8,13 +8,13 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// A project, resource or queue can be named without its directory: physics is /project/physics. The
+// A project, resource, queue or role can be named without its directory: physics is /project/physics. The
 // usage line says what an argument is, so a verb needs no code for this.
 
 // directoryOf returns the directory of what a word of a usage line stands for, or "".
 func directoryOf(word string) string {
 	switch word {
-	case "PROJECT", "RESOURCE", "QUEUE":
+	case "PROJECT", "RESOURCE", "QUEUE", "ROLE":
 		return "/" + strings.ToLower(word)
 	case "COUNT-CORES", "COUNT-MEMORY", "COUNT-GPUS", "COUNT-JOBS":
 		return "/resource"
@@ -57,6 +57,9 @@ func ExpandShortNames(cmd *cobra.Command, args []string) {
 		if word == "PATH" {
 			word = meaningOfPath(cmd)
 		}
+		if word == "ROLE" && slices.Contains(words, "PROJECT") {
+			continue // a project's role is a name, not a path
+		}
 		args[i] = expandName(word, args[i])
 	}
 	if strings.HasPrefix(cmd.CommandPath(), "acquired ledger ") {
@@ -67,7 +70,7 @@ func ExpandShortNames(cmd *cobra.Command, args []string) {
 		if at := slices.Index(usage, "--"+flag.Name); at >= 0 && at+1 < len(usage) {
 			word = usage[at+1]
 		}
-		if directoryOf(word) == "" {
+		if directoryOf(word) == "" || word == "ROLE" { // flags also take the roles of projects
 			return
 		}
 		if list, ok := flag.Value.(pflag.SliceValue); ok {

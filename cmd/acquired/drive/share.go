@@ -25,7 +25,7 @@ const (
 )
 
 func shareCommands(g *cli.Globals) []*cobra.Command {
-	return append(cli.Commands(g, []cli.Verb{
+	commands := append(cli.Commands(g, []cli.Verb{
 		{
 			Method: pb.Drive_Shares_FullMethodName, Use: "shares [PATH]", Short: "List the shares and links of a drive, or what is shared with you",
 			Flags: map[string]string{"inactive=only_inactive": "list only those that do not work now"}, Print: printShares,
@@ -38,6 +38,12 @@ keep it working, at the same address, after its creator has left.`,
 		},
 		{Method: pb.Drive_EndShare_FullMethodName, Use: "unshare ID", Short: "Delete a share or link", Says: "Deleted share {id}"},
 	}), shareCommand(g), linkCommand(g), urlCommand(g), renewCommand(g), exposureCommand(g))
+	for _, cmd := range commands {
+		if strings.HasSuffix(cmd.Use, " ID") {
+			acceptLinkURL(g, cmd)
+		}
+	}
+	return commands
 }
 
 func printShares(w io.Writer, answer proto.Message) {

@@ -46,6 +46,10 @@ account's limit of 10000 open holds.`,
 		cheque.ExpiresUnixNanos, cheque.LifetimeSeconds, err = expiry.parse(time.Now())
 		return err
 	})
+	cli.Check(cmd, func(cmd *cobra.Command, args []string) (err error) {
+		args[1], err = g.FindPerson(cmd.Context(), args[1])
+		return err
+	})
 	return cmd
 }
 

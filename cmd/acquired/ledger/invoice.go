@@ -48,7 +48,14 @@ The payer finds it with "invoice list", and anyone with the signed invoice can p
 		invoice.Lines, err = parseInvoiceLines(*lines)
 		return err
 	})
-	acceptPersonName(g, cmd, "payer")
+	cli.Check(cmd, func(cmd *cobra.Command, _ []string) error {
+		payer := cmd.Flag("payer").Value
+		found, err := g.FindPerson(cmd.Context(), payer.String())
+		if err != nil {
+			return cli.HintList("--payer is a person or an account: to bill a project, give its manager or the path of its account")(err)
+		}
+		return payer.Set(found)
+	})
 	cmd.PostRun = func(cmd *cobra.Command, _ []string) {
 		if g.Output == cli.FormatTable && isHiddenFromPayer(cmd.Context(), g, invoice) {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s will not find this invoice without View on one of its accounts. Send it as a file: acquired ledger invoice show %s --save FILE\n",

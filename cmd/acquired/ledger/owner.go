@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
-	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
 )
@@ -35,15 +34,7 @@ func personalFlag(g *cli.Globals, cmd *cobra.Command, account *pb.OpenAccountReq
 func acceptPersonName(g *cli.Globals, cmd *cobra.Command, flag string) {
 	cli.Check(cmd, func(cmd *cobra.Command, _ []string) error {
 		value := cmd.Flag(flag).Value
-		if value.String() == "" || person.IsPath(value.String()) {
-			return nil
-		}
-		c, err := g.Connect(cmd.Context())
-		if err != nil {
-			return err
-		}
-		defer c.Close()
-		found, err := cli.FindPerson(cmd.Context(), c, value.String())
+		found, err := g.FindPerson(cmd.Context(), value.String())
 		if err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package project
 import (
 	"context"
 	"encoding/pem"
+	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
@@ -36,7 +37,7 @@ revokes those of all members.`,
 
 func certificateCommand(g *cli.Globals) *cobra.Command {
 	return cli.Noun("certificate", "Manage certificates that prove project membership to other services",
-		append(cli.Commands(g, certificateVerbs), issueCommand(g))...)
+		append(certificateCommands(g), issueCommand(g))...)
 }
 
 func issueCommand(g *cli.Globals) *cobra.Command {
@@ -82,4 +83,15 @@ func printCertificate(w io.Writer, answer proto.Message) {
 	if _, chain := pem.Decode([]byte(a.Certificate)); len(chain) == 0 {
 		io.WriteString(w, a.Authorities) // older nodes return the chain here
 	}
+}
+
+func certificateCommands(g *cli.Globals) []*cobra.Command {
+	commands := cli.Commands(g, certificateVerbs)
+	list := commands[0]
+	list.PostRun = func(cmd *cobra.Command, _ []string) {
+		if g.Output == cli.FormatTable && !cmd.Flags().Changed("principal") {
+			fmt.Fprintln(cmd.ErrOrStderr(), "This lists your own certificates. For another member's, add --principal.")
+		}
+	}
+	return commands
 }

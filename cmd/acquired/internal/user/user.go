@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -127,11 +128,16 @@ func show(ctx context.Context, c *client.Client, name string) (cli.Shape, error)
 	if err != nil && !errors.Is(err, fault.NotFound) { // you can find people whom you may not View
 		return nil, err
 	}
+	// Not every caller may see a lockout, so a refusal just leaves out the row.
+	password, _ := c.Identity.Password(ctx, &pb.PasswordRequest{Principal: p.Path})
 	printUser := func(w io.Writer, _ proto.Message) {
 		cli.Row(w, "user", p.Path)
 		cli.Row(w, "name", cli.OrDash(p.DisplayName))
 		cli.Row(w, "email", cli.OrDash(p.Email))
 		cli.Row(w, "disabled", cli.YesNo(p.Disabled))
+		if until := password.GetLockedUntilUnixNanos(); until > time.Now().UnixNano() {
+			cli.Row(w, "locked until", cli.FormatNanos(until))
+		}
 		for _, account := range accounts.GetPrincipals() {
 			if account.EndUnixNanos != 0 {
 				cli.Row(w, "ends", cli.FormatNanos(account.EndUnixNanos))
