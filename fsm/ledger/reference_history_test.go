@@ -285,10 +285,6 @@ func (l *plainLedger) line(n *plainLine, subtree bool) *pb.StatementLine {
 		Index: e.index, UnixNanos: e.time, Transfer: e.id, Balance: l.text(n.account, n.balance), Kind: e.kind,
 		EffectiveUnixNanos: e.at(), Description: e.description,
 	}
-	d := l.documents[e.document]
-	if e.description == "" && d.kind == "invoice" && e.credit == d.accounts[0] && e.debit != d.accounts[1] {
-		line.Description = "Payment of invoice " + d.id
-	}
 	if n.account == e.debit {
 		line.Debit, line.Counterparty = l.text(e.debit, e.amount), l.accounts[e.credit].path
 	} else {

@@ -242,7 +242,7 @@ func (s *statementPage) line(it *item) *pb.StatementLine {
 		with, amount = e.debit, posted{credits: e.amount}
 	}
 	other := accountOf(s.v, with)
-	l.Counterparty, l.Description = s.told.account(&other), s.told.text(s.description(&it.entry), &other)
+	l.Counterparty, l.Description = s.told.account(&other), s.told.text(e.description, &other)
 	if s.req.NewestFirst {
 		l.Balance = s.balance()
 		s.sum.take(amount)
@@ -251,16 +251,4 @@ func (s *statementPage) line(it *item) *pb.StatementLine {
 	s.sum.add(amount)
 	l.Balance = s.balance()
 	return l
-}
-
-// description names the invoice that an entry paid, unless the payer gave a description.
-func (s *statementPage) description(e *entry) string {
-	if e.description != "" || e.document == "" {
-		return e.description
-	}
-	i, ok := invoices.Get(s.v, kv.StringKey(e.document))
-	if !ok || e.credit != i.receivable || e.debit == i.revenue {
-		return ""
-	}
-	return "Payment of invoice " + i.name
 }
