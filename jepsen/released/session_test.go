@@ -151,19 +151,6 @@ func (x terminal) playREST(t *testing.T, release string) {
 	x.play(t, filepath.Join(release, restFile), false)
 }
 
-// leftWithoutAllowance corrects the recording of format 3. It did not count the 18.00 that the connector had
-// reserved ahead as left, although its slurm balance did.
-var leftWithoutAllowance = strings.NewReplacer(
-	`"reserved": "21.75"`, `"reserved": "3.75"`, `"left": "1076.45"`, `"left": "1094.45"`, `"left": "1086.45"`, `"left": "1104.45"`)
-
-// expected returns the recorded answer, unless the release wrongly allowed a disabled user.
-func (e exchange) expected() string {
-	if e.command != "acquired acl check View / --principal /user/left -o json" {
-		return e.answer
-	}
-	return strings.ReplaceAll(e.answer, "true", "false") + "status 1\n" + `{"error":{"kind":"denied"}}` + "\n"
-}
-
 // play runs the commands of a session, which must answer as they did. The
 // answers of another cluster have other times, indices and hashes.
 func (x terminal) play(t *testing.T, path string, sameCluster bool) {
@@ -177,16 +164,10 @@ func (x terminal) play(t *testing.T, path string, sameCluster bool) {
 			}
 		}
 		got := x.run(t, e.command)
-		e.answer = e.expected()
+		e.answer = x.corrected(t, path, e)
 		// Released versions wrongly exited with 0 when records were not counted.
 		if strings.HasPrefix(e.command, "acquired usage submit") && strings.Contains(e.answer, `"state": "failed"`) && !strings.Contains(e.answer, "status 1\n") {
 			got, _, _ = strings.Cut(got, "status 1\n")
-		}
-		if corrected := leftWithoutAllowance.Replace(e.answer); corrected != e.answer && x.format(t) >= 4 {
-			e.answer = corrected
-		}
-		if filepath.Base(filepath.Dir(path)) == "format4" {
-			e.answer = x.underRulesOfFormat5(t, e.answer)
 		}
 		if x.withoutDirectory && strings.Contains(e.command, "identity whoami") {
 			e.answer = directoryRoles.ReplaceAllString(e.answer, "")
