@@ -73,11 +73,18 @@ func convertNamed(m *pb.UsageMetric, measured unit, name string) (conversion, er
 	case m.Function == "max" && priced.time != nil && measured.time == nil:
 		accrued.time = monthIn(priced.time)
 	}
+	countsMeasure := isPlainCount(m.Unit) && priced.hasDimensionsOf(accrued) && !isContinuous(m)
+	if scale := impliedScale(name, priced); countsMeasure && scale != nil && isOne(measured.count) {
+		if scale.Cmp(priced.in(accrued)) != 0 {
+			return conversion{}, cannotConvert(name, m.Unit)
+		}
+		return conversion{per: one(), isAssumed: true}, nil
+	}
 	if isKnownWhole(m.Unit, accrued) {
 		return conversion{per: priced.in(accrued)}, nil
 	}
-	if isPlainCount(m.Unit) && !accrued.hasDimension() && isOne(measured.count) && !statesScale(name, priced) {
-		return conversion{per: priced.count, isAssumed: true}, nil
+	if countsMeasure {
+		return conversion{per: priced.in(accrued), isAssumed: true}, nil
 	}
 	// The unit is a label, except for the time over which the function charges.
 	hasCount := !isOne(priced.count)

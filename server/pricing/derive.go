@@ -100,7 +100,9 @@ func (p *Plan) canFollow(m, stored *pb.UsageMetric) bool {
 		return true
 	}
 	mayDescribeThing := len(after.things) > 0 && after.count.Cmp(before.count) != 0 && !isPlainCount(m.Unit)
-	return !mayDescribeThing && !p.isConvertible(m)
+	changesOnlyCount := after.in(before).Cmp(new(big.Rat).Quo(after.count, before.count)) == 0
+	keepsSizeOrTime := after.hasDimension() && changesOnlyCount // such as a site's decimal gigabyte
+	return !mayDescribeThing && (keepsSizeOrTime || !p.isConvertible(m))
 }
 
 // isConvertible reports whether a metric's unit is certainly a multiple of its measure.
@@ -130,7 +132,7 @@ func (p *Plan) deriveFromUnit(m *pb.UsageMetric) error {
 	}
 	names := mainMeasures(m)
 	if c.isAssumed && isPlainCount(m.Unit) && !isOne(c.per) {
-		p.assume(m, "%s is taken to count single items, of which %s make %q: if the example is wrong, give per (--per)",
+		p.assume(m, "for %s, a quantity of %s is taken to be %q: if the example is wrong, give per (--per)",
 			strings.Join(names, " * "), c.per.RatString(), m.Unit)
 	} else if c.isAssumed {
 		p.assume(m, "%s is taken to be in the unit of its price, %q: if the example is wrong, give per (--per), or measured_in in a plan file",
