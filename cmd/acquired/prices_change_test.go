@@ -60,6 +60,7 @@ var priceStories = map[string]func(*priceTrial){
 		p.want(p.run(correct+" --apply --reason typo"), "keep their old price.*job refund")
 		p.want(p.run(submit), "reserved 0.20 USD")
 		p.want(p.put(sumOf("core", "core-hour", "")), "scheduled for .*: core at 0.20? USD per core-hour")
+		p.want(p.change("3"), "correction to 0.20? USD still applies.*price correct")
 	},
 	"an unchanged file": func(p *priceTrial) {
 		p.put(sumOf("cpu", "core-hour", ""), sumOf("ram", "GB-hour", ""))

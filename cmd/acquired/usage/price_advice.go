@@ -28,18 +28,36 @@ func versionAt(ctx context.Context, c *client.Client, plan *pricing.Plan, at int
 	return nil
 }
 
-// correctionFor returns the command that makes a new price apply to this month, or "" if none would.
-func correctionFor(ctx context.Context, c *client.Client, plan *pricing.Plan, m *pb.UsageMetric, price *pb.UsagePrice) string {
-	version := versionAt(ctx, c, plan, time.Now().UnixNano())
+// adviseCorrection says how to make a new price apply to this month. It returns "" if no correction would.
+func adviseCorrection(ctx context.Context, c *client.Client, plan *pricing.Plan, m *pb.UsageMetric, price *pb.UsagePrice) string {
+	now := time.Now().UTC()
+	version := versionAt(ctx, c, plan, now.UnixNano())
 	current := pricing.FindMetric(version, m.Name)
-	differs := func(old *pb.UsagePrice) bool {
-		return old.Asset == price.Asset && !isSameNumber(old.Amount, price.Amount)
-	}
-	if !slices.ContainsFunc(current.GetPrices(), differs) || current.Per != m.Per || current.Unit != m.Unit {
+	amount, isCorrected := amountIn(current, price.Asset, now.Format("2006-01"))
+	if amount == "" || isSameNumber(amount, price.Amount) || current.Per != m.Per || current.Unit != m.Unit {
 		return ""
 	}
-	return fmt.Sprintf("acquired price correct %s %s --version %d --metric %s --price %s --asset %s",
+	command := fmt.Sprintf("acquired price correct %s %s --version %d --metric %s --price %s --asset %s",
 		plan.Resource, plan.Name, version.Version, m.Name, price.Amount, price.Asset)
+	if isCorrected {
+		return fmt.Sprintf("warning: this month's correction to %s %s still applies; to replace it: %s", amount, price.Asset, command)
+	}
+	return "If the old price was a mistake, also correct it for this month: " + command
+}
+
+// amountIn returns the ordinary price that a metric charges in a month, or "".
+func amountIn(m *pb.UsageMetric, asset, month string) (amount string, isCorrected bool) {
+	for _, corrected := range m.GetCorrectedPrices() {
+		if corrected.Asset == asset && corrected.Month == month && corrected.Class == "" {
+			return corrected.Amount, true
+		}
+	}
+	for _, price := range m.GetPrices() {
+		if price.Asset == asset {
+			return price.Amount, false
+		}
+	}
+	return "", false
 }
 
 func isSameNumber(a, b string) bool {

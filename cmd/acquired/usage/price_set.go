@@ -91,8 +91,8 @@ func (p *priceChange) apply(ctx context.Context, cmd *cobra.Command, c *client.C
 	if err != nil {
 		return nil, err
 	}
-	if command := correctionFor(ctx, c, plan, metric, changed); command != "" && p.from == 0 {
-		fmt.Fprintln(cmd.ErrOrStderr(), "If the old price was a mistake, also correct it for this month:", command)
+	if advice := adviseCorrection(ctx, c, plan, metric, changed); advice != "" && p.from == 0 {
+		fmt.Fprintln(cmd.ErrOrStderr(), advice)
 	}
 	said := unit.Price(changed.Amount, changed.Asset, metric.Unit)
 	if done.From != "" {
