@@ -61,7 +61,9 @@ type fileKind int
 const (
 	inOut fileKind = iota
 	newFile
-	neverStored
+	hiddenFile
+	toolFile
+	changedInput
 )
 
 // writes each leave the text %s in one file. The job's log must name those outside out.
@@ -73,13 +75,13 @@ var writes = []struct {
 	{inOut, "echo %s >copied; cp copied out/copy", ""},
 	{inOut, "echo %s >target; ln -s ../target out/link", ""},
 	{newFile, "echo %s >result", "result"},
-	{newFile, "echo %s >.hidden", ".hidden"},
+	{hiddenFile, "echo %s >.hidden", ".hidden"},
 	{newFile, "echo %s >data/index", "data/"},
 	{newFile, "mkdir locked; echo %s >locked/file; chmod 500 locked", "locked/"},
-	{neverStored, "echo %s >>data/changed", "data/"},
-	{neverStored, "sed -i s/old/%s/ data/edited", "data/"},
-	{neverStored, "mkdir -p clone/.git; echo %s >clone/.git/config", "clone/"},
-	{neverStored, "mkdir -p env/lib; touch env/pyvenv.cfg; echo %s >env/lib/module", "env/"},
+	{changedInput, "echo %s >>data/changed", "data/"},
+	{changedInput, "sed -i s/old/%s/ data/edited", "data/"},
+	{toolFile, "mkdir -p clone/.git; echo %s >clone/.git/config", "clone/"},
+	{toolFile, "mkdir -p env/lib; touch env/pyvenv.cfg; echo %s >env/lib/module", "env/"},
 }
 
 // drawJob returns a job and the beginning of its script.
@@ -107,6 +109,10 @@ func (s *site) checkDrawnJob(random *rand.Rand, number int) {
 		has[writes[i].kind] = true
 		script += fmt.Sprintf(writes[i].command, fmt.Sprintf("text%02d", i)) + "\n"
 	}
+	fails := random.IntN(4) == 0
+	if fails {
+		script += "exit 1\n"
+	}
 	if header := []string{"", "#!/bin/sh -e\n", "#!/bin/sh -e\n#SBATCH --time=5\n"}[random.IntN(3)]; header != "" {
 		spec.Script = []byte(header + script)
 	}
@@ -117,14 +123,11 @@ func (s *site) checkDrawnJob(random *rand.Rand, number int) {
 	succeeds, stored, copies := !has[inOut], "", make(map[fileKind]int)
 	if spec.Output != "" {
 		stored = strings.Join(slices.Collect(maps.Values(s.read(spec.Output))), "")
-		if has[inOut] {
-			copies[inOut] = 1
-		} else if has[newFile] && spec.Directory == "" {
-			copies[newFile] = 1
-		}
-		succeeds = len(copies) > 0 || exists(filepath.Join(spec.Directory, "kept"))
+		copies = wantedCopies(spec, has, fails)
+		printsResult := strings.Contains(script, "echo started") && !has[newFile] && !has[changedInput]
+		succeeds = len(copies) > 0 || printsResult || exists(filepath.Join(spec.Directory, "kept"))
 	}
-	if (j.Outcome == "succeeded") != succeeds || strings.Contains(stored, "untouched") {
+	if (j.Outcome == "succeeded") != (succeeds && !fails) || strings.Contains(stored, "untouched") {
 		s.t.Errorf("job %s %s and stored %q in %q:\n%s%s", j.Id, j.Outcome, stored, spec.Output, script, j.Tail)
 	}
 	for _, i := range drawn {
@@ -133,6 +136,21 @@ func (s *site) checkDrawnJob(random *rand.Rand, number int) {
 			s.t.Errorf("job %s stored text%02d %d times, want %d and a note:\n%s%s", j.Id, i, got, want, script, j.Tail)
 		}
 	}
+}
+
+// wantedCopies has a 1 for each kind of file that a job with an output folder wrote and must store.
+func wantedCopies(spec *pb.JobSpec, has map[fileKind]bool, fails bool) map[fileKind]int {
+	copies := make(map[fileKind]int)
+	switch {
+	case has[inOut] || spec.Directory != "":
+		copies[inOut] = 1
+	case strings.Contains(string(spec.Script), "#SBATCH"):
+		copies[newFile], copies[hiddenFile] = 1, 1
+	case !fails:
+		copies[newFile] = 1
+	}
+	maps.DeleteFunc(copies, func(kind fileKind, _ int) bool { return !has[kind] })
+	return copies
 }
 
 // interruptedJob waits between its two steps until its worker is killed.

@@ -20,27 +20,34 @@ import (
 
 // steppingScript appends, summarizes and skips files that exist. It fails or hangs once in each of steps 2 and 3.
 const steppingScript = `
-test -e done.1 || { mkdir $out/late; ln -s p1 $out/link; }
+test -e ckpt/1 || { mkdir $out/late; ln -s p1 $out/link; }
 for i in 1 2 3 4; do
-	test -e done.$i && continue
+	test -e ckpt/$i && continue
 	if test -e $control/break.$i; then
 		$checkpoints || printf $i >$out/p$i
+		eval "$noise"
+		ls .acquired-job-*/*/p1 >$control/copies 2>/dev/null || true
 		rm $control/break.$i
 		$fails && exit 1
 		sleep 600
 	fi
 	test -e $out/p$i || echo $i >$out/p$i
 	echo $i >>$out/all
-	if $checkpoints; then touch done.$i; fi
+	if $checkpoints; then touch ckpt/$i; fi
 done
 cat $out/link $out/p* >$out/late/summary`
 
+// noises change the directory during a run, but leave no checkpoint. The script is submitted as "sh".
+var noises = []string{"", "echo edited >>sh", "echo sibling >>logs/007.log", "mkdir -p tmp; touch tmp/file; rm tmp/file"}
+
 // steppingJob is a drawn job that runs steppingScript.
 type steppingJob struct {
-	id, control string
-	spec        *pb.JobSpec
-	checkpoints bool
-	history     []string
+	id, control        string
+	spec               *pb.JobSpec
+	checkpoints, fails bool
+	// resumes is set if the latest run found checkpoints.
+	resumes bool
+	history []string
 }
 
 // TestResumedJobsMatchUninterruptedOnes breaks each job twice, and lets its user continue it in a drawn way.
@@ -67,6 +74,9 @@ func TestResumedJobsMatchUninterruptedOnes(t *testing.T) {
 	for i, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM} {
 		for _, j := range jobs {
 			eventually(t, "job "+j.id+" breaks", func() bool {
+				if shown := s.show(j.id); j.fails && strings.Contains(shown.WaitsFor, "(.acquired-job-") {
+					t.Fatalf("job %s waits for stored results after %q", j.id, j.history)
+				}
 				return !exists(fmt.Sprint(j.control, "/break.", i+2)) || s.show(j.id).State == "ended"
 			})
 		}
@@ -89,28 +99,35 @@ func TestResumedJobsMatchUninterruptedOnes(t *testing.T) {
 }
 
 func (s *site) startStepping(random *rand.Rand, number int) *steppingJob {
-	j := &steppingJob{control: publicDir(s.t), checkpoints: random.IntN(3) > 0}
+	j := &steppingJob{control: publicDir(s.t), checkpoints: random.IntN(3) > 0, fails: random.IntN(2) == 0}
 	write(s.t, filepath.Join(j.control, "break.2"), "")
 	write(s.t, filepath.Join(j.control, "break.3"), "")
 	out := []string{"out", "$ACQUIRED_SCRATCH/out"}[random.IntN(2)]
-	settings := fmt.Sprintf("control=%s out=%s checkpoints=%t fails=%t", j.control, out, j.checkpoints, random.IntN(2) == 0)
+	settings := fmt.Sprintf("control=%s out=%s checkpoints=%t fails=%t noise=%q", j.control, out, j.checkpoints, j.fails, noises[random.IntN(len(noises))])
 	j.spec = &pb.JobSpec{
 		Directory: publicDir(s.t), Output: s.createDrive(fmt.Sprint("r", number), nil) + "/out", FailWhenLost: true,
-		Script: []byte("#!/bin/sh -e\n" + settings + steppingScript),
+		Script:      []byte("#!/bin/sh -e\n" + settings + steppingScript),
+		Environment: []*pb.Metadatum{{Key: "ACQUIRED_STDOUT", Value: "logs/%3a.log"}},
 	}
+	place := []func(from, to string) error{os.Rename, os.Symlink}[random.IntN(2)]
+	s.must(place(publicDir(s.t), filepath.Join(j.spec.Directory, "ckpt")))
 	j.id, j.history = s.submit(j.spec, ""), []string{settings}
 	return j
 }
 
 func (s *site) continueStepping(random *rand.Rand, j *steppingJob, isLast bool) {
 	s.awaitEnd(j.id)
+	if copies, _ := os.ReadFile(filepath.Join(j.control, "copies")); j.resumes && len(copies) == 0 {
+		s.t.Errorf("job %s had its earlier results only on the worker's disk after %q", j.id, j.history)
+	}
 	change := []string{"nothing", "edit a file", "remove the checkpoints", "create out"}[random.IntN(4)]
 	switch {
 	case change == "edit a file" && (isLast || !j.checkpoints):
 		write(s.t, filepath.Join(j.spec.Directory, "parameters"), "")
 	case change == "remove the checkpoints":
-		s.must(os.RemoveAll(filepath.Join(j.spec.Directory, "done.1")))
-		s.must(os.RemoveAll(filepath.Join(j.spec.Directory, "done.2")))
+		s.must(os.RemoveAll(filepath.Join(j.spec.Directory, "ckpt/1")))
+		s.must(os.RemoveAll(filepath.Join(j.spec.Directory, "ckpt/2")))
+		write(s.t, filepath.Join(j.spec.Directory, fmt.Sprint("notes-", isLast)), "")
 	case change == "create out" && isLast:
 		s.must(os.Mkdir(filepath.Join(j.spec.Directory, "out"), 0o777))
 		s.must(os.Chmod(filepath.Join(j.spec.Directory, "out"), 0o777))
@@ -118,8 +135,13 @@ func (s *site) continueStepping(random *rand.Rand, j *steppingJob, isLast bool) 
 		change = "nothing"
 	}
 	next := []string{"retry", "submit"}[random.IntN(2)]
+	if j.fails && !strings.Contains(string(j.spec.Script), "ACQUIRED_SCRATCH") && random.IntN(2) == 0 {
+		next = "other folder"
+		j.spec.Output = s.createDrive("after"+j.id, nil) + "/out"
+	}
+	j.resumes = j.checkpoints && change != "remove the checkpoints"
 	j.history = append(j.history, change, next)
-	if next == "submit" {
+	if next != "retry" {
 		j.id = s.submit(j.spec, "")
 		return
 	}

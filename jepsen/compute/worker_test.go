@@ -252,6 +252,11 @@ func testReruns(s *site) {
 	s.wantEnd(outsider, "succeeded", `run 1 left them: "interrupted-run-1/runs"`)
 	s.wantResults(outsider, outside.Output, map[string]string{"interrupted-run-1/runs": "1\n", "interrupted-run-2/runs": "2\n", "runs": "3\n"})
 
+	// A job with other arguments may be other work, so it only names the copy.
+	changed := &pb.JobSpec{Directory: publicDir(s.t), Output: s.createDrive("changed", nil) + "/out"}
+	s.wantEnd(s.submit(changed, "touch out/first done; exit 1"), "failed", "")
+	s.wantEnd(s.submit(changed, "touch out/second"), "succeeded", "began without the results of other jobs")
+
 	// A read-only out does not keep the worker from storing a file beside it.
 	locked := &pb.JobSpec{Output: s.createDrive("locked", nil) + "/out"}
 	id := s.submit(locked, "echo 1 >target; ln -s ../target out/link; chmod 500 out")
@@ -450,4 +455,11 @@ func testUIDRange(s *site) {
 	for range 2 {
 		s.wantEnd(s.submitAs("bo", "test ! -e /var/tmp/left"), "succeeded", "")
 	}
+	// Nothing can be kept for the next user id, so a retry adds to what the failed run stored.
+	folder := s.createDrive("range-retry", nil) + "/out"
+	id := s.submitAs("ada", "echo made >out/$ACQUIRED_RUN; test -e done || { touch done; exit 1; }", "--chdir", publicDir(s.t), "--out", folder)
+	s.wantEnd(id, "failed", "cannot keep the results")
+	s.Run("job", "retry", id)
+	s.wantEnd(id, "succeeded", "began without the results")
+	s.wantResults(id, folder, map[string]string{"1": "made\n", "2": "made\n"})
 }

@@ -30,8 +30,9 @@ type links struct {
 	Resume resumeDirectory
 	Mark   unstoredMark
 	Run    uint32
-	// Logs are the logPaths of the job.
-	Logs []string
+	Rule   checkpointRule
+	// Restored has the paths of the copies that the run began with.
+	Restored []string
 }
 
 // sharedDirectory is the directory of a job with --chdir.
@@ -51,7 +52,9 @@ type sharedDirectory struct {
 	hasAllResults bool
 	// restored has the stored names of the files that were put back into "out".
 	restored map[string]bool
-	notes    []string
+	// restoredCopies are the paths that they came from.
+	restoredCopies []string
+	notes          []string
 }
 
 func newSharedDirectory(t *work.Task, a account, claimsOutput bool) sharedDirectory {
@@ -101,7 +104,7 @@ func (w *workspace) link(t *work.Task, a account) (shared sharedDirectory, err e
 	shared = newSharedDirectory(t, a, hasOutput)
 	record := links{
 		Directory: t.Directory, Names: names, User: a.user,
-		Output: shared.output, Resume: shared.resume, Mark: shared.mark, Run: t.Run, Logs: logPaths(t),
+		Output: shared.output, Resume: shared.resume, Mark: shared.mark, Run: t.Run, Rule: checkpointRuleOf(t),
 	}
 	if err := saveJSON(w.links(), record); err != nil {
 		return shared, err

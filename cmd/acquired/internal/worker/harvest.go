@@ -75,6 +75,7 @@ func (s *sharedDirectory) harvest(w *workspace, t *work.Task, room uint64, befor
 		if s.resume.isOwnedBy(s.user) {
 			rescued, err = s.resume.rescuedRuns()
 		}
+		rescued = slices.DeleteFunc(rescued, func(run rescuedRun) bool { return slices.Contains(s.restoredCopies, run.directory) })
 		for _, run := range rescued {
 			run.files.take(isNotRegular)
 			run.dropRepeated(results)
@@ -97,7 +98,10 @@ func (s *sharedDirectory) harvest(w *workspace, t *work.Task, room uint64, befor
 			return err
 		}
 		for _, run := range rescued {
-			added, err := run.moveTo(results, w.job())
+			added, err := run.addTo(results, w.job())
+			if err == nil {
+				err = removeCopy(run.directory)
+			}
 			if err != nil {
 				return err
 			}

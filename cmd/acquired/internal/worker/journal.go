@@ -32,8 +32,6 @@ type journal struct {
 	// Failure is nil if the job succeeded or timed out.
 	Failure  *work.Failure
 	TimedOut bool
-	// NextHolder gets the mark once the results are stored. If it is empty, the mark is removed.
-	NextHolder string
 	// Undoable has the only stored files of earlier runs that this run may undo, unless it is nil.
 	Undoable map[string]bool
 

@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 
 	"acquired/client/work"
@@ -32,8 +31,8 @@ func (w *workspace) rescue() error {
 	results := filepath.Join(w.scratch(), filepath.Base(l.Output))
 	isCollected := exists(w.collected()) // such results are safe only once they are stored
 	if l.Resume == "" {                  // another job may have the user id by now, so the workspace stays closed
-		if !isCollected && !hasEntries(results) && !hasEntries(l.Output) {
-			w.releaseMark("")
+		if !isCollected && !w.mayHaveResults(l) {
+			w.releaseMark()
 		}
 		return nil
 	}
@@ -41,11 +40,11 @@ func (w *workspace) rescue() error {
 		return err
 	}
 	return asUser(l.User, func() error {
-		var suffix string
-		if hasEntries(results) && l.Mark.precedesChange(l.Logs) {
-			suffix = checkpointSuffix
+		var checkpoints []string
+		if hasEntries(results) {
+			checkpoints = l.checkpoints()
 		}
-		if err := l.copyToResume(results, suffix); err != nil || isCollected || l.Mark.Path == "" || l.Mark.holder() != l.Mark.Run {
+		if err := l.copyToResume(results, "", checkpoints); err != nil || isCollected || l.Mark.Path == "" || l.Mark.holder() != l.Mark.Run {
 			return err
 		}
 		if l.Resume.hasResults(l.User, l.Output) {
@@ -56,20 +55,43 @@ func (w *workspace) rescue() error {
 	})
 }
 
+// mayHaveResults looks into both places of "out", without following the user's links as root.
+func (w *workspace) mayHaveResults(l links) (found bool) {
+	err := asUser(l.User, func() error {
+		found = isRealOutput(l.Output) && hasEntries(l.Output)
+		return nil
+	})
+	if err != nil || found {
+		return true
+	}
+	job, err := os.OpenRoot(w.job())
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	defer job.Close()
+	results, err := job.OpenFile(filepath.Join("scratch", filepath.Base(l.Output)), os.O_RDONLY|syscall.O_DIRECTORY, 0)
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	defer results.Close()
+	_, err = results.Readdirnames(1)
+	return err != io.EOF
+}
+
 // hasEntries reports whether a directory may have any.
 func hasEntries(directory string) bool {
 	entries, err := os.ReadDir(directory)
 	return len(entries) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist)
 }
 
-// hasResults reports whether the directory has rescued results, or a record of results in a real "out".
+// hasResults reports whether the directory has unstored results, or a record of results in a real "out".
 func (d resumeDirectory) hasResults(user *syscall.Credential, output string) bool {
 	rescued, _ := fs.Glob(os.DirFS(string(d)), rescuedPrefix+"*") // the pattern is valid
-	return len(rescued) > 0 || d.hasResultsIn(user, output)
+	return len(slices.DeleteFunc(rescued, isOfFailedRun)) > 0 || d.hasResultsIn(user, output)
 }
 
 // copyToResume returns an error if the next run will not find all results.
-func (l links) copyToResume(results, suffix string) error {
+func (l links) copyToResume(results, suffix string, checkpoints []string) error {
 	run := fmt.Sprint(l.Run, "-", l.Mark.Run)
 	target := filepath.Join(string(l.Resume), rescuedPrefix+run+suffix)
 	if info, err := os.Lstat(results); err != nil || !info.IsDir() || exists(target) {
@@ -89,11 +111,32 @@ func (l links) copyToResume(results, suffix string) error {
 	// The next run may have begun on another worker, and must not find half a copy.
 	unfinished := filepath.Join(string(l.Resume), "copying-"+run)
 	_ = removeTree(unfinished) // of a worker that was killed
-	err := copyFiles(results, unfinished, files)
+	err := errors.Join(copyFiles(results, unfinished, files), saveCheckpoints(unfinished, checkpoints))
 	if isDiskFault(err) {
 		return errors.Join(err, removeTree(unfinished))
 	}
-	return errors.Join(unread, err, os.Rename(unfinished, target))
+	if err := errors.Join(unread, err, os.Rename(unfinished, target)); err != nil {
+		return err
+	}
+	l.removeRestored()
+	return nil
+}
+
+// removeRestored removes the copies that the run began with. Call it once its own results are safe.
+func (l links) removeRestored() {
+	for _, directory := range l.Restored {
+		_ = removeCopy(directory) // a later run drops repeated files
+		l.Resume.removeIfEmpty()
+	}
+}
+
+// removeCopy renames a copy first, so that no run finds half of it.
+func removeCopy(directory string) error {
+	removed := filepath.Join(filepath.Dir(directory), "removing-"+filepath.Base(directory))
+	if err := os.Rename(directory, removed); err != nil {
+		return err
+	}
+	return removeTree(removed)
 }
 
 // noteOtherJobs names the rescued results of other jobs: a script that is submitted again finds their
@@ -105,11 +148,11 @@ func (s *sharedDirectory) noteOtherJobs(t *work.Task) {
 	names, _ := fs.Glob(os.DirFS(t.Directory), resumePrefix+"*/"+rescuedPrefix+"*") // the pattern is valid
 	others := make(fileSet)
 	for _, name := range names {
-		if filepath.Dir(name) != s.resume.name() && !strings.HasSuffix(name, failedSuffix) {
-			others[name] = fileStamp{}
+		if filepath.Dir(name) != s.resume.name() {
+			others[filepath.Dir(name)] = fileStamp{}
 		}
 	}
-	s.notes = append(s.notes, others.notes(`not stored, because they are the results of other jobs, which "job retry" continues`, "")...)
+	s.notes = append(s.notes, others.notes(`this run began without the results of other jobs, which "job retry" continues`, "")...)
 }
 
 // rescuedRun has the results of an interrupted run.
@@ -136,6 +179,7 @@ func (d resumeDirectory) rescuedRuns() (runs []rescuedRun, err error) {
 			return nil, err
 		}
 		run.files.take(isSpecial)
+		delete(run.files, checkpointList)
 		runs = append(runs, run)
 	}
 	slices.SortFunc(runs, func(a, b rescuedRun) int {
@@ -169,9 +213,9 @@ func hashPrefix(name string, size int64) []byte {
 	return hash.Sum(nil)
 }
 
-// moveTo adds the files to the results of the present run, and returns them by their new names. A file whose
+// addTo adds the files to the results of the present run, and returns them by their new names. A file whose
 // name is taken goes to a subdirectory: it may be the first part of something that the script appends to.
-func (r rescuedRun) moveTo(results, staging string) (fileSet, error) {
+func (r rescuedRun) addTo(results, staging string) (fileSet, error) {
 	r.dropRepeated(results)
 	added := make(fileSet)
 	unfinished := filepath.Join(staging, ".acquired-copying") // half a copy must not be rescued in turn
@@ -191,5 +235,5 @@ func (r rescuedRun) moveTo(results, staging string) (fileSet, error) {
 		}
 		added[name] = stamp
 	}
-	return added, removeTree(r.directory)
+	return added, nil
 }

@@ -1,7 +1,9 @@
 package worker
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,44 +12,49 @@ import (
 )
 
 // A script that resumes may append to its earlier results or summarize them, so it needs them back in "out".
-// One that starts again from the beginning needs an empty "out". A change in the shared directory tells them apart.
+// One that starts again from the beginning needs an empty "out". A checkpoint tells them apart.
 
-// These end the name of a copy whose run may have left a checkpoint. A failed run also stores its results itself.
-const checkpointSuffix, failedSuffix = "-checkpoint", "-failed"
+// failedSuffix ends the name of a copy whose run failed. Such a run also stores its results, so no job waits for the copy.
+const failedSuffix = "-failed"
 
-// keepFailed copies the results of a failed run that may have left a checkpoint. It returns who holds the mark once
-// they are stored, if anybody. It calls beforeCopy first, because that can take long.
-func (s *sharedDirectory) keepFailed(w *workspace, t *work.Task, beforeCopy func()) (holder string) {
-	if s.output == "" {
-		return ""
+func isOfFailedRun(name string) bool { return strings.HasSuffix(name, failedSuffix) }
+
+// keepFailed copies the results of a failed run that has left a checkpoint. It calls beforeCopy first, because that
+// can take long.
+func (s *sharedDirectory) keepFailed(w *workspace, t *work.Task, beforeCopy func()) {
+	l, err := loadJSON[links](w.links())
+	if err != nil || s.output == "" { // unlink reports the error
+		return
 	}
-	err := asUser(s.user, func() error {
-		if s.usesRealOutput() || !hasEntries(w.results(t)) || s.mark.holder() != s.mark.Run || !s.hasChanged(t) {
-			return nil
+	var checkpoints []string
+	err = asUser(s.user, func() error {
+		if !s.usesRealOutput() && hasEntries(w.results(t)) && s.mark.holder() == s.mark.Run {
+			checkpoints = l.checkpoints()
 		}
-		holder = s.mark.Run // without a copy, the next run waits
 		return nil
 	})
-	if err != nil || holder == "" || s.resume == "" {
-		return holder
-	}
-	beforeCopy()
-	l, err := loadJSON[links](w.links())
-	if err == nil {
-		err = asUser(s.user, func() error { return l.copyToResume(w.results(t), failedSuffix) })
+	switch {
+	case err != nil:
+	case len(checkpoints) == 0:
+		return
+	case s.resume == "":
+		err = errors.New("it gets another user id")
+	default:
+		beforeCopy()
+		err = asUser(s.user, func() error { return l.copyToResume(w.results(t), failedSuffix, checkpoints) })
 	}
 	if err != nil {
-		s.notes = append(s.notes, "cannot keep the results for the next run: "+err.Error())
-		return holder
+		s.notes = append(s.notes, "cannot keep the results for the next run, which starts with an empty out/: "+err.Error())
+		return
 	}
-	s.notes = append(s.notes, "a copy of out/ is kept for the next run. To start afresh, remove your checkpoints and "+string(s.resume))
-	return s.resume.name()
+	s.notes = append(s.notes, fmt.Sprintf("a copy of out/ is kept for the next run, because %q may be a checkpoint. "+
+		"To start afresh, remove your checkpoints and %s", checkpoints[0], s.resume))
 }
 
 // usesRealOutput reports whether the run's results are in the directory's own "out".
 func (s *sharedDirectory) usesRealOutput() bool { return s.isClaimed && isRealOutput(s.output) }
 
-// restore puts the results of earlier runs back into "out", if their checkpoints may still exist.
+// restore puts the results of earlier runs back into "out", if their checkpoints still exist.
 func (s *sharedDirectory) restore(w *workspace, t *work.Task) error {
 	if s.resume == "" {
 		return nil
@@ -56,36 +63,73 @@ func (s *sharedDirectory) restore(w *workspace, t *work.Task) error {
 	if err := w.handOver(s.user); err != nil {
 		return workerCannot(err)
 	}
-	return asUser(s.user, func() error {
-		if !s.resume.isOwnedBy(s.user) {
-			return nil
+	err := asUser(s.user, func() error { return s.restoreRuns(w, t) })
+	if err != nil || len(s.restoredCopies) == 0 {
+		return err
+	}
+	l, err := loadJSON[links](w.links())
+	if err != nil {
+		return err
+	}
+	l.Restored = s.restoredCopies
+	return saveJSON(w.links(), l)
+}
+
+func (s *sharedDirectory) restoreRuns(w *workspace, t *work.Task) error {
+	if !s.resume.isOwnedBy(s.user) {
+		return nil
+	}
+	if err := s.adoptFailed(t); err != nil {
+		return err
+	}
+	runs, err := s.resume.rescuedRuns()
+	if err != nil || len(runs) == 0 {
+		return err
+	}
+	var resumed []rescuedRun
+	for _, run := range runs { // while "out" is empty, because a link may lead there
+		switch {
+		case len(remainingCheckpoints(run.directory, t.Directory)) > 0:
+			resumed = append(resumed, run)
+		case isOfFailedRun(run.directory):
+			err = removeCopy(run.directory)
+		default: // later checkpoints are not its own
+			err = os.RemoveAll(filepath.Join(run.directory, checkpointList))
 		}
-		runs, err := s.resume.rescuedRuns()
-		if err != nil || len(runs) == 0 {
+		if err != nil {
 			return err
 		}
-		hasCheckpoint, resumes := s.hasChanged(t), false
-		for _, run := range runs {
-			hasFailed := strings.HasSuffix(run.directory, failedSuffix)
-			switch {
-			case hasCheckpoint && (hasFailed || strings.HasSuffix(run.directory, checkpointSuffix)):
-				resumes = true
-				err = s.restoreRun(w, t, run)
-			case hasFailed:
-				err = removeTree(run.directory)
-			case strings.HasSuffix(run.directory, checkpointSuffix): // later checkpoints are not its own
-				err = os.Rename(run.directory, strings.TrimSuffix(run.directory, checkpointSuffix))
-			}
-			if err != nil {
-				return fmt.Errorf("restore the results of run %d: %w", run.number, err)
-			}
+	}
+	for _, run := range resumed {
+		if err := s.restoreRun(w, t, run); err != nil {
+			return fmt.Errorf("restore the results of run %d: %w", run.number, err)
 		}
-		if !resumes {
-			s.mark.renew()
-		}
-		s.resume.removeIfEmpty()
+	}
+	if len(resumed) == 0 {
+		s.mark.renew()
+	}
+	s.resume.removeIfEmpty()
+	return nil
+}
+
+// adoptFailed takes over the copies of failed jobs that differ from this one only in their output folder.
+func (s *sharedDirectory) adoptFailed(t *work.Task) error {
+	if !s.isClaimed {
 		return nil
-	})
+	}
+	pattern := resumePrefix + workKey(t, true) + "-*/" + rescuedPrefix + "*" + failedSuffix
+	names, _ := fs.Glob(os.DirFS(t.Directory), pattern) // the pattern is valid
+	for _, name := range names {
+		other := resumeDirectory(filepath.Join(t.Directory, filepath.Dir(name)))
+		if other == s.resume || !other.isOwnedBy(s.user) {
+			continue
+		}
+		if err := os.Rename(filepath.Join(t.Directory, name), filepath.Join(string(s.resume), filepath.Base(name))); err != nil {
+			return err
+		}
+		other.removeIfEmpty()
+	}
+	return nil
 }
 
 func (s *sharedDirectory) restoreRun(w *workspace, t *work.Task, run rescuedRun) error {
@@ -96,12 +140,19 @@ func (s *sharedDirectory) restoreRun(w *workspace, t *work.Task, run rescuedRun)
 	if !fitInto(spareBytes(results), run.files) {
 		return &work.Postponed{Err: fmt.Errorf("%s has no room for the earlier results in %s", filepath.Dir(results), s.resume)}
 	}
-	added, err := run.moveTo(results, staging)
+	added, err := run.addTo(results, staging)
+	if err != nil {
+		return err
+	}
 	for name := range added {
 		s.restored[storedName(name)] = true
 	}
 	s.notes = append(s.notes, added.notes(fmt.Sprintf("this run began with the files that run %d left in out/", run.number), "")...)
-	return err
+	if s.usesRealOutput() { // it outlasts the machine
+		return removeCopy(run.directory)
+	}
+	s.restoredCopies = append(s.restoredCopies, run.directory)
+	return nil
 }
 
 // limitUndo keeps a run from undoing stored results that it did not begin with, because it may have skipped that

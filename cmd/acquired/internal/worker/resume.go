@@ -40,7 +40,7 @@ type resumeRecord struct {
 
 // resumeDirectoryOf returns the directory of all jobs with one workKey and output folder.
 func resumeDirectoryOf(t *work.Task, user *syscall.Credential, key string) resumeDirectory {
-	name := fmt.Sprintf("%s%016x", resumePrefix, hashText(key+t.Results.Path))
+	name := fmt.Sprintf("%s%s-%016x", resumePrefix, key, hashText(t.Results.Path))
 	// Workers of earlier releases had one for each job.
 	job := hashText(fmt.Sprintf("%q %q %q", t.Results.Path, t.Command, t.Script))
 	oldName := fmt.Sprintf("%s%s-%08x", resumePrefix, t.Id, uint32(job))

@@ -169,15 +169,15 @@ func (r *runner) runPrepared(ctx context.Context, t *work.Task, w *workspace, a 
 		e.unsaved = shared.harvest(w, t, room, func() { r.beginHarvest(t, w, a) })
 	}
 	if mustStore || t.Results == nil && r.mayLeaveResults(t, w) {
-		e.settleStrays(t, w, a, shared, staged)
+		end := runEnd{hasFailed: r.resultOf(t, &e, cause) != nil, hasOutput: len(e.Stdout) > 0}
+		e.settleStrays(t, w, a, shared, staged, end)
 	}
 	if isDiskFault(e.unsaved) && checkSpace(r.parent()) != nil { // the job can cause other errors
 		return nil, &work.WorkerError{Err: e.unsaved, Started: true}
 	}
 	result = r.resultOf(t, &e, cause)
-	var nextHolder string
 	if mustStore && (result != nil || cause == work.ErrCancelled) {
-		nextHolder = shared.keepFailed(w, t, func() { r.beginHarvest(t, w, a) })
+		shared.keepFailed(w, t, func() { r.beginHarvest(t, w, a) })
 	}
 	t.Tail = withNotes(string(e.Stderr), slices.Concat(shared.notes, e.notes, r.problems(t, &e))...)
 	if !mustStore {
@@ -187,7 +187,7 @@ func (r *runner) runPrepared(ctx context.Context, t *work.Task, w *workspace, a 
 	if j, err = r.newJournal(t, a, result); err != nil {
 		return nil, &work.WorkerError{Err: err, Started: true}
 	}
-	j.NextHolder, j.Undoable = nextHolder, undoable
+	j.Undoable = undoable
 	if !t.Audit {
 		j.Followed = cmp.Or(t.LogAddress, w.log())
 	}
@@ -297,9 +297,9 @@ type execution struct {
 	streamsAreCut, overLimit bool
 }
 
-func (e *execution) settleStrays(t *work.Task, w *workspace, a account, shared *sharedDirectory, staged fileSet) {
+func (e *execution) settleStrays(t *work.Task, w *workspace, a account, shared *sharedDirectory, staged fileSet, end runEnd) {
 	err := asUser(a.user, func() error {
-		notes, lost := w.settleStrays(t, shared, staged)
+		notes, lost := w.settleStrays(t, shared, staged, end)
 		e.notes = append(e.notes, notes...)
 		e.unsaved = cmp.Or(e.unsaved, lost)
 		return nil

@@ -57,7 +57,7 @@ func (r *runner) store(t *work.Task, w *workspace, j *journal) error {
 		err := r.upload(ctx, api, t, w, j)
 		t.Tail = j.Tail
 		if err == nil {
-			w.releaseMark(j.NextHolder)
+			w.releaseMark()
 		}
 		switch cause := context.Cause(stop); {
 		case err == nil && j.result() == nil:

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"acquired/client/work"
+	"acquired/cmd/acquired/internal/sbatch"
 )
 
 // pythonCache is the directory that Python creates beside the modules that it imports.
@@ -24,16 +25,21 @@ type strays struct {
 	names []string
 	// staged are the files that were there before the run.
 	staged fileSet
+	// isSlurm is set for a script that expects its directory to last.
+	isSlurm bool
 }
+
+// runEnd says whether a command failed, and whether it wrote to standard output.
+type runEnd struct{ hasFailed, hasOutput bool }
 
 // settleStrays adds the strays that are results to "out", and returns notes on what is stored and deleted. An
 // error means that results are lost. Call it as the job's user.
-func (w *workspace) settleStrays(t *work.Task, shared *sharedDirectory, staged fileSet) (notes []string, lost error) {
+func (w *workspace) settleStrays(t *work.Task, shared *sharedDirectory, staged fileSet, end runEnd) (notes []string, lost error) {
 	scratch, err := filepath.EvalSymlinks(w.scratch())
 	if err != nil {
 		return nil, nil // the job removed it
 	}
-	s := &strays{scratch: scratch, staged: staged}
+	s := &strays{scratch: scratch, staged: staged, isSlurm: sbatch.HasDirectives(t.Script)}
 	s.files, _ = survey(s.scratch) // what cannot be read is listed too
 	s.files.take(func(name string, stamp fileStamp) bool {
 		return name == t.Results.GetName() || stamp.kind != fs.ModeIrregular && stamp.hasSameContent(staged[name])
@@ -49,10 +55,10 @@ func (w *workspace) settleStrays(t *work.Task, shared *sharedDirectory, staged f
 	hasResults := s.keepLinked(out, results) || len(results.take(mayHaveData)) > 0
 	s.dropRenamedInputs()
 	var kept fileSet
-	if !hasResults && t.Directory == "" {
+	if !hasResults && t.Directory == "" && (s.isSlurm || !end.hasFailed) {
 		kept, lost = s.keepNew(out)
 	}
-	if !hasResults && len(kept) == 0 && s.mayHaveResults() && !shared.mayHaveResults(t) {
+	if !hasResults && !end.hasFailed && len(kept) == 0 && s.mayHaveResults(end) && !shared.mayHaveResults(t) {
 		lost = errors.New("the job's only files were deleted: let it move its results to out/, or remove the files that it does not need")
 	}
 	if !hasResults && t.Directory != "" {
@@ -72,11 +78,13 @@ func mayHaveData(_ string, stamp fileStamp) bool {
 	return stamp.kind.IsRegular() || stamp.kind == fs.ModeIrregular
 }
 
-// mayHaveResults reports whether any of the remaining strays could be a result.
-func (s *strays) mayHaveResults() bool {
+// mayHaveResults reports whether any of the remaining strays could be a result. Standard output is a likelier
+// one than the files of tools.
+func (s *strays) mayHaveResults(end runEnd) bool {
 	for name, stamp := range s.files {
 		hasContent := stamp.kind.IsRegular() && stamp.size > 0 || stamp.kind == fs.ModeIrregular
-		if hasContent && filepath.Base(filepath.Dir(name)) != pythonCache {
+		isIncidental := filepath.Base(filepath.Dir(name)) == pythonCache || end.hasOutput && s.isToolFile(name)
+		if hasContent && !isIncidental {
 			return true
 		}
 	}
@@ -85,7 +93,11 @@ func (s *strays) mayHaveResults() bool {
 
 // mayHaveResults reports whether the job may have written to its shared directory, or resumed with nothing left to do.
 func (s *sharedDirectory) mayHaveResults(t *work.Task) bool {
-	return s.output != "" && (s.hasStoredBefore || exists(s.mark.Path) && s.hasChanged(t))
+	if s.hasStoredBefore || !exists(s.mark.Path) {
+		return s.hasStoredBefore
+	}
+	written, isComplete := checkpointRuleOf(t).find(s.mark)
+	return len(written) > 0 || !isComplete
 }
 
 // reportDeleted is settleStrays for a job without an output folder. Only files in "out" are clearly results.
@@ -150,7 +162,7 @@ func (s *strays) keepNew(out string) (kept fileSet, lost error) {
 		stamp, remains := s.files[name]
 		_, isInput := s.staged[name]
 		switch {
-		case !remains || isInput || s.isInToolDirectory(name):
+		case !remains || isInput || s.isToolFile(name):
 		case s.keep(name, filepath.Join(out, name)):
 			kept[name] = stamp
 		default:
@@ -160,8 +172,11 @@ func (s *strays) keepNew(out string) (kept fileSet, lost error) {
 	return kept, lost
 }
 
-// isInToolDirectory reports whether a file is in a hidden directory, a cache or an installation of packages.
-func (s *strays) isInToolDirectory(name string) bool {
+// isToolFile reports whether a file is hidden, or in a cache or an installation of packages.
+func (s *strays) isToolFile(name string) bool {
+	if strings.HasPrefix(filepath.Base(name), ".") && !s.isSlurm {
+		return true
+	}
 	for above := filepath.Dir(name); above != "."; above = filepath.Dir(above) {
 		base := filepath.Base(above)
 		if strings.HasPrefix(base, ".") || base == pythonCache || base == "node_modules" {

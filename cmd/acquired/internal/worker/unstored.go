@@ -5,14 +5,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"acquired/client/work"
-	"acquired/cmd/acquired/internal/sbatch"
 )
 
 // A run with --chdir can have its checkpoints in the shared directory, and its results on the worker's disk. If
@@ -20,9 +17,6 @@ import (
 // says where the results are while a run may need them, and one that cannot reach them does not start.
 
 const unstoredPrefix = ".acquired-unstored-"
-
-// maxChangeSearch is how many files a run looks at before it assumes that one has changed.
-const maxChangeSearch = 100_000
 
 // workKey is the same for a job that is submitted again, and so finds the checkpoints of the first.
 func workKey(t *work.Task, claimsOutput bool) string {
@@ -68,18 +62,15 @@ func (m unstoredMark) passTo(holder string) {
 	}
 }
 
-// releaseMark records that the run's results are stored. It removes the mark, unless there is a next holder.
-func (w *workspace) releaseMark(next string) {
+// releaseMark records that the run's results are stored. It removes the mark, and the copies that they replace.
+func (w *workspace) releaseMark() {
 	l, err := loadJSON[links](w.links())
 	if err != nil || l.Mark.Path == "" {
 		return
 	}
 	_ = asUser(l.User, func() error { // a run that finds the mark names it
+		l.removeRestored()
 		if holder := l.Mark.holder(); holder != l.Mark.Run && holder != l.Resume.name() {
-			return nil
-		}
-		if next != "" {
-			l.Mark.passTo(next)
 			return nil
 		}
 		return os.Remove(l.Mark.Path)
@@ -94,67 +85,17 @@ func (s *sharedDirectory) takeMark(t *work.Task) error {
 	holder := s.mark.holder()
 	isForeign := exists(string(s.resume)) && !s.resume.isOwnedBy(s.user)
 	isReachable := holder == s.resume.name() && !isForeign || s.resume.hasResultsIn(s.user, s.output)
-	mayBeRunning := !s.isClaimed && !strings.HasSuffix(holder, "-job-"+t.Id)
+	mayBeRunning := holder == "" || !s.isClaimed && !strings.HasSuffix(holder, "-job-"+t.Id)
 	if !isReachable && (mayBeRunning || s.hasChanged(t)) {
 		return &work.Postponed{Err: fmt.Errorf("the results of an earlier run (%s) are not stored yet or are out of reach, and this job might skip that work. "+
-			"Wait for that run's worker or job. To start afresh instead, remove your checkpoints, if any, and %s", holder, s.mark.Path)}
+			"If that run has ended, start its worker or retry its job. To start afresh instead, remove your checkpoints, if any, and %s", holder, s.mark.Path)}
 	}
 	s.mark.passTo(s.mark.Run)
 	return nil
 }
 
-// hasChanged reports whether the directory may have a checkpoint or result that is newer than the mark.
-func (s *sharedDirectory) hasChanged(t *work.Task) bool { return s.mark.precedesChange(logPaths(t)) }
-
-// precedesChange is hasChanged for a job with these logs.
-func (m unstoredMark) precedesChange(logs []string) (changed bool) {
-	mark, err := os.Lstat(m.Path)
-	if err != nil {
-		return true
-	}
-	top, seen := filepath.Dir(m.Path)+"/", 0
-	_ = filepath.WalkDir(top, func(at string, entry fs.DirEntry, err error) error {
-		if err != nil || at == top || slices.Contains(logs, at) {
-			return nil
-		}
-		if isByproduct(at) {
-			if entry.IsDir() {
-				return fs.SkipDir
-			}
-			return nil
-		}
-		seen++
-		var stat unix.Stat_t
-		if seen > maxChangeSearch || unix.Lstat(at, &stat) == nil && stat.Ctim.Nano() >= mark.ModTime().UnixNano() {
-			changed = true
-			return fs.SkipAll
-		}
-		return nil
-	})
-	return changed
-}
-
-// logPaths returns the files that the job has named for its output, and the directories above them.
-func logPaths(t *work.Task) (paths []string) {
-	for _, variable := range []string{sbatch.OutputVariable, sbatch.ErrorVariable} {
-		name := slurmRun(t, t.Directory).FileName(jobVariable(t, variable))
-		if !filepath.IsAbs(name) {
-			name = filepath.Join(t.Directory, name)
-		}
-		for ; name != filepath.Dir(name); name = filepath.Dir(name) {
-			paths = append(paths, name)
-		}
-	}
-	return paths
-}
-
-// isByproduct reports whether a file belongs to a worker, Git or Python.
-func isByproduct(at string) bool {
-	name := filepath.Base(at)
-	isLog, _ := filepath.Match("slurm-*.out*", name) // the pattern is valid
-	if isLog || strings.HasPrefix(name, ".acquired-") || name == ".git" || name == pythonCache {
-		return true
-	}
-	target, _ := os.Readlink(at)
-	return strings.Contains(target, "/"+workspacePrefix)
+// hasChanged reports whether the directory has a checkpoint that is newer than the mark.
+func (s *sharedDirectory) hasChanged(t *work.Task) bool {
+	names, _ := checkpointRuleOf(t).find(s.mark)
+	return len(names) > 0
 }
