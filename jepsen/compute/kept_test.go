@@ -145,7 +145,7 @@ func wantedCopies(spec *pb.JobSpec, has map[fileKind]bool, fails bool) map[fileK
 	case has[inOut] || spec.Directory != "":
 		copies[inOut] = 1
 	case strings.Contains(string(spec.Script), "#SBATCH"):
-		copies[newFile], copies[hiddenFile] = 1, 1
+		copies[newFile], copies[hiddenFile], copies[toolFile] = 1, 1, 1
 	case !fails:
 		copies[newFile] = 1
 	}

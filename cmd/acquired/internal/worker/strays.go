@@ -162,7 +162,7 @@ func (s *strays) keepNew(out string) (kept fileSet, lost error) {
 		stamp, remains := s.files[name]
 		_, isInput := s.staged[name]
 		switch {
-		case !remains || isInput || s.isToolFile(name):
+		case !remains || isInput || s.isToolFile(name) && !s.isSlurm:
 		case s.keep(name, filepath.Join(out, name)):
 			kept[name] = stamp
 		default:
@@ -174,7 +174,7 @@ func (s *strays) keepNew(out string) (kept fileSet, lost error) {
 
 // isToolFile reports whether a file is hidden, or in a cache or an installation of packages.
 func (s *strays) isToolFile(name string) bool {
-	if strings.HasPrefix(filepath.Base(name), ".") && !s.isSlurm {
+	if strings.HasPrefix(filepath.Base(name), ".") {
 		return true
 	}
 	for above := filepath.Dir(name); above != "."; above = filepath.Dir(above) {
