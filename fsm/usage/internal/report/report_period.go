@@ -90,10 +90,12 @@ func (b *builder) addPeriods(in meter.Scope, reads *acl.History, at int64) error
 	}
 	month, _ := calendar.Month(at)
 	periods := periodsOf(at, schema.ClosingPolicyOf(b.v, month).Slack)
+	from, gauges := periods[len(periods)-1].from, newPastGauges(b, at)
 	known, err := b.seriesOf(in.Series(b.v), reads, func(s *bill.Series, versions plan.Versions, name string) {
+		points := gauges.pointsSince(s, name, from)
 		for _, p := range periods {
 			for _, w := range versions.Windows(name, b.enterPeriod(p)) {
-				if n := bill.GaugeQuantity(b.v, bill.PointKey{Series: s.ID, Metric: name, From: min(w.To, p.to, at)}, max(w.From, p.from)); n.Sign() != 0 {
+				if n := accruedBetween(points, max(w.From, p.from), min(w.To, p.to, at)); n.Sign() != 0 {
 					b.enter(s, versions, name, w, n, 0, billedUsage)
 				}
 			}
@@ -104,7 +106,7 @@ func (b *builder) addPeriods(in meter.Scope, reads *acl.History, at int64) error
 	}
 	var order []*periodTotal
 	met := make(map[periodTotalKey]*periodTotal)
-	err = visitRecords(in.AllRecords(b.v, periods[len(periods)-1].from), func(r *bill.Record) {
+	err = visitRecords(in.AllRecords(b.v, from), func(r *bill.Record) {
 		s := known[r.Series]
 		if s == nil || r.Counted > at {
 			return
