@@ -44,7 +44,7 @@ Unix time in seconds, milliseconds, microseconds or nanoseconds. It is truncated
 A record is counted once per source and id, so it is safe to send a file again. A bad line does not
 stop the others. submit lists each line that needs attention, and exits with status 1 if any was
 refused, failed, or differs from the record that was counted under its id. Failed records are kept:
-see "acquired usage failed".`,
+see "acquired usage failed". Measures that a plan does not use cause a warning.`,
 		Example: "  acquired usage submit usage.jsonl",
 		Args:    cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -99,7 +99,9 @@ func submitFile(cmd *cobra.Command, g *cli.Globals, name, format string, to *des
 	}
 	done := submitted{Others: []submittedLine{}}
 	var stopped error
+	var measures measureCheck
 	err = g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+		done.onCounted = func(l inputLine) { measures.add(ctx, c.Usage, l) }
 		stopped = eachBatch(in, title, format, func(l inputLine) { done.refuse(l, l.err) }, func(batch []inputLine) error {
 			err := done.send(batch, func(records []*pb.UsageRecord) (*pb.SubmitUsageResponse, error) { return to.send(ctx, c, records) })
 			if err != nil {
@@ -113,6 +115,9 @@ func submitFile(cmd *cobra.Command, g *cli.Globals, name, format string, to *des
 		slices.SortFunc(done.Others, func(a, b submittedLine) int { return cmp.Compare(a.Line, b.Line) })
 		return done, nil
 	})
+	for _, p := range measures.plans {
+		cli.Warn(cmd, p.warning())
+	}
 	if err = cmp.Or(err, stopped); err == nil && done.Refused+done.Failed+done.differing > 0 {
 		err = fault.Invalid.New("%d of %d records were not counted: %d refused, %d failed, %d differ from an earlier record with the same id",
 			done.Refused+done.Failed+done.differing, done.total(), done.Refused, done.Failed, done.differing)
@@ -169,6 +174,8 @@ type submitted struct {
 	Others []submittedLine `json:"others" csv:"rows"`
 	// differing counts the duplicates whose content differs from the first record's.
 	differing int
+	// onCounted, if set, is called for each line that is counted.
+	onCounted func(inputLine)
 }
 
 type submittedLine struct {
@@ -268,6 +275,9 @@ func (s *submitted) refuse(l inputLine, why error) {
 
 func (s *submitted) add(l inputLine, r *pb.UsageResult) {
 	*map[string]*int{"counted": &s.Counted, "duplicate": &s.Duplicate, "failed": &s.Failed, "refused": &s.Refused}[r.State]++
+	if r.State == "counted" && s.onCounted != nil {
+		s.onCounted(l)
+	}
 	reason := r.Reason
 	if r.Differs {
 		s.differing++

@@ -2,6 +2,7 @@ package usage
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -87,7 +88,7 @@ var verbs = []cli.Verb{{
 	Everyday: true,
 	Example:  "  acquired usage failed /resource/vm",
 	Shows:    "time=unix_nanos reason id=record.id source=record.source project=record.project plan=record.plan end=record.end_unix_nanos",
-	Hint:     cli.HintVisible,
+	Hint:     hintFailedRecords,
 }, {
 	Method:   pb.Usage_Discard_FullMethodName,
 	Use:      "discard RESOURCE --id ID --reason TEXT",
@@ -127,6 +128,15 @@ var verbs = []cli.Verb{{
 		return nil
 	},
 }}
+
+// hintFailedRecords tells a provider that only has Meter how to find its failed records.
+func hintFailedRecords(err error) error {
+	if errors.Is(err, fault.Denied) {
+		return cli.WithHint(err, "this list requires Read or Admin on the resource. With Meter, send your records again "+
+			"to see which fail; none is counted twice: acquired usage submit FILE")
+	}
+	return cli.HintVisible(err)
+}
 
 // rowFields are the fields of a report without counts, in JSON and CSV.
 const rowFields = "month project resource plan space consumer instance metric quantity unit amount asset correction day period department"
