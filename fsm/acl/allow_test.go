@@ -180,3 +180,19 @@ func TestRemovingTheLastClauseWarns(t *testing.T) {
 		t.Errorf("got the warning %q, want %q", got, want)
 	}
 }
+
+func TestMakingAClauseLocalWarnsOfBothLosses(t *testing.T) {
+	m := fsmtest.New(t)
+	m.Upgrade()
+	m.Clause("/data", command.Read, "/role/a", "/role/b")
+	local := &pb.Clause{Operation: "Read", Local: true, Sets: []*pb.RoleSet{{Roles: []*pb.RoleName{{Path: "/role/a"}}}}}
+	change := annotateRequest("/data", "clause", local).Changes[0]
+	change.GetAnnotate().Annotation.Unique = 1
+	change.GetAnnotate().IfVersion = 1
+	got := m.Change(change).Warning
+	for _, want := range []string{"Read on /data away from /role/b", "Read below /data away from /role/a and /role/b"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("got the warning %q, want %q in it", got, want)
+		}
+	}
+}

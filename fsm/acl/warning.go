@@ -50,7 +50,7 @@ func (c *changer) lossWarning(p path.Path, o command.Operation, at int64, was, i
 		return inGeneral
 	}
 	if !was.allowed().meets(is.allowed()) {
-		return c.describeLoss(o, "on "+string(p), was.allowed(), is.allowed())
+		return c.describeLoss(o, "on "+string(p), was.allowed(), is.allowed()) + c.furtherLossBelow(p, o, was, is)
 	}
 	if tree.Find(c.tx, p).Kind == tree.Leaf {
 		return ""
@@ -79,6 +79,23 @@ func (c *changer) lossWarning(p path.Path, o command.Operation, at int64, was, i
 		return inGeneral
 	}
 	return ""
+}
+
+// furtherLossFormat introduces the warning of furtherLossBelow.
+const furtherLossFormat = 6
+
+// furtherLossBelow continues a warning about a path if those who keep the operation there lose it below,
+// as when a clause becomes local. Otherwise it returns "".
+func (c *changer) furtherLossBelow(p path.Path, o command.Operation, was, is ruleList) string {
+	if c.tx.Format < furtherLossFormat || tree.Find(c.tx, p).Kind == tree.Leaf {
+		return ""
+	}
+	becameLocal := len(is) > 0 && len(is.inherited()) == 0
+	allowedBelow := was.inherited().allowed()
+	if !becameLocal || allowedBelow.meets(nobody) {
+		return ""
+	}
+	return "; " + c.describeLoss(o, "below "+string(p), allowedBelow, nobody)
 }
 
 func (c *changer) describeLoss(o command.Operation, where string, was, is roleSets) string {
