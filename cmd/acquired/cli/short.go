@@ -24,9 +24,6 @@ func directoryOf(word string) string {
 
 // meaningOfPath returns what PATH stands for in a command, such as PROJECT in "project show".
 func meaningOfPath(cmd *cobra.Command) string {
-	if strings.HasSuffix(cmd.Name(), "levels") {
-		return "PATH" // of any kind
-	}
 	if strings.HasSuffix(cmd.CommandPath(), " acl review") {
 		return "PROJECT"
 	}

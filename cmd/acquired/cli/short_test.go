@@ -12,7 +12,7 @@ func TestExpandShortNames(t *testing.T) {
 	for _, c := range []struct{ noun, use, given, want string }{
 		{"project", "show PATH", "physics/lab", "/project/physics/lab"},
 		{"project", "show PATH", "am://project/physics", "am://project/physics"},
-		{"project", "levels PATH", "hpc", "hpc"},
+		{"project", "levels PATH", "hpc", "/project/hpc"},
 		{"acl", "describe PATH", "physics", "physics"},
 		{"acl", "review PATH", "physics", "/project/physics"},
 		{"acl", "review PATH", "/data", "/data"},
