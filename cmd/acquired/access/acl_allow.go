@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 const (
 	vouchFor    = "VouchFor"
 	vouchAdvice = "VouchFor on %s lets a role act as anybody there, including admins. To limit it to one directory, see docs/connect/identity-plugin.md"
+	unitAdvice  = "%s on %s covers everything there, including what belongs to admins. To give one unit its own administrator, see docs/manage/units.md"
 )
 
 func aclAllowCommand(g *cli.Globals) *cobra.Command {
@@ -51,8 +53,9 @@ the role there, or repeat --to to give the permission only to those who also mee
 					return nil, hintAllow(err, flags.to)
 				}
 				printWarnings(cmd, answer)
-				if vouchesForAll(args[0], wanted.GetClause()) {
-					fmt.Fprintf(cmd.ErrOrStderr(), "warning: "+vouchAdvice+"\n", args[0])
+				at, _ := cli.ParsePath(args[0]) // the cluster has accepted it
+				if advice := siteWideAdvice(wanted.GetClause().Operation, at); advice != "" && !flags.local {
+					fmt.Fprintln(cmd.ErrOrStderr(), "warning:", advice)
 				}
 				saved, may := annotatedBy(answer), "may now"
 				if saved.Unique == 0 {
@@ -68,10 +71,17 @@ the role there, or repeat --to to give the permission only to those who also mee
 	return cmd
 }
 
-// vouchesForAll reports whether a clause gives VouchFor on all users or all workloads.
-func vouchesForAll(at string, clause *pb.Clause) bool {
-	p, _ := cli.ParsePath(at) // the cluster has accepted it
-	return clause.Operation == vouchFor && !clause.Local && (p == "/" || p == "/user" || p == "/workload")
+// siteWideAdvice names a narrower alternative to a permission that gives power over the whole site, or returns "".
+func siteWideAdvice(operation, at string) string {
+	holdsPrincipals := at == "/user" || at == "/workload"
+	switch {
+	case operation == vouchFor && (holdsPrincipals || at == "/"):
+		return fmt.Sprintf(vouchAdvice, at)
+	case operation == "Admin" && at == "/data",
+		slices.Contains([]string{"Write", "Admin", "UseRole", "ApplyRole"}, operation) && (holdsPrincipals || at == "/role"):
+		return fmt.Sprintf(unitAdvice, operation, at)
+	}
+	return ""
 }
 
 func hintAllow(err error, to []string) error {
@@ -80,6 +90,9 @@ func hintAllow(err error, to []string) error {
 	case ok && f.Details["at"] != "" && f.Details["operation"] == vouchFor:
 		return cli.WithHint(err, vouchAdvice, f.Details["at"])
 	case ok && f.Details["at"] != "":
+		if advice := siteWideAdvice(f.Details["operation"], f.Details["at"]); advice != "" {
+			return cli.WithHint(err, "%s", advice)
+		}
 		return cli.WithHint(err, "require that clause's role with another --to, or give %[2]s on ALL of %[1]s: acquired acl allow %[1]s --op %[2]s --to %[3]s",
 			f.Details["at"], f.Details["operation"], strings.Join(to, " --to "))
 	case ok && strings.HasPrefix(f.Message, "an annotation with tag"): // the refusal of earlier formats
