@@ -193,8 +193,17 @@ func showLevels(v *command.Reading, req *pb.LevelsRequest) (*pb.LevelsResponse, 
 	if of, ok := levelTable.Get(v, birth(n.Born)); ok {
 		res.Levels, res.ExpiresUnixNanos, res.Evidence = of.levels.String(), of.ends, of.evidence
 	}
-	if res.Counts = Required(v, p).String(); isCertified(p) {
-		res.Counts = Certified(v, p, v.Time).String()
-	}
+	res.Counts = effectiveLevels(v, p).String()
 	return res, nil
+}
+
+func effectiveLevels(v *command.Reading, p path.Path) Levels {
+	switch {
+	case isCertified(p):
+		return Certified(v, p, v.Time)
+	case p.Under(tree.Drives): // a drive also requires the levels of its project
+		inProject := tree.Projects + p[len(tree.Drives):]
+		return Required(v, p).Highest(Required(v, inProject))
+	}
+	return Required(v, p)
 }
