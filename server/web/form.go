@@ -48,6 +48,8 @@ type action struct {
 	complete func(*visit, values, proto.Message) error
 	// perform replaces the call by several. Such an action cannot be requested.
 	perform func(v *visit, vs values, req proto.Message) (warnings []string, err error)
+	// example returns a sentence that follows done after perform.
+	example func(values) string
 	// send replaces the call, unless the action is requested.
 	send func(v *visit, req proto.Message) (proto.Message, error)
 	// answer words the response. An empty done keeps the action's.

@@ -102,7 +102,11 @@ func (f *form) submit(v *visit) error {
 		if err != nil {
 			return err
 		}
-		return v.confirmWith(f.say(v, f.done), warnings, f.next(f.values))
+		done := f.say(v, f.done)
+		if f.example != nil {
+			done += f.example(f.values)
+		}
+		return v.confirmWith(done, warnings, f.next(f.values))
 	}
 	res, err := f.invoke(v, req)
 	if err != nil {

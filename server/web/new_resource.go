@@ -39,13 +39,21 @@ var newResource = action{
 		{as: "weight", label: "Slurm's billing for one core", help: "The CPU weight in TRESBillingWeights. The default is 1.", optional: true},
 	},
 	initial: func(*visit, values) (values, error) { return values{"price": "1", "asset": "SU"}, nil },
-	done:    "Created {resource}.{example}", next: toResource,
+	done:    "Created {resource}.", example: newPriceExample, next: toResource,
+}
+
+func newPriceExample(vs values) string {
+	if vs["kind"] == "free" {
+		return ""
+	}
+	metrics, _ := typedMetrics(vs) // createResource has accepted them
+	plan := pricing.Plan{UsagePlan: &pb.UsagePlan{Metrics: metrics}}
+	return " " + plan.Example(metrics[0], vs["asset"]) + "."
 }
 
 // createResource checks all that it can first, so that a refusal appears beside its field.
 func createResource(v *visit, vs values, req proto.Message) (warnings []string, err error) {
 	if vs["kind"] == "free" {
-		vs["example"] = ""
 		_, err := v.claim.PutResource(v.once(), req.(*pb.PutResourceRequest))
 		return nil, err
 	}
@@ -68,8 +76,6 @@ func createResource(v *visit, vs values, req proto.Message) (warnings []string, 
 	if err := v.provisionResource(r); err != nil {
 		return nil, err
 	}
-	plan := pricing.Plan{UsagePlan: &pb.UsagePlan{Metrics: r.Metrics}}
-	vs["example"] = " " + plan.Example(r.Metrics[0], r.Asset) + "."
 	if offeredPool(policy, policy.Pools) != nil {
 		warnings = append(warnings, "applicants cannot choose the new pool "+r.Pool+", because "+policy.Pools+" is a pool itself and not a directory")
 	}
