@@ -138,7 +138,11 @@ func (p *priceChange) planName(versions []*pb.UsagePlan) (string, error) {
 	case len(versions) == 0, p.plan == pricing.DrivePlan && pricing.IsTier(p.resource):
 		return cmp.Or(p.plan, "basic"), nil
 	}
-	return choose("plan", p.plan, cli.Described(versions, (*pb.UsagePlan).GetName))
+	name, err := choose("plan", p.plan, cli.Described(versions, (*pb.UsagePlan).GetName))
+	if err != nil && p.plan != "" {
+		return "", cli.WithHint(err, "to add a plan, write it in a file: acquired price put FILE")
+	}
+	return name, err
 }
 
 func (p *priceChange) metricName(plan *pricing.Plan) (string, error) {
