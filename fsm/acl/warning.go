@@ -81,7 +81,7 @@ func (c *changer) lossWarning(p path.Path, o command.Operation, at int64, was, i
 	return ""
 }
 
-// furtherLossFormat introduces the warning of furtherLossBelow.
+// furtherLossFormat introduces the texts of furtherLossBelow and furtherConditions.
 const furtherLossFormat = 6
 
 // furtherLossBelow continues a warning about a path if those who keep the operation there lose it below,
@@ -107,7 +107,22 @@ func (c *changer) describeLoss(o command.Operation, where string, was, is roleSe
 	}
 	text := fmt.Sprintf("this takes %s %s away from %s", o, where, losers)
 	if len(missing) > 0 {
-		text += " (except holders of " + c.listRoles(missing, " or ") + ")"
+		text += " (except holders of " + c.listRoles(missing, " or ") + c.furtherConditions(was, is) + ")"
+	}
+	return text
+}
+
+// furtherConditions names the sets of roles that are newly required, after the first.
+func (c *changer) furtherConditions(was, is roleSets) (text string) {
+	if c.tx.Format < furtherLossFormat {
+		return ""
+	}
+	added := slices.DeleteFunc(slices.Clone(is), was.meetsSet)
+	if len(added) > 1 && len(added[1]) > 0 {
+		text = " who also hold " + c.listRoles(added[1], " or ")
+	}
+	if len(added) > 2 {
+		text += ", and meet further conditions"
 	}
 	return text
 }
