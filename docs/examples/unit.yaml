@@ -2,7 +2,7 @@
 nodes:
   /user/optics/:
     clauses:
-      - {allow: [Write, Admin], to: [/role/admin, /role/in/optics/+manager]}
+      - {allow: [Read, Write, Admin], to: [/role/admin, /role/in/optics/+manager]}
   /data/optics/:
     clauses:
       - {allow: Read, to: [/role/admin, /role/in/optics/+member]}
@@ -11,10 +11,10 @@ nodes:
   # Every other entry of /user and /data needs its own copy of the starter tree's rules.
   /user/admin:
     clauses:
-      - {allow: Admin, to: /role/admin}
+      - {allow: [Read, Admin], to: /role/admin}
   /user/site/:
     clauses:
-      - {allow: [Write, Admin], to: /role/admin}
+      - {allow: [Read, Write, Admin], to: /role/admin}
   /data/site/:
     clauses:
       - {allow: Read, to: [/role/admin, /role/member]}

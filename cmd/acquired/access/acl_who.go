@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -56,6 +57,8 @@ func aclWhoCanCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "who-can OPERATION PATH",
 		Short: "List the principals that may perform an operation on a path",
+		Long: `who-can lists the principals that may perform an operation on a path. Besides you, it includes only
+those on which you have Read.`,
 		Example: `  acquired acl who-can Read /data/physics --under /user
   acquired acl who-can Read /data/physics --at 2027-03-03
   acquired acl who-can Read /data/physics --from 2027-01-01 --until 2027-07-01`,
@@ -77,6 +80,7 @@ func aclWhoCanCommand(g *cli.Globals) *cobra.Command {
 				if p, err := path.Parse(args[1]); err == nil && p.Under(tree.Drives) {
 					fmt.Fprintln(cmd.ErrOrStderr(), "note: shares and public links are not listed: add --at now, which requires Audit")
 				}
+				cli.Warn(cmd, omittedPrincipalsWarning(ctx, c, under))
 				return list, nil
 			})
 		},
@@ -85,6 +89,16 @@ func aclWhoCanCommand(g *cli.Globals) *cobra.Command {
 	limit.register(cmd.Flags())
 	when = past.Register(cmd)
 	return cmd
+}
+
+// omittedPrincipalsWarning returns a warning if the caller may not ask about the listed directory.
+func omittedPrincipalsWarning(ctx context.Context, c *client.Client, under string) string {
+	directory := cmp.Or(under, "/user")
+	res, err := c.Acl.Check(ctx, &pb.CheckRequest{Operation: "Read", Path: directory})
+	if err != nil || res.Allowed {
+		return ""
+	}
+	return "the list may be incomplete: it leaves out principals that you may not Read, and you may not Read " + directory
 }
 
 func whoCan(ctx context.Context, c *client.Client, limit *limitFlag, request *pb.WhoCanRequest) (list principalList, err error) {

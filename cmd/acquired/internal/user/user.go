@@ -160,6 +160,15 @@ func roleIn(project *pb.ProjectDescription, principal string) string {
 	return "member"
 }
 
+// unmanagedWarning returns a warning if the caller cannot administer a user.
+func unmanagedWarning(ctx context.Context, c *client.Client, user string) string {
+	res, err := c.Acl.Check(ctx, &pb.CheckRequest{Operation: "Admin", Path: user})
+	if err != nil || res.Allowed {
+		return ""
+	}
+	return "you cannot set a password for " + user + " or disable it; to see where you can: acquired acl what-can Admin --under /user"
+}
+
 // newUser is what "user add" is told.
 type newUser struct {
 	name, email string
@@ -188,6 +197,7 @@ run identity password set or identity ssh-key add.`,
 				if err == nil {
 					cli.Warn(cmd, person.AddressWarning(ctx, c.People, p, u.email))
 					cli.Warn(cmd, advice.GlobalRoles(ctx, c.Project, change))
+					cli.Warn(cmd, unmanagedWarning(ctx, c, p))
 				}
 				return cli.Say(cli.Written{Index: res.GetIndex()}, "Added %s", p), request.Explain(err)
 			})
