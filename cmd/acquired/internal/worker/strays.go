@@ -29,7 +29,7 @@ type strays struct {
 	isSlurm bool
 }
 
-// runEnd says whether a command failed, and whether it wrote to standard output.
+// runEnd records whether a command failed, and whether it wrote to standard output.
 type runEnd struct{ hasFailed, hasOutput bool }
 
 // settleStrays adds the strays that are results to "out", and returns notes on what is stored and deleted. An
