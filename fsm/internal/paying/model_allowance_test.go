@@ -48,7 +48,10 @@ func (m *model) resize(r *reservation, units int64) {
 			h.budget.month = m.now.month()
 		}
 	}
-	want := m.price(priceKey{slurm, "amount", r.asset, "", 0}).timesRoundedUp(units)
+	// Slurm may use the allowance in this month or a later one.
+	listed := m.price(priceKey{slurm, "amount", r.asset, "", 0})
+	current := m.price(priceKey{slurm, "amount", r.asset, "", m.now.month()})
+	want := max(listed, current).timesRoundedUp(units)
 	debts := total(m.bills, func(b *bill) cents { return b.debtFor(f, r.asset) })
 	more := min(want-m.usable(filter(r.holds, isCurrent), f), m.available(f)-debts)
 	if more > 0 && f.asset == r.asset {

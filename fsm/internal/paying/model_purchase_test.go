@@ -21,7 +21,7 @@ func (m *model) purchasesOf(r *reservation) []*purchase {
 func (m *model) start(r *reservation) bool {
 	f := m.fundsDuring(r.project, r.resource, span{m.now, m.now})
 	r.asset = f.asset
-	r.price = m.price(priceKey{r.resource, "amount", f.asset, r.project.classAt(m.now), 0})
+	r.price = m.price(priceKey{r.resource, "amount", f.asset, r.project.classAt(m.now), m.now.month()})
 	cost := r.price.timesRoundedUp(int64(r.term.end - r.term.start))
 	if r.resource == storage { // only funds that last to the end of a term prepay it
 		cost = r.costUntil(r.term.end)
