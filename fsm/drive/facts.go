@@ -16,7 +16,7 @@ var _ = facts.Watch(drives, func(_ kv.Reader, d *drive, s *facts.Set) {
 	o.Time("paid_until", d.billing.term.until).Text("payer", string(d.billing.term.payer))
 }).Omit(facts.Traffic, "claimed", "incoming", "shares", "uploads", "billing.accrued", "billing.start", "billing.end").
 	Omit("money, which is in the journal", "billing.term.asset", "billing.term.held", "billing.term.paid", "billing.term.reserved").
-	Omit(facts.Derived, "root", "trash", "billing.due", "billing.term.plan", "billing.term.class").
+	Omit(facts.Derived, "root", "trash", "billing.due", "billing.term.plan", "billing.term.class", "billing.term.corrections").
 	Omit(facts.InLine, "billing.term.from")
 
 var _ = facts.Watch(shares, func(r kv.Reader, sh *share, s *facts.Set) {
