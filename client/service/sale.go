@@ -81,8 +81,6 @@ type Sale struct {
 	Repeated bool
 
 	usage pb.UsageClient
-	// ordered has the names of the order's measures, which the cluster has accepted.
-	ordered []string
 	// detached has the values of Reserve's context, and is never cancelled.
 	detached context.Context
 
@@ -90,8 +88,8 @@ type Sale struct {
 	// finishID is the request id of a Finish that was or may have been applied. Reusing it tells
 	// this request's retries from the Finish of a duplicate.
 	finishID string
-	// uncharged is what Close will charge.
-	uncharged Measures
+	// tally is a pointer so that Sale stays comparable.
+	tally *tally
 	// addErr is the first error of Add.
 	addErr error
 	// isFree means that Release has discarded the count, and hasEnded that the cluster has confirmed
@@ -127,7 +125,8 @@ func (s *Service) Reserve(ctx context.Context, order Order) (*Sale, error) {
 	return &Sale{
 		ID: res.Sale.Id, User: res.Sale.User, Project: res.Sale.Project,
 		Expires: time.Unix(0, res.Sale.ExpiresUnixNanos), Repeated: res.Repeated,
-		usage: s.client.Usage, ordered: slices.Sorted(maps.Keys(order.AtMost)), detached: context.WithoutCancel(ctx),
+		usage: s.client.Usage, detached: context.WithoutCancel(ctx),
+		tally: &tally{ordered: slices.Sorted(maps.Keys(order.AtMost)), uncharged: make(Measures)},
 	}, nil
 }
 
@@ -172,8 +171,8 @@ func (s *Sale) Finish(ctx context.Context, used Measures) (*Payment, error) {
 	if err != nil {
 		if isFirst && isRefusal(err) {
 			s.finishID = ""
-		} else if isFirst && len(s.uncharged) > 0 {
-			s.uncharged = maps.Clone(used) // Close must repeat this very request
+		} else if isFirst && len(s.tally.uncharged) > 0 {
+			s.tally.uncharged = maps.Clone(used) // Close must repeat this very request
 		}
 		return nil, err
 	}
@@ -203,7 +202,7 @@ func (s *Sale) Release() error {
 	if s.finishID != "" {
 		return nil
 	}
-	s.uncharged, s.isFree = nil, true
+	s.tally.uncharged, s.isFree = nil, true
 	if err := s.sendRelease(s.detached); err != nil {
 		return err
 	}

@@ -24,12 +24,9 @@ func (s *Sale) Add(used Measures) error {
 	if s.finishID != "" || s.isFree {
 		return nil
 	}
-	if s.uncharged == nil {
-		s.uncharged = make(Measures)
-	}
 	var err error
 	for name, quantity := range used {
-		err = cmp.Or(err, s.count(name, quantity))
+		err = cmp.Or(err, s.tally.count(name, quantity))
 	}
 	if err != nil && s.addErr == nil {
 		s.addErr = err
@@ -38,15 +35,23 @@ func (s *Sale) Add(used Measures) error {
 	return err
 }
 
+// tally holds what Add has counted.
+type tally struct {
+	// ordered has the names of the order's measures, which the cluster has accepted.
+	ordered []string
+	// uncharged is what Close will charge.
+	uncharged Measures
+}
+
 // count rejects a measure for which the cluster might refuse the whole charge.
-func (s *Sale) count(name string, quantity int64) error {
-	if !slices.Contains(s.ordered, name) {
-		return fault.Invalid.New("cannot add measure %s: the order's AtMost has only %s", fault.Quote(name), strings.Join(s.ordered, ", "))
+func (t *tally) count(name string, quantity int64) error {
+	if !slices.Contains(t.ordered, name) {
+		return fault.Invalid.New("cannot add measure %s: the order's AtMost has only %s", fault.Quote(name), strings.Join(t.ordered, ", "))
 	}
-	if quantity < 0 || quantity > math.MaxInt64-s.uncharged[name] {
+	if quantity < 0 || quantity > math.MaxInt64-t.uncharged[name] {
 		return fault.Invalid.New("cannot add %d to measure %s: it must not be negative, and the total must be below 2^63", quantity, name)
 	}
-	s.uncharged[name] += quantity
+	t.uncharged[name] += quantity
 	return nil
 }
 
@@ -64,7 +69,7 @@ func (s *Sale) Close() error {
 func (s *Sale) close() error {
 	s.mu.Lock()
 	s.finishID = cmp.Or(s.finishID, rand.Text()) // this also stops Add
-	finishID, used, hasEnded, addErr := s.finishID, s.uncharged, s.hasEnded, s.addErr
+	finishID, used, hasEnded, addErr := s.finishID, s.tally.uncharged, s.hasEnded, s.addErr
 	s.mu.Unlock()
 	if hasEnded {
 		return nil
