@@ -127,7 +127,16 @@ func changeMembership(ctx context.Context, w *world, s side, step int) error {
 	if err := s.setMember(ctx, q.user, group, isMember); err != nil {
 		return err
 	}
-	return q.verify(ctx, s, true)
+	err := q.verify(ctx, s, true)
+	if _, isPeer := s.(*spiceDB); !isPeer || err == nil {
+		return err
+	}
+	// Concurrent checks in SpiceDB share one lookup of the newest revision, which can predate the change.
+	log.Printf("%s: asking again after a change: %v", s, err)
+	for deadline := time.Now().Add(10 * time.Second); err != nil && time.Now().Before(deadline); {
+		err = q.verify(ctx, s, true)
+	}
+	return err
 }
 
 func createFile(ctx context.Context, w *world, s side, _ int) error {
