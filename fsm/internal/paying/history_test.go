@@ -50,9 +50,9 @@ func testHistories(t *testing.T, format uint32, n int64, history func(*run, *dra
 	})
 }
 
-// forEachSeed tests a number of histories on all cores, and logs what they have counted. The test
-// returns how its history failed, or "".
-func forEachSeed(t *testing.T, first uint64, seeds int64, test func(seed uint64, counts map[string]int) string) {
+// forEachSeed tests a number of histories on all cores, and logs and returns what they have counted.
+// The test returns how its history failed, or "".
+func forEachSeed(t *testing.T, first uint64, seeds int64, test func(seed uint64, counts map[string]int) string) map[string]int {
 	counts := make(map[string]int)
 	var mu sync.Mutex
 	var started, failed atomic.Int64
@@ -79,6 +79,7 @@ func forEachSeed(t *testing.T, first uint64, seeds int64, test func(seed uint64,
 	for _, what := range slices.Sorted(maps.Keys(counts)) {
 		t.Logf("%8d %s", counts[what], what)
 	}
+	return counts
 }
 
 func firstSeed(t *testing.T, unlessSet uint64) uint64 {
