@@ -102,7 +102,7 @@ clean: ## remove what was built
 	rm -rf bin cluster dist
 
 ### Long test runs
-.PHONY: test-new-seeds test-permissions test-billing test-identity-sources test-raft test-operators test-faults test-fault-scenarios test-mutants
+.PHONY: test-new-seeds test-permissions test-billing test-billing-properties test-identity-sources test-raft test-operators test-faults test-fault-scenarios test-mutants
 .PHONY: test-centre test-centre-upgrade test-debian-package test-active-directory test-s3-stores test-job-results test-job-forwarding test-autoscaling fuzz
 .PHONY: test-released-verbs
 
@@ -114,6 +114,9 @@ test-permissions: ## the access evaluator against its reference, on 10 million q
 
 test-billing: ## who pays, against a naive model, on 10,000 random histories from SEED on
 	GOGC=400 ACQUIRED_SEED=$(SEED) go test -count 1 -timeout 120m -v -run TestHistories ./fsm/internal/paying -args -histories 10000
+
+test-billing-properties: ## the properties of payments that need no model, each on 2,000 pairs of histories from SEED on
+	GOGC=400 ACQUIRED_SEED=$(SEED) go test -count 1 -timeout 120m -v -run TestProperty ./fsm/internal/paying -args -pairs 2000
 
 test-identity-sources: ## who is who at a login, against a naive model, on 1,200 random histories from SEED on
 	ACQUIRED_SEED=$(SEED) go test -count 1 -timeout 120m -run 'TestUniversity$$' ./server/internal/sourceapi -args -universities 1200

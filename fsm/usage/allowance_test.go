@@ -127,11 +127,11 @@ func TestAllowanceCountsAgainstEachMonthsBudget(t *testing.T) {
 	roster, _ := fsmtest.Ask(e.Operator, usage.Roster, &pb.RosterRequest{Resource: hpc, Plan: "basic", Measure: "billing"})
 	wantText(t, "outdated and funds", fmt.Sprint(roster.Projects[0].Allowance.Outdated, roster.Projects[0].Allowance.Funds), "true 100")
 	e.resize(&pb.AllowanceSize{Want: 500}, "100 100 100")
-	e.ran("2026-03-31T00:00:00Z billing=10") // March is closed
+	e.ran("2026-03-31T00:00:00Z billing=10") // March is closed, and its budget applies
 	e.wantBill("2026-04", "10.00", "10.00")
 	e.pays(physics, "50", "/account/physics")
-	e.resize(&pb.AllowanceSize{Want: 500, Keep: 80}, "80 40 40")
-	e.resize(&pb.AllowanceSize{Want: 500}, "40 40 40")
+	e.resize(&pb.AllowanceSize{Want: 500, Keep: 80}, "80 50 50")
+	e.resize(&pb.AllowanceSize{Want: 500}, "50 50 50")
 	e.verify()
 }
 

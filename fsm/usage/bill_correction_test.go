@@ -184,7 +184,7 @@ func TestLateCreditIsPaidBack(t *testing.T) {
 	fsmtest.Must(e.Operator, usage.Retry, &pb.RetryUsageRequest{Resource: store, IntoOpen: true})
 	e.settle()
 	e.wantBalance("/account/physics", "1000.00") // no more than was paid
-	wantText(t, "the unused credit", e.bills("2026-04")[0].RefundDue, "2.00")
+	wantText(t, "the unused credit", e.bills("2026-03")[0].RefundDue, "2.00")
 }
 
 func TestWriteOff(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 func TestAReassignmentThatMovesNoUsageMovesNoMoney(t *testing.T) {
 	t.Parallel()
-	e := newEstate(t)
+	e := estateAt(t, 5) // which bills a late record in the open month
 	e.account("/account/old", "1.00")
 	e.account("/account/a", "100.00")
 	e.account("/account/b", "100.00")
@@ -18,6 +18,7 @@ func TestAReassignmentThatMovesNoUsageMovesNoMoney(t *testing.T) {
 	e.at("2026-04-04T00:00:00Z")
 	e.submit("store 2026-03-31T23:00:00Z calls=820000")
 	fsmtest.Must(e.Operator, usage.Retry, &pb.RetryUsageRequest{Resource: store, IntoOpen: true})
+	e.Upgrade()
 	accounts, shares := []string{"/account/a", "/account/b"}, []string{"50", "50"}
 	e.setPayer(&pb.SetPayerRequest{Accounts: accounts, Shares: shares, Most: "100", StartUnixNanos: midnight("04-01")})
 	e.settle()

@@ -112,7 +112,7 @@ func (m *dailyModel) count() {
 	case way <= 2:
 		m.load(run, m.draw.IntN(3) == 0)
 	default:
-		run.isLate = m.isClosed(run.sent)
+		run.isLate = m.Position().Format < 6 && m.isClosed(run.sent)
 		fsmtest.Must(m.cloud, usage.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{run.sent, run.sent}})
 		fsmtest.Must(m.Operator, usage.Retry, &pb.RetryUsageRequest{Resource: hpc, IntoOpen: true})
 	}

@@ -148,9 +148,9 @@ func TestImportIntoACorrectedMonthKeepsItsPerson(t *testing.T) {
 		}
 		return records
 	}
-	onTime := ofAda("store 2026-03-05T10:00:00Z calls=200000", "store 2026-03-06T10:00:00Z calls=400000 id=wrong")
-	fsmtest.Must(e.cloud, usage.Submit, &pb.SubmitUsageRequest{Records: onTime})
+	history := ofAda("store 2026-03-05T10:00:00Z calls=200000", "store 2026-03-06T10:00:00Z calls=400000 id=wrong")
 	e.at("2026-04-10T00:00:00Z")
+	e.importLate(history...)
 	e.void(store, "wrong")
 	for _, late := range [][]*pb.UsageRecord{
 		ofAda("store 2026-03-07T10:00:00Z calls=20000", "store 2026-03-08T10:00:00Z calls=40000"),

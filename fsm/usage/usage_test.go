@@ -444,8 +444,8 @@ func TestAMonthCloses(t *testing.T) {
 	}
 	e.wantSubmit("duplicate", late)
 	e.settle()
-	e.wantUsed("2026-03", "calls=1 0.05, gib=1 1.2")
-	e.wantUsed("2026-04", "calls=2 0.1 correction, gib=2 2.4 correction")
+	e.wantUsed("2026-03", "calls=3 0.15, gib=3 3.6")
+	e.wantLines("2026-04", "calls 2 at 0.05: 0.10 for 2026-03, gib 2 at 1.2: 2.40 for 2026-03")
 	e.wantBill("2026-03", "1.25", "1.25")
 	e.wantBill("2026-04", "2.50", "2.50")
 	e.verify()
@@ -456,7 +456,7 @@ func TestAMonthCloses(t *testing.T) {
 	if res, err := fsmtest.Ask(e.Operator, usage.Records, &pb.UsageRecordsRequest{Resource: store, Source: "/workload/cloud", Id: "a"}); fault.KindOf(err) != fault.NotFound {
 		t.Errorf("the record is %v, %v, want not found", res, err)
 	}
-	e.wantUsed("2026-03", "calls=1 0.05, gib=1 1.2")
+	e.wantUsed("2026-03", "calls=3 0.15, gib=3 3.6")
 	e.wantSubmit("failed late", "store 2026-03-31T10:00:00Z calls=1000 gib=1 id=a")
 	for _, r := range fsmtest.Must(e.Operator, usage.Retry, &pb.RetryUsageRequest{Resource: store, IntoOpen: true}).Results {
 		if r.Reason != "late" {

@@ -21,7 +21,7 @@ var (
 		Short:    "Void usage records, and refund their charges",
 		Everyday: true,
 		Long: `void recomputes the bills as if the records had never been sent, and refunds what was overpaid.
-If their month is closed, the difference appears on the current month's bill. A corrected record
+If their month is closed, the difference appears on the open month's bill. A corrected record
 may reuse the id. Voiding that one too requires another reason, so repeating a command is safe.`,
 		Example: "  acquired usage void /resource/vm --id e-1 --reason 'sent in MiB instead of GiB'",
 		Flags: map[string]string{
@@ -137,7 +137,7 @@ func correctPriceCommand(g *cli.Globals) *cobra.Command {
 		Use:    "correct RESOURCE NAME --metric METRIC --price PRICE",
 		Short:  "Correct a price for past months or the current one",
 		Long: `correct shows how each project's charges would change. With --apply it changes them, and collects
-or refunds the difference. For a closed month, the difference appears on the current month's bill.
+or refunds the difference. For a closed month, the difference appears on the open month's bill.
 Later months keep their price: change that with "acquired price set".`,
 		Example: `  acquired usage plan correct /resource/vm basic --metric memory --price 0.01 --month 2027-01 --to 2027-03
   acquired usage plan correct /resource/vm basic --metric memory --price 0.01 --apply --reason 'a typo'`,

@@ -66,7 +66,7 @@ type destination struct {
 
 func (d *destination) register(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&d.history, "history", false, "count records in their own months, even closed ones, without charging them; requires Admin on the resource")
-	cmd.Flags().BoolVar(&d.charge, "charge", false, "with --history: add the records to the bills of their months")
+	cmd.Flags().BoolVar(&d.charge, "charge", false, "with --history: charge for the records; in a month that was already billed, as corrections")
 	cli.Check(cmd, func(*cobra.Command, []string) error {
 		switch {
 		case d.charge && !d.history:

@@ -61,7 +61,7 @@ and shows a smaller one as <0.01. JSON and CSV are exact.`,
 		Flags: map[string]string{
 			"id=ids":    "only this record; may be repeated",
 			"source":    "the source of the ids (default: you)",
-			"into-open": "count records of a closed month in the first open one, as corrections",
+			"into-open": "charge records of a closed month to the funds of their days, as corrections in the open month",
 		},
 	}
 )

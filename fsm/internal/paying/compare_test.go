@@ -132,24 +132,13 @@ func (c *centre) compareBudgets(m *model) {
 	})
 }
 
-// compareFiles also compares the months of the usage, unless a bill mixes them because of late records.
 func (c *centre) compareFiles(m *model) {
-	late := filter(m.records, func(r *record) bool { return r.last < r.bill.month })
-	add := func(to map[fileKey]cents, key fileKey, amount cents) {
-		if slices.ContainsFunc(late, func(r *record) bool { return r.bill.project.path == key.Project && r.bill.resource == key.Resource }) {
-			key.UsageMonth = 0
-		}
-		to[key] += amount
-	}
-	got, want := make(map[fileKey]cents), make(map[fileKey]cents)
-	for key, amount := range c.sumFiles(m.now) {
-		add(got, key, amount)
-	}
+	want := make(map[fileKey]cents)
 	for key, amount := range m.files {
 		key.Account = c.pathOf(key.Account)
-		add(want, key, amount)
+		want[key] += amount
 	}
-	wantAmounts(c, "the monthly files", got, want)
+	wantAmounts(c, "the monthly files", c.sumFiles(m.now), want)
 }
 
 func (c *centre) compareReceipt(id string, paid cents) {

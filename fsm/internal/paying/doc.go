@@ -16,6 +16,9 @@
 // start at format 4 and upgrade to the newest halfway. That must keep every balance and closed statement,
 // and every debt less the refund that is owed. Other histories erase people, which must change no result.
 //
+// The tests named TestProperty compare two runs of the state machine, and so can show that a rule itself is
+// poor. -pairs is the number of their histories; make test-billing-properties runs 2,000 of each.
+//
 // The histories leave these to the tests of package usage:
 //
 //   - intervals, imports, member caps, and refunds and moves of Slurm jobs by their ids

@@ -207,10 +207,10 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"an allocation that is used up pays reassigned usage from its refund, before the payer": {
 			wait{31 * day},
 			wait{3 * day},
-			grant{ID: "april", Project: lab, Asset: "USD", Amount: 130 * dollar, End: may},
+			grant{ID: "spring", Project: lab, Asset: "USD", Amount: 130 * dollar, Start: march, End: may},
 			use{ID: "late", Project: lab, Resource: calls, Ago: 30 * day, Quantity: 38},
-			setPayer{Project: lab, Accounts: []string{"usd-c"}, Budget: 70 * dollar, Start: march + 13*day},
-			reassign{Bill: billName{lab, calls, april}},
+			setPayer{Project: lab, Accounts: []string{"usd-c"}, Budget: 70 * dollar, Start: march},
+			reassign{Bill: billName{lab, calls, march}},
 		},
 		"a backdated allocation pays no reassigned usage from before its start": {
 			setLevel{ID: "start", Project: solo, Level: 4},

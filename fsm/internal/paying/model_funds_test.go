@@ -75,13 +75,9 @@ func (m *model) fundsKnownAt(p *group, resource string, used span, known hours) 
 	return f
 }
 
-// fundsOn also returns the class. Late usage from before the first funds counts as of the start of its bill.
+// fundsOn also returns the class.
 func (m *model) fundsOn(b *bill, used span) (funds, string) {
-	f := m.fundsDuring(b.project, b.resource, used)
-	if f.asset == "" && used.last < b.month {
-		return m.fundsOn(b, span{b.month, b.month})
-	}
-	return f, b.project.classAt(used.first)
+	return m.fundsDuring(b.project, b.resource, used), b.project.classAt(used.first)
 }
 
 // lapsedFunds returns empty funds in the asset of those that ended last or, failing that, of the first

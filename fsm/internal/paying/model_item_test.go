@@ -22,8 +22,8 @@ type bill struct {
 	subject
 	// items are in the order in which they are paid.
 	items []*item
-	// charged is what the statements show of it.
-	charged map[chargeKey]cents
+	// charged is what the statements show of it, by asset.
+	charged map[string]cents
 	// released is money that the bill has collected, and that covers nothing. owed is what the last settlement left of it.
 	released, owed map[*account]cents
 	// next is when the cluster settles it, or 0.
@@ -32,11 +32,6 @@ type bill struct {
 	firstReport hours
 	// unpaidSales has the funds of each sale that left a debt.
 	unpaidSales []funds
-}
-
-type chargeKey struct {
-	asset string
-	late  bool
 }
 
 type item struct {
@@ -147,12 +142,12 @@ func (s span) days() span {
 	return span{max(s.first.midnight(), s.last.midnight()-62*day), s.last.midnight()}
 }
 
-// count adds a record to the bill of its end or, if that month is closed, to the first open one.
+// count adds a record to the bill of its end.
 func (m *model) count(p *group, resource string, r *record) {
-	r.bill = m.openBill(subject{p, resource, max(r.last.month(), m.firstOpenMonth())})
+	r.bill = m.openBill(subject{p, resource, r.last.month()})
 	m.records = append(m.records, r)
-	if resource == machine && r.amount == 0 && r.last < r.bill.month {
-		return // it only changes the gauge
+	if resource == machine && r.id == "" && m.isClosed(r.bill.month) {
+		return // a late stop only changes the gauge
 	}
 	time := r.span
 	f, class := m.fundsOn(r.bill, time)
@@ -166,7 +161,7 @@ func (m *model) count(p *group, resource string, r *record) {
 	if cmp.Or(cmp.Compare(time.first, r.item.time.first), cmp.Compare(time.last, r.item.time.last)) < 0 {
 		r.item.time = time
 	}
-	first := find(m.records, func(other *record) bool { return other.bill == r.bill && other.last.month() == r.last.month() })
+	first := find(m.records, func(other *record) bool { return other.bill == r.bill && other.item != nil })
 	if r.amount != 0 || r == first {
 		m.scheduleSoon(r.bill)
 	}
@@ -271,7 +266,7 @@ func (b *bill) quantities() (all []lineQuantity) {
 
 // priceItems gives each item what it adds to the rounded totals of its lines.
 func (m *model) priceItems(b *bill) {
-	totals, charged := make(map[priceKey]int64), make(map[chargeKey]cents)
+	totals, charged := make(map[priceKey]int64), make(map[string]cents)
 	for _, it := range b.items {
 		it.price = 0
 		for _, q := range it.quantities {
@@ -280,7 +275,7 @@ func (m *model) priceItems(b *bill) {
 			added := price.times(before+q.quantity, per) - price.times(before, per)
 			totals[key] += q.quantity
 			it.price += added
-			charged[chargeKey{it.funds.asset, q.month != b.month}] += added
+			charged[it.funds.asset] += added
 		}
 	}
 	m.showCharges(b, b.charged, -1)
@@ -290,14 +285,11 @@ func (m *model) priceItems(b *bill) {
 }
 
 // showCharges adds to the statements, of which a closed one never changes.
-func (m *model) showCharges(b *bill, all map[chargeKey]cents, sign cents) {
-	for key, amount := range all {
-		entry := entryKey{b.project, b.month, key.asset, charges}
+func (m *model) showCharges(b *bill, all map[string]cents, sign cents) {
+	for asset, amount := range all {
+		entry := entryKey{b.project, b.month, asset, charges}
 		if m.isClosed(b.month) {
-			entry.month = m.now.month()
-		}
-		if m.isClosed(b.month) || key.late {
-			entry.figure = corrections
+			entry.month, entry.figure = m.firstOpenMonth(), corrections
 		}
 		m.entries[entry] += sign * amount
 	}

@@ -91,16 +91,15 @@ func (m *model) sourcesOf(b *bill, it *item) (all []source) {
 			all = append(all, s)
 		}
 	}
-	time := span{it.time.first, max(it.time.last, b.month)}
 	for _, a := range sorted(it.funds.allocations, m.compareAllocations) {
-		if a.overlaps(time) {
+		if a.overlaps(it.time) {
 			add(source{allocation: a})
 		}
 	}
 	if it.funds.payer != nil {
 		add(source{payer: it.funds.payer})
 	}
-	_, allocations, payers := m.nearestFunds(b.project, b.resource, time, m.now)
+	_, allocations, payers := m.nearestFunds(b.project, b.resource, it.time, m.now)
 	for _, a := range allocations {
 		add(source{allocation: a})
 	}
@@ -160,12 +159,12 @@ func (m *model) trim(b *bill) {
 
 func (m *model) addCredit(b *bill, it *item, amount cents) {
 	it.credited += amount
-	m.enter(b.project, it.funds.asset, corrections, -amount)
+	m.enterWaiver(b, it.funds.asset, corrections, -amount)
 }
 
 func (m *model) addWriteOff(b *bill, it *item, amount cents) {
 	it.writtenOff += amount
-	m.enter(b.project, it.funds.asset, writtenOff, amount)
+	m.enterWaiver(b, it.funds.asset, writtenOff, amount)
 	it.limitOwed()
 }
 

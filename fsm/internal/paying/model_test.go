@@ -181,6 +181,11 @@ func (m *model) enter(p *group, asset string, f figure, amount cents) {
 	}
 }
 
+// enterWaiver adds to a figure of a bill's statement or, if that is closed, of the first open one.
+func (m *model) enterWaiver(b *bill, asset string, f figure, amount cents) {
+	m.entries[entryKey{b.project, max(b.month, m.firstOpenMonth()), asset, f}] += amount
+}
+
 // post puts a payment, or a negative refund, on the statement and in the monthly file.
 func (m *model) post(of subject, a *account, amount cents) {
 	if amount == 0 {

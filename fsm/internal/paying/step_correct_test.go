@@ -51,7 +51,7 @@ func (m *model) showingCorrections(changed []*bill) (current []*bill) {
 	for _, b := range changed {
 		isFree := len(b.itemsIn("")) == len(b.items)
 		if m.isClosed(b.month) && !isFree {
-			current = append(current, m.openBill(subject{b.project, b.resource, m.now.month()}))
+			current = append(current, m.openBill(subject{b.project, b.resource, m.firstOpenMonth()}))
 		}
 	}
 	return current
@@ -135,16 +135,6 @@ func (m *model) remove(r *record) []*bill {
 	return changed
 }
 
-// sharingMaximum returns the bills among which a record's maximum is divided: those with usage of its month.
-func (m *model) sharingMaximum(r *record) []*bill {
-	if r.peak == 0 {
-		return nil
-	}
-	return filter(m.billsOf(r.bill.project, r.bill.resource), func(b *bill) bool {
-		return slices.ContainsFunc(m.records, func(other *record) bool { return other.bill == b && other.last.month() == r.last.month() })
-	})
-}
-
 func (s void) predict(m *model) bool {
 	r := s.record(m)
 	accepted := m.keepsRecordsOf(r.last) && m.substitute(s.RefundTo) && m.correct(func() {
@@ -159,7 +149,10 @@ func (s void) predict(m *model) bool {
 		changed = append(changed, m.remove(r)...)
 		recounted := m.recount(r.bill.project, r.bill.resource)
 		current := m.showingCorrections(slices.Concat(changed, recounted))
-		m.settleOnce(changed, m.sharingMaximum(r), recounted, current)
+		if r.peak != 0 {
+			changed = append(changed, r.bill)
+		}
+		m.settleOnce(changed, recounted, current)
 	})
 	return accepted && !(r.bill.project.removed && m.levelAt(r.bill.project, m.now) > 0)
 }

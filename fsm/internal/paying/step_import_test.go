@@ -12,12 +12,15 @@ import (
 type importUse struct{ use }
 
 func (s importUse) apply(c *centre, m *model) error {
-	used := s.span(m)
-	return c.importCharged(&pb.UsageRecord{
-		Source: "meter", Id: s.ID, Project: s.Project, Resource: s.Resource, Plan: "basic", Instance: "one",
-		StartUnixNanos: used.first.nanos(), EndUnixNanos: used.last.nanos(),
-		Measures: []*pb.UsageMeasure{measure("amount", s.Quantity), measure("peak", s.Peak)},
-	})
+	return c.importCharged(newRecord(s.ID, s.Project, s.Resource, s.span(m), measure("amount", s.Quantity), measure("peak", s.Peak)))
+}
+
+// importLevel is the same for a gauge.
+type importLevel struct{ setLevel }
+
+func (s importLevel) apply(c *centre, m *model) error {
+	at := m.now - s.Ago
+	return c.importCharged(newRecord(s.ID, s.Project, machine, span{at, at}, measure("level", s.Level), measure("amount", s.Fee)))
 }
 
 func (c *centre) importCharged(r *pb.UsageRecord) error {

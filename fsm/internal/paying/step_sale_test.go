@@ -73,7 +73,7 @@ func (s finishSale) predict(m *model) bool {
 	}
 	r := &record{id: s.ID, span: span{at, at}, amount: s.Used}
 	m.count(one.project, one.sells, r)
-	m.recount(one.project, one.sells)
+	m.scheduleCorrections(m.recount(one.project, one.sells))
 	m.paySale(one, r)
 	return true
 }

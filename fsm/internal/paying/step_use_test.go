@@ -52,12 +52,16 @@ func measure(name string, quantity int64) *pb.UsageMeasure {
 	return &pb.UsageMeasure{Name: name, Quantity: strconv.FormatInt(quantity, 10)}
 }
 
-// submit sends a record in the way of its resource. One of a closed month is counted as a correction.
-func (c *centre) submit(id, project, resource string, used span, measures ...*pb.UsageMeasure) error {
-	records := []*pb.UsageRecord{{
+func newRecord(id, project, resource string, used span, measures ...*pb.UsageMeasure) *pb.UsageRecord {
+	return &pb.UsageRecord{
 		Source: "meter", Id: id, Project: project, Resource: resource, Plan: "basic", Instance: "one",
 		StartUnixNanos: used.first.nanos(), EndUnixNanos: used.last.nanos(), Measures: measures,
-	}}
+	}
+}
+
+// submit sends a record in the way of its resource. One of a closed month is counted as a correction.
+func (c *centre) submit(id, project, resource string, used span, measures ...*pb.UsageMeasure) error {
+	records := []*pb.UsageRecord{newRecord(id, project, resource, used, measures...)}
 	var result *pb.UsageResult
 	if resource == slurm {
 		req := allowRequest()
@@ -99,11 +103,21 @@ func (s use) apply(c *centre, m *model) error {
 func (s use) predict(m *model) bool {
 	p, r := m.project(s.Project), &record{id: s.ID, span: s.span(m), amount: s.Quantity, peak: s.Peak}
 	m.count(p, s.Resource, r)
-	m.recount(p, s.Resource)
+	changed := m.recount(p, s.Resource)
+	showing := m.scheduleCorrections(changed)
 	if s.Resource == slurm {
-		m.settle(r.bill)
+		m.settleOnce([]*bill{r.bill}, showing)
 	}
 	return m.keepsRecordsOf(r.last)
+}
+
+// scheduleCorrections schedules and returns the bills that show what late usage has changed.
+func (m *model) scheduleCorrections(changed []*bill) []*bill {
+	showing := m.showingCorrections(changed)
+	for _, b := range showing {
+		m.scheduleSoon(b)
+	}
+	return showing
 }
 
 // setLevel reports the size of a project's machine since some time ago, with a fee for the change.
@@ -125,7 +139,7 @@ func (s setLevel) predict(m *model) bool {
 	p := m.project(s.Project)
 	at := m.now - s.Ago
 	m.changeLevels(p, at, func() { m.count(p, machine, &record{id: s.ID, span: span{at, at}, level: s.Level, amount: s.Fee}) })
-	m.recount(p, machine)
+	m.scheduleCorrections(m.recount(p, machine))
 	return true
 }
 

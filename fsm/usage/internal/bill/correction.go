@@ -6,6 +6,8 @@ import (
 	"math/big"
 	"slices"
 
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/money"
 	"acquired/fsm/usage/internal/plan"
@@ -16,8 +18,21 @@ import (
 // Lines always hold the best knowledge of their month, so reports show corrected usage where it
 // belongs. The bill of a closed month must not change, though. When one of its lines does, the
 // difference is stored as a correction: it is subtracted from that bill and added to the bill of
-// the current month. The bills therefore always add up to the lines. That is only how they are shown:
+// the first open month. The bills therefore always add up to the lines. That is only how they are shown:
 // the money moves on the closed bill, whose items know the funds and the payments.
+
+// OwnMonthFormat counts late usage on the bill of its own month, and shows each correction in the month whose
+// file has its postings.
+const OwnMonthFormat = 6
+
+// CorrectionMonth returns the month whose statement shows a change to the bill of a month.
+func CorrectionMonth(tx *command.Tx, month int64) int64 {
+	if tx.Format < OwnMonthFormat {
+		current, _ := calendar.Month(tx.Time)
+		return current
+	}
+	return max(month, schema.FirstOpenMonth(tx, tx.Time))
+}
 
 // Correction is the change that was made to one line of a closed month during one later month.
 type Correction struct {

@@ -14,6 +14,9 @@ import (
 // Counter adds the usage of one command to the items of one bill. It reads and writes only the items that
 // change. It must not be used once the bill has been settled or reassigned.
 type Counter struct {
+	// IsHistory says that the bill was imported. A record from before the first funds then gets the import's payer.
+	IsHistory bool
+
 	tx *command.Tx
 	// header may be out of date, except for the funds that it has and, once sealed, its stretches.
 	header   Header
@@ -53,6 +56,9 @@ func (c *Counter) Add(r *bill.Record, version *plan.Version, t funds.Timeline) {
 
 func (c *Counter) itemFor(r *bill.Record, t funds.Timeline) Item {
 	valid, _ := bill.FundsOfRecord(t, r)
+	if !valid.IsCharged() && c.IsHistory {
+		valid = c.header.firstChargedOr(valid)
+	}
 	own := c.positionOf(valid)
 	for r.Item = 1; ; r.Item++ {
 		key := c.header.DailyKey(r)
@@ -64,6 +70,15 @@ func (c *Counter) itemFor(r *bill.Record, t funds.Timeline) Item {
 			return it
 		}
 	}
+}
+
+func (h *Header) firstChargedOr(free funds.Snapshot) funds.Snapshot {
+	for _, own := range h.Funds {
+		if own.IsCharged() {
+			return own.Snapshot
+		}
+	}
+	return free
 }
 
 func (c *Counter) positionOf(valid funds.Snapshot) uint32 {

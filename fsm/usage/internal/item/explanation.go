@@ -52,7 +52,8 @@ func (b *Bill) Explain(more Explanation) { b.explanation = b.explanation.and(mor
 // are several, their items name them too, so that each account's posting can name its own.
 func Explain(tx *command.Tx, key schema.BillKey, more Explanation, corrected []bill.Record) {
 	h := HeaderOf(tx, key)
-	areSeveral := len(corrected) > 1 || h.explanation.hasImport()
+	mayGetMore := tx.Format >= bill.OwnMonthFormat && h.IsClosed // late records wait for the next settlement
+	areSeveral := len(corrected) > 1 || h.explanation.hasImport() || mayGetMore
 	var keys []Key
 	ids := make(map[Key][]string)
 	for _, r := range corrected {

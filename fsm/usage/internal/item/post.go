@@ -5,7 +5,6 @@ import (
 	"math/big"
 	"slices"
 
-	"acquired/fsm/calendar"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/posting"
@@ -93,9 +92,9 @@ func (s *settlement) explainPosting(p *posting.Posting, a *account) Explanation 
 // postWaivers records the changes of credits and write-offs for statements, and posts them. A new credit
 // is posted by its command, as a refund or a cancelled debt.
 func (s *settlement) postWaivers() {
-	month, _ := calendar.Month(s.now)
 	for _, w := range s.waivers.Keys {
 		amount := s.waivers.Sums[w]
+		month := bill.CorrectionMonth(s.tx, s.Key.Month)
 		key := bill.WaiverKey{Bill: s.Key, Month: month, Kind: w.kind, Asset: w.asset, Reason: w.reason}
 		bill.Waiver{Key: key, Amount: amount}.Record(s.tx)
 		p := s.NewPosting(posting.WriteOff, w.asset, amount)

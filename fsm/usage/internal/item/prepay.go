@@ -45,7 +45,7 @@ func Prepay(tx *command.Tx, row *bill.Bill, versions plan.Versions, r *bill.Reco
 			Kind: posting.Payment, UsageMonth: it.UsageMonth(), Project: tree.Ref{Path: row.ProjectPath, Born: row.Key.Project},
 			Resource: row.ResourcePath, Account: hold.Account, Asset: own.Asset, Amount: part.Big(), Step: step,
 		}
-		if p.UsageMonth != row.Key.Month {
+		if p.UsageMonth != row.Key.Month || h.IsClosed {
 			p.Reason, p.Jobs = ReasonLate, []string{r.ID}
 		}
 		var routine *posting.Cause

@@ -31,10 +31,10 @@ type Batch struct {
 	toPay    []recordToPay
 
 	// snapshots are of the bills whose changes BookCorrections handles: those of closed months and,
-	// with ListChanges, of open ones. With rewriteBills there are none, and closed bills change.
-	snapshots                 []billSnapshot
-	watched                   map[schema.BillKey]bool
-	ListChanges, rewriteBills bool
+	// with ListChanges, of open ones. A month that an import rewrites has none.
+	snapshots   []billSnapshot
+	watched     map[schema.BillKey]bool
+	ListChanges bool
 	// repriced says that the bills change because a price has.
 	repriced bool
 	// paidOnly says that the records were paid without a bill.
@@ -42,8 +42,7 @@ type Batch struct {
 	// timelines are read once.
 	timelines map[schema.ProjectPlanKey]funds.Timeline
 	counters  map[schema.BillKey]*item.Counter
-	// cause is set for an administrator's correction. corrected has its records, late ones with gauges, or
-	// those that are imported into a closed month.
+	// cause is set for an administrator's correction. corrected has its records, or those of closed months.
 	cause     *posting.Cause
 	corrected map[schema.ProjectPlanKey][]bill.Record
 	batchFormat4
@@ -67,6 +66,9 @@ type Batch struct {
 	usedMonths map[uint64]map[int64]bool
 	Stale      []StaleTotal
 	rewritten  []rewrittenSeries
+	// chargesImport says that the import is charged.
+	chargesImport bool
+	billedMonths  BilledMonths
 }
 
 // NewBatch returns an empty batch.

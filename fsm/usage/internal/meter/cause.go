@@ -33,6 +33,9 @@ func (batch *Batch) chargesAfter(was *billSnapshot) []bill.Charge {
 		return b.Charges
 	}
 	_, charges := batch.chargesOf(was.key, was.Paths)
+	if batch.chargesImport { // chargeImported explains it
+		return charges
+	}
 	why := item.Explanation{Reason: item.ReasonLate}
 	why.Charges = was.key.Month < batch.open || hasRisen(was.charges, charges)
 	if batch.cause != nil {

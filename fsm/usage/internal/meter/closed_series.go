@@ -45,7 +45,7 @@ func (batch *Batch) saveClosed(s *bill.Series, month int64) {
 		return
 	}
 	key := seriesMonthKey{s.ID, month}
-	if batch.rewriteBills {
+	if batch.rewrites(month) {
 		batch.noteRewritten(s, key)
 		return
 	}

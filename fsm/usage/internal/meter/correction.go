@@ -4,7 +4,6 @@ import (
 	"math/big"
 	"slices"
 
-	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/ledger"
 	"acquired/fsm/usage/internal/bill"
@@ -39,10 +38,10 @@ func (batch *Batch) WatchBill(s *bill.Series, month int64) {
 }
 
 func (batch *Batch) needsSnapshot(key schema.BillKey) bool {
-	return (key.Month < batch.open || batch.ListChanges) && !batch.rewriteBills && !batch.watched[key] && !plan.IsUncharged(key.Plan)
+	return (key.Month < batch.open || batch.ListChanges) && !batch.watched[key] && !plan.IsUncharged(key.Plan) && !batch.rewrites(key.Month)
 }
 
-// BookCorrections moves the changes to closed months onto the bills of the current month. It must
+// BookCorrections moves the changes to closed months onto the bills of the first open month. It must
 // be called once, after the last change.
 func (batch *Batch) BookCorrections() (changes []*pb.BillChange) {
 	for i := range batch.snapshots {
@@ -58,13 +57,12 @@ func (batch *Batch) BookCorrections() (changes []*pb.BillChange) {
 // bookBill returns how the bill has changed in each asset.
 func (batch *Batch) bookBill(was *billSnapshot) (changes []*pb.BillChange) {
 	charges := batch.chargesAfter(was)
-	month, _ := calendar.Month(batch.tx.Time)
 	billedIn := was.key.Month
 	if billedIn < batch.open {
-		billedIn = month
-		if batch.storeCorrections(was, charges, month) {
+		billedIn = bill.CorrectionMonth(batch.tx, was.key.Month)
+		if batch.storeCorrections(was, charges, billedIn) {
 			batch.scheduleBillAt(was.key, was.Paths)
-			batch.scheduleBillAt(schema.BillKey{Month: month, ProjectPlanKey: was.key.ProjectPlanKey}, was.Paths)
+			batch.scheduleBillAt(schema.BillKey{Month: billedIn, ProjectPlanKey: was.key.ProjectPlanKey}, was.Paths)
 		}
 	}
 	var before, after schema.Tally[bill.RowKey]

@@ -34,7 +34,7 @@ const maxBits = 96
 
 // CountOptions says how a record is counted.
 type CountOptions struct {
-	// IntoOpen: what is of a closed month counts in the first open one.
+	// IntoOpen counts a record of a closed month as a correction.
 	IntoOpen bool
 	// paid: another domain charges for it, at the price of this version of the plan.
 	paid    bool
@@ -112,19 +112,8 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 		if reason := batch.keepImported(key.Resource, month); reason != "" {
 			return reason
 		}
-	case month < batch.open:
-		// A gauge cannot wait for a retry: the open months depend on its record.
-		r.Month, r.Backdated = batch.open, hasGauges
-		hasIntervals := len(quantities) > len(version.Metrics)
-		if !options.IntoOpen && !hasGauges || batch.tx.Time >= bill.RecordKeptUntil(batch.tx, key.Resource, s.End) || hasIntervals {
-			switch {
-			case hasGauges && !version.IsRunning(quantities): // stopping twice does no harm
-				batch.setGauges(of, version, quantities, s.End)
-			case batch.tx.Format < 3 && !options.paid:
-				batch.runOn(of, versions, version, quantities, s.End)
-			}
-			return ReasonLate
-		}
+	case month < batch.open && !batch.admitLate(of, version, &r, options):
+		return ReasonLate
 	}
 	if strict {
 		batch.warning = cmp.Or(batch.warningFor(of, version, quantities, s.End), batch.intervalWarning(of, version, &r), version.MisspellingWarning(measures))
@@ -134,6 +123,7 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 		}
 	}
 	batch.apply(of, version, &r)
+	batch.warning = cmp.Or(batch.warning, batch.freeWarning(of, &r, options))
 	if options.prepaid {
 		batch.toPay = append(batch.toPay, recordToPay{of, r})
 	}
@@ -146,7 +136,9 @@ func (batch *Batch) apply(s *bill.Series, version *plan.Version, r *bill.Record)
 		batch.applyFormat4(s, version, r)
 		return
 	}
-	if batch.rewriteBills {
+	if batch.isLate(s, r) {
+		batch.keepAsSent(s, version, r)
+	} else if batch.chargesImport {
 		batch.saveClosed(s, r.BillMonth())
 	}
 	r.Item = 1 // which also tells a record without an item from those of earlier formats

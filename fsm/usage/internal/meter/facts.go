@@ -10,5 +10,5 @@ var (
 	_ = facts.Ignore(facts.Traffic, Failures, voided, imports)
 	_ = facts.Ignore(facts.Derived, closedSeries, instances, fingerprints, FailedCounts, oldestRecord, Removals, SlurmResources, allSources)
 	_ = facts.Ignore(facts.Derived, cappedRecords, cappedPurchases, prepaidTerms, recordCharges, capSums, capBacklogs)
-	_ = facts.Ignore(schema.ChargesReason, refundedItems)
+	_ = facts.Ignore(schema.ChargesReason, refundedItems, loadedMonths)
 )

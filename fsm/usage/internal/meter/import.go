@@ -48,15 +48,14 @@ func noteImport(req *pb.ImportUsageRequest) *command.Note {
 
 func importRecords(tx *command.Tx, req *pb.ImportUsageRequest) (*pb.SubmitUsageResponse, error) {
 	batch := NewBatch(tx)
-	batch.rewriteBills = req.Charge
+	batch.chargesImport = req.Charge
 	res, err := batch.submitLabelled(req.Label, req.Records, CountOptions{imported: true, uncharged: !req.Charge})
 	if err != nil {
 		return nil, err
 	}
-	if err := batch.Recount(batch.Stale); err != nil {
+	if err := batch.Finish(); err != nil {
 		return nil, err
 	}
-	batch.BookCorrections()
 	switch {
 	case !req.Charge:
 	case tx.Format < 4:
@@ -68,6 +67,17 @@ func importRecords(tx *command.Tx, req *pb.ImportUsageRequest) (*pb.SubmitUsageR
 		batch.updateClosed()
 	}
 	return res, nil
+}
+
+// rewrites reports whether the batch is an import that adds to a month's own statements.
+func (batch *Batch) rewrites(month int64) bool {
+	if !batch.chargesImport {
+		return false
+	}
+	if batch.tx.Format < bill.OwnMonthFormat || month >= batch.open {
+		return true
+	}
+	return batch.billedMonths.load(batch.tx, month) >= batch.open
 }
 
 // chargeHistory replaces a record that was loaded without a charge by one that is charged.

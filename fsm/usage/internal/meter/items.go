@@ -113,25 +113,31 @@ func (batch *Batch) leaveItems(list []bill.Record) error {
 func (batch *Batch) joinItems(s *bill.Series, version *plan.Version, r *bill.Record) {
 	batch.sealIntervals(s, version, r)
 	if r.JoinsPart(version) {
-		batch.counterOf(s, r.BillMonth()).Add(r, version, batch.timelineOf(s))
+		counter := batch.counterOf(s, r.BillMonth())
+		counter.IsHistory = batch.isLate(s, r) && isHistory(batch.tx, r.BillMonth())
+		counter.Add(r, version, batch.timelineOf(s))
 	}
 	batch.noteCorrected(s, r)
 }
 
 func (batch *Batch) sealIntervals(s *bill.Series, version *plan.Version, r *bill.Record) {
-	if hasIntervals := len(r.Quantities) > len(version.Metrics); hasIntervals {
+	if hasIntervals(version, r) {
 		batch.sealBefore(s, r.BillMonth())
 	}
 }
 
+func hasIntervals(version *plan.Version, r *bill.Record) bool {
+	return len(r.Quantities) > len(version.Metrics)
+}
+
 func (batch *Batch) noteCorrected(s *bill.Series, r *bill.Record) {
-	isImportedLate := batch.rewriteBills && r.BillMonth() < batch.open
-	if batch.cause != nil || r.Backdated || isImportedLate {
+	isImportedLate := batch.chargesImport && r.BillMonth() < batch.open
+	if batch.cause != nil || r.Backdated || isImportedLate || batch.isLate(s, r) {
 		batch.corrected[s.PlanKey()] = append(batch.corrected[s.PlanKey()], *r)
 	}
 }
 
-// chargeImported charges the imported usage from before a project's first funds.
+// chargeImported charges the imported usage from before a project's first funds, except in a month that has been billed.
 func (batch *Batch) chargeImported() {
 	for _, key := range batch.Bills {
 		if h := item.HeaderOf(batch.tx, key); key.Month >= batch.open && !h.HasFreeFunds() {
@@ -139,7 +145,9 @@ func (batch *Batch) chargeImported() {
 		}
 		row, _ := bill.Table.Get(batch.tx, key)
 		b := settle.Open(batch.tx, &row)
-		b.ChargeImported()
+		if batch.rewrites(key.Month) {
+			b.ChargeImported()
+		}
 		if key.Month < batch.open {
 			b.ExplainImport(batch.correctedOn(key))
 		}

@@ -29,7 +29,7 @@ func (batch *Batch) countMaximum(s *bill.Series, m *plan.Metric, r *bill.Record,
 	if month >= batch.open || r.Month != 0 {
 		return
 	}
-	// An import into a closed month takes over from the instance's late records, under any labels.
+	// A record in a closed month takes over from those of its instance that later months bill, under any labels.
 	isLate := func(id bill.SeriesID) bool { return batch.hasLateTotals(&bill.Series{ID: id}, m, month) }
 	if isLate(s.ID) || slices.ContainsFunc(MergedSeries(batch.tx, s, m, month), isLate) {
 		batch.Stale = append(batch.Stale, StaleTotal{s, m, month})

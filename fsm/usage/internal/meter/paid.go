@@ -147,10 +147,14 @@ func (batch *Batch) adjustPaid(s *bill.Series, key bill.TotalKey, by *big.Int) {
 }
 
 // Bill is Record for usage that the project's bill is to charge for, at the price in force at its
-// end. Usage of a closed month goes on the first open bill. If it cannot be counted, it is kept as a
+// end. Usage of a closed month is a correction. If it cannot be counted, it is kept as a
 // failed record.
 func (p *Paid) Bill(tx *command.Tx) error {
 	s := p.submitted()
-	_, err := NewBatch(tx).Submit(&s, CountOptions{IntoOpen: true})
-	return err
+	batch := NewBatch(tx)
+	_, err := batch.Submit(&s, CountOptions{IntoOpen: true})
+	if err != nil || tx.Format < bill.OwnMonthFormat {
+		return err
+	}
+	return batch.Finish()
 }

@@ -22,6 +22,9 @@ var (
 	Discard = command.Since(2, command.Audited(command.Essential(command.Define(&schema.Commands, "usage.discard", mayDiscard, discard)), noteDiscard))
 )
 
+// maxRetriedBills ends a page of retries, because correcting a closed bill reads all its items.
+const maxRetriedBills = 100
+
 func mayRetry(_ kv.Reader, req *pb.RetryUsageRequest) ([]command.Need, error) {
 	if _, err := schema.DecodeCursor(req.After, (*command.ID).Fields); err != nil {
 		return nil, err
@@ -83,6 +86,10 @@ func retry(tx *command.Tx, req *pb.RetryUsageRequest) (*pb.RetryUsageResponse, e
 		}
 	}
 	for i := range all {
+		if tx.Format >= bill.OwnMonthFormat && len(req.Ids) == 0 && len(batch.snapshots) >= maxRetriedBills {
+			res.Next = schema.EncodeCursor(all[i-1].ID.Fields)
+			break
+		}
 		result, err := batch.Submit(&all[i].Submitted, CountOptions{IntoOpen: req.IntoOpen, origin: bill.ImportOrigin{ID: all[i].ImportID}})
 		if err != nil {
 			return nil, err
@@ -94,8 +101,7 @@ func retry(tx *command.Tx, req *pb.RetryUsageRequest) (*pb.RetryUsageResponse, e
 			Source: all[i].Submitted.Source, Id: all[i].Submitted.ID, State: result.State, Reason: result.Reason,
 		})
 	}
-	batch.BookCorrections()
-	return res, nil
+	return res, batch.Finish()
 }
 
 func noFailed(tx *command.Tx, source, id string) error {

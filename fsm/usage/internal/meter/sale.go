@@ -117,6 +117,9 @@ func (batch *Batch) CountSale(s *SubmittedRecord, key bill.SeenKey, person tree.
 	if reason != "" {
 		return paid, fault.Conflict.New("the usage of sale %s cannot be counted: %s", s.ID, reason)
 	}
+	if err := batch.Finish(); err != nil {
+		return paid, err
+	}
 	if len(batch.Bills) == 0 {
 		from.Release(batch.tx)
 		return paid, nil

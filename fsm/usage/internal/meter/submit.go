@@ -60,7 +60,9 @@ func submit(tx *command.Tx, req *pb.SubmitUsageRequest) (*pb.SubmitUsageResponse
 	if err != nil {
 		return nil, err
 	}
-	batch.BookCorrections()
+	if err := batch.Finish(); err != nil {
+		return nil, err
+	}
 	if req.OnlyIfFunded {
 		return res, batch.mustBePaid()
 	}

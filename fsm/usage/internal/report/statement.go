@@ -41,6 +41,7 @@ type statement struct {
 	told      *acl.Names
 	reads     *acl.History
 	sums      *sumReader
+	billed    meter.BilledMonths
 	// It covers the months from month on and before end.
 	month, end      int64
 	withoutPayments bool
@@ -183,7 +184,7 @@ func (s *statement) addFigures(of tree.Ref) {
 				}
 			case !row.Uncharged:
 				a := s.asset(row.Asset)
-				a.opening.Add(&a.opening, schema.ParseMinorUnits(row.Amount))
+				a.opening.Add(&a.opening, s.broughtForward(b.Key.Month, row))
 			}
 		}
 	}
@@ -193,6 +194,17 @@ func (s *statement) addFigures(of tree.Ref) {
 	for month := s.month; month < s.end && month <= s.v.Time; _, month = calendar.Month(month) {
 		s.addExpenses(of, month)
 	}
+}
+
+// broughtForward returns what the bill of an earlier month adds to the opening balance. History that was loaded
+// after the statement had been sent adds nothing.
+func (s *statement) broughtForward(month int64, row billRow) *big.Int {
+	last, _ := calendar.Month(s.end - 1)
+	if !s.billed.WasLoadedAfter(s.v, month, last) {
+		return schema.ParseMinorUnits(row.Amount)
+	}
+	corrections := slices.DeleteFunc(slices.Clone(row.items), func(it bill.Item) bool { return it.Corrects == 0 })
+	return bill.TotalOf(corrections)
 }
 
 func (s *statement) addBill(key schema.BillKey, b billRow) {

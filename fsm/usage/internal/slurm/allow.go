@@ -130,7 +130,11 @@ func allow(tx *command.Tx, req *pb.AllowRequest) (*pb.AllowResponse, error) {
 	if err := takeLease(tx, resource, req); err != nil {
 		return nil, err
 	}
-	res := &pb.AllowResponse{Index: tx.Index, Results: countAndPay(tx, req.Records)}
+	results, err := countAndPay(tx, req.Records)
+	if err != nil {
+		return nil, err
+	}
+	res := &pb.AllowResponse{Index: tx.Index, Results: results}
 	reads := acl.MayOne(tx, &tx.Caller, tx.Time, command.Read)
 	readable := func(project string) *tree.Node {
 		if p, _ := schema.ParseProject(project); reads(p) {
@@ -173,8 +177,9 @@ func takeLease(tx *command.Tx, resource *tree.Node, req *pb.AllowRequest) error 
 }
 
 // countAndPay counts records and settles their bills. No record stops the others: one of a closed
-// month goes into the open one, and one that cannot be kept as failed is refused.
-func countAndPay(tx *command.Tx, records []*pb.UsageRecord) (results []*pb.UsageResult) {
+// month is a correction, and one that cannot be kept as failed is refused.
+func countAndPay(tx *command.Tx, records []*pb.UsageRecord) ([]*pb.UsageResult, error) {
+	var results []*pb.UsageResult
 	batch := meter.NewBatch(tx)
 	for _, r := range records {
 		var result *pb.UsageResult
@@ -190,9 +195,11 @@ func countAndPay(tx *command.Tx, records []*pb.UsageRecord) (results []*pb.Usage
 		}
 		results = append(results, result)
 	}
-	batch.BookCorrections()
+	if err := batch.Finish(); err != nil {
+		return nil, err
+	}
 	new(settle.Run).Many(tx, batch.Bills, budget.BillingStep)
-	return results
+	return results, nil
 }
 
 func applySize(tx *command.Tx, of, resource *tree.Node, req *pb.AllowRequest, size *pb.AllowanceSize) *pb.AllowanceState {
