@@ -316,3 +316,18 @@ func TestRenewalOfAnImportedAllocation(t *testing.T) {
 		id = next.Id
 	}
 }
+
+func TestAnApprovedDescriptionKeepsTheImport(t *testing.T) {
+	t.Parallel()
+	c := newCentre(t)
+	note := usage.ImportNote{Text: "DFG", Award: "590000 until 2027-12-31", Used: "90000"}
+	fsmtest.Must(c.Operator, usage.ChangeAllocation, &pb.ChangeAllocationRequest{Allocation: "1", Description: note.String()})
+	for _, wanted := range []proto.Message{
+		&pb.ChangeAllocationRequest{Allocation: "1", Description: "DFG, phase 2"},
+		&pb.RenewAllocationRequest{Allocation: "1"},
+	} {
+		id := fsmtest.Must(c.clerk, request.Make, c.wish(wanted)).Id
+		fsmtest.Must(c.boss, request.Approve, &pb.ApproveRequestRequest{Id: id})
+	}
+	c.wantGranted("500000.00", "590000.00")
+}

@@ -3,8 +3,12 @@ package usage
 import (
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/admin"
+	"acquired/fsm/usage/internal/funds"
 	pb "acquired/proto/acquired/v1"
 )
+
+// SlurmBalancePrefix begins the description of an allocation that was imported from Slurm.
+const SlurmBalancePrefix = admin.SlurmBalancePrefix
 
 // ImportNote is the description of an allocation that was loaded from another portal. Such an
 // allocation is granted only what was left of its award.
@@ -25,6 +29,10 @@ func (n ImportNote) String() string { return admin.ImportNote(n).String() }
 func ParseImportNote(description string) ImportNote {
 	return ImportNote(admin.ParseImportNote(description))
 }
+
+// StandingOf returns the standing of an allocation. If it has none, as in the response of a command or of
+// an older node, it returns as much as the other fields say.
+func StandingOf(a *pb.ProjectAllocation) *pb.AllocationStanding { return funds.StandingOf(a) }
 
 // CheckRenewable returns why an allocation cannot be renewed, or nil. It checks no permission.
 func CheckRenewable(r kv.Reader, name string) error {

@@ -109,7 +109,7 @@ var _ = facts.Watch(funds.Allocations, func(_ kv.Reader, a *funds.Allocation, s 
 		o.Text("renew", period).Text("renew_amount", a.Format(a.Renewal.Amount)).Time("renew_until", a.Renewal.Until)
 	}
 }).Omit("money, which is in the journal", "CarriedIn", "CarriedOut", "Returned", "Missing", "GaveBack", "KeepsRemainder", "Successor").
-	Omit(facts.Derived, "Account", "Audited", "Due", "Older", "Newer", "Transfers", "WaitsUntil", "WarnedEnd", "WarnedPercent", "Renewal.First", "Renewal.Elapsed").
+	Omit(facts.Derived, "Account", "Audited", "Due", "ImportedAs", "Older", "Newer", "Transfers", "WaitsUntil", "WarnedEnd", "WarnedPercent", "Renewal.First", "Renewal.Elapsed").
 	Omit(facts.InLine, "Created", "Link")
 
 var _ = facts.Watch(funds.Caps, func(_ kv.Reader, c *funds.ProjectCaps, s *facts.Set) {

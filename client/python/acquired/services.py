@@ -422,7 +422,8 @@ class AllocationService(Service):
         in its asset.
 
         at_end: What happens to the remainder: "return" to the source (the default), or "carry-over" to the
-        allocation that renews it, if that has the same source and resources.
+        allocation that renews it, or else to the one that ends next and is not a separate award. Either must
+        have the same source and resources.
 
         description: Up to 255 bytes, such as the number of the award.
 
@@ -483,7 +484,8 @@ class AllocationService(Service):
         renews: Sets the allocation that this one renews. "none" makes it a separate award. What is left of
         money that was carried over goes back.
 
-        description: Replaces the description. Up to 255 bytes.
+        description: Replaces the description. An imported allocation keeps the "(imported: ...)" at its end,
+        unless the new description has one. Up to 255 bytes in all.
         """
         return self._call(m.AllocationResponse, "allocation/change", {
             "allocation": allocation or None,

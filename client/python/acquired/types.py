@@ -430,7 +430,8 @@ class GrantAllocationRequest:
     """
     at_end: str = ""
     """What happens to the remainder: "return" to the source (the default), or "carry-over" to the
-    allocation that renews it, if that has the same source and resources.
+    allocation that renews it, or else to the one that ends next and is not a separate award. Either must
+    have the same source and resources.
     """
     description: str = ""
     """Up to 255 bytes, such as the number of the award."""
@@ -470,7 +471,9 @@ class ChangeAllocationRequest:
     that was carried over goes back.
     """
     description: str = ""
-    """Replaces the description. Up to 255 bytes."""
+    """Replaces the description. An imported allocation keeps the "(imported: ...)" at its end, unless the
+    new description has one. Up to 255 bytes in all.
+    """
 
 
 @dc.dataclass
@@ -574,6 +577,31 @@ class ProjectAllocation:
     """Its project is archived, so it pays only for work that had started and for stored data. Only List
     sets it.
     """
+    standing: t.Optional[AllocationStanding] = None
+    """Only List sets it, and nodes before format 6 do not."""
+    imported_as: str = ""
+    """The description that an import gave it, if its text was edited since. Only List sets it."""
+
+
+@dc.dataclass
+class AllocationStanding:
+    """AllocationStanding is what the console and the command line show about an allocation."""
+    granted: t.Optional[Decimal] = None
+    """What it was granted, including what was carried in."""
+    renewed: bool = False
+    """It renews by itself, or its renewal starts at most a day after its end. The manager then gets no mail
+    about that end.
+    """
+    lasts_until_unix_nanos: int = 0
+    """Its end or, if it is renewed, that of the last renewal that follows without a gap."""
+    runs_out_unix_nanos: int = 0
+    """When it will be used up at the rate of the last weeks. 0 if that is not before its end."""
+    funds_run_out_unix_nanos: int = 0
+    """Like runs_out_unix_nanos, but together with the project's other active allocations that can pay for
+    all its resources, as far as the caller may list them.
+    """
+    funds_used_up: bool = False
+    """It is active, and neither it nor those others have anything left or reserved."""
 
 
 @dc.dataclass

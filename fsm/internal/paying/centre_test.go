@@ -248,8 +248,9 @@ func (c *centre) listAllocations() {
 	c.allocations = make(map[string]*pb.ProjectAllocation)
 	periods := make(map[string]int)
 	for _, a := range ask(c, usage.Allocations, &pb.ListAllocationsRequest{Limit: 1000}).Allocations {
-		c.allocations[allocationName(a.Description, periods[a.Description])] = a
-		periods[a.Description]++
+		grant, _, _ := strings.Cut(a.Description, " ")
+		c.allocations[allocationName(grant, periods[grant])] = a
+		periods[grant]++
 	}
 }
 

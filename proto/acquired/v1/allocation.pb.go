@@ -36,7 +36,8 @@ type GrantAllocationRequest struct {
 	// metadata "pool-resources", or else all. It only pays for plans that have a revenue account in its asset.
 	Resources []string `protobuf:"bytes,6,rep,name=resources,proto3" json:"resources,omitempty"`
 	// What happens to the remainder: "return" to the source (the default), or "carry-over" to the
-	// allocation that renews it, if that has the same source and resources.
+	// allocation that renews it, or else to the one that ends next and is not a separate award. Either
+	// must have the same source and resources.
 	AtEnd string `protobuf:"bytes,7,opt,name=at_end,json=atEnd,proto3" json:"at_end,omitempty"`
 	// Up to 255 bytes, such as the number of the award.
 	Description string `protobuf:"bytes,8,opt,name=description,proto3" json:"description,omitempty"`
@@ -173,7 +174,8 @@ type ChangeAllocationRequest struct {
 	// Sets the allocation that this one renews. "none" makes it a separate award. What is left of
 	// money that was carried over goes back.
 	Renews string `protobuf:"bytes,16,opt,name=renews,proto3" json:"renews,omitempty"`
-	// Replaces the description. Up to 255 bytes.
+	// Replaces the description. An imported allocation keeps the "(imported: ...)" at its end, unless
+	// the new description has one. Up to 255 bytes in all.
 	Description   string `protobuf:"bytes,17,opt,name=description,proto3" json:"description,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -657,7 +659,11 @@ type ProjectAllocation struct {
 	Renews    string `protobuf:"bytes,31,opt,name=renews,proto3" json:"renews,omitempty"`
 	RenewedBy string `protobuf:"bytes,32,opt,name=renewed_by,json=renewedBy,proto3" json:"renewed_by,omitempty"`
 	// Its project is archived, so it pays only for work that had started and for stored data. Only List sets it.
-	Archived      bool `protobuf:"varint,33,opt,name=archived,proto3" json:"archived,omitempty"`
+	Archived bool `protobuf:"varint,33,opt,name=archived,proto3" json:"archived,omitempty"`
+	// Only List sets it, and nodes before format 6 do not.
+	Standing *AllocationStanding `protobuf:"bytes,34,opt,name=standing,proto3" json:"standing,omitempty"`
+	// The description that an import gave it, if its text was edited since. Only List sets it.
+	ImportedAs    string `protobuf:"bytes,35,opt,name=imported_as,json=importedAs,proto3" json:"imported_as,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -867,6 +873,113 @@ func (x *ProjectAllocation) GetArchived() bool {
 	return false
 }
 
+func (x *ProjectAllocation) GetStanding() *AllocationStanding {
+	if x != nil {
+		return x.Standing
+	}
+	return nil
+}
+
+func (x *ProjectAllocation) GetImportedAs() string {
+	if x != nil {
+		return x.ImportedAs
+	}
+	return ""
+}
+
+// AllocationStanding is what the console and the command line show about an allocation.
+type AllocationStanding struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What it was granted, including what was carried in.
+	Granted string `protobuf:"bytes,1,opt,name=granted,proto3" json:"granted,omitempty"`
+	// It renews by itself, or its renewal starts at most a day after its end. The manager then gets no
+	// mail about that end.
+	Renewed bool `protobuf:"varint,2,opt,name=renewed,proto3" json:"renewed,omitempty"`
+	// Its end or, if it is renewed, that of the last renewal that follows without a gap.
+	LastsUntilUnixNanos int64 `protobuf:"varint,3,opt,name=lasts_until_unix_nanos,json=lastsUntilUnixNanos,proto3" json:"lasts_until_unix_nanos,omitempty"`
+	// When it will be used up at the rate of the last weeks. 0 if that is not before its end.
+	RunsOutUnixNanos int64 `protobuf:"varint,4,opt,name=runs_out_unix_nanos,json=runsOutUnixNanos,proto3" json:"runs_out_unix_nanos,omitempty"`
+	// Like runs_out_unix_nanos, but together with the project's other active allocations that can pay
+	// for all its resources, as far as the caller may list them.
+	FundsRunOutUnixNanos int64 `protobuf:"varint,5,opt,name=funds_run_out_unix_nanos,json=fundsRunOutUnixNanos,proto3" json:"funds_run_out_unix_nanos,omitempty"`
+	// It is active, and neither it nor those others have anything left or reserved.
+	FundsUsedUp   bool `protobuf:"varint,6,opt,name=funds_used_up,json=fundsUsedUp,proto3" json:"funds_used_up,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AllocationStanding) Reset() {
+	*x = AllocationStanding{}
+	mi := &file_acquired_v1_allocation_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AllocationStanding) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AllocationStanding) ProtoMessage() {}
+
+func (x *AllocationStanding) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_allocation_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AllocationStanding.ProtoReflect.Descriptor instead.
+func (*AllocationStanding) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_allocation_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *AllocationStanding) GetGranted() string {
+	if x != nil {
+		return x.Granted
+	}
+	return ""
+}
+
+func (x *AllocationStanding) GetRenewed() bool {
+	if x != nil {
+		return x.Renewed
+	}
+	return false
+}
+
+func (x *AllocationStanding) GetLastsUntilUnixNanos() int64 {
+	if x != nil {
+		return x.LastsUntilUnixNanos
+	}
+	return 0
+}
+
+func (x *AllocationStanding) GetRunsOutUnixNanos() int64 {
+	if x != nil {
+		return x.RunsOutUnixNanos
+	}
+	return 0
+}
+
+func (x *AllocationStanding) GetFundsRunOutUnixNanos() int64 {
+	if x != nil {
+		return x.FundsRunOutUnixNanos
+	}
+	return 0
+}
+
+func (x *AllocationStanding) GetFundsUsedUp() bool {
+	if x != nil {
+		return x.FundsUsedUp
+	}
+	return false
+}
+
 var File_acquired_v1_allocation_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_allocation_proto_rawDesc = "" +
@@ -928,7 +1041,7 @@ const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\bby_month\x18\x06 \x01(\bR\abyMonth\"s\n" +
 	"\x17ListAllocationsResponse\x12@\n" +
 	"\vallocations\x18\x01 \x03(\v2\x1e.acquired.v1.ProjectAllocationR\vallocations\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xb5\x06\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\x9f\a\n" +
 	"\x11ProjectAllocation\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aproject\x18\x02 \x01(\tR\aproject\x12\x14\n" +
@@ -958,7 +1071,17 @@ const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\x06renews\x18\x1f \x01(\tB\x04\x80\xa6&\x01R\x06renews\x12#\n" +
 	"\n" +
 	"renewed_by\x18  \x01(\tB\x04\x80\xa6&\x01R\trenewedBy\x12 \n" +
-	"\barchived\x18! \x01(\bB\x04\x80\xa6&\x01R\barchived2\xa4\x03\n" +
+	"\barchived\x18! \x01(\bB\x04\x80\xa6&\x01R\barchived\x12A\n" +
+	"\bstanding\x18\" \x01(\v2\x1f.acquired.v1.AllocationStandingB\x04\x80\xa6&\x01R\bstanding\x12%\n" +
+	"\vimported_as\x18# \x01(\tB\x04\x80\xa6&\x01R\n" +
+	"importedAs\"\x88\x02\n" +
+	"\x12AllocationStanding\x12\x18\n" +
+	"\agranted\x18\x01 \x01(\tR\agranted\x12\x18\n" +
+	"\arenewed\x18\x02 \x01(\bR\arenewed\x123\n" +
+	"\x16lasts_until_unix_nanos\x18\x03 \x01(\x03R\x13lastsUntilUnixNanos\x12-\n" +
+	"\x13runs_out_unix_nanos\x18\x04 \x01(\x03R\x10runsOutUnixNanos\x126\n" +
+	"\x18funds_run_out_unix_nanos\x18\x05 \x01(\x03R\x14fundsRunOutUnixNanos\x12\"\n" +
+	"\rfunds_used_up\x18\x06 \x01(\bR\vfundsUsedUp2\xa4\x03\n" +
 	"\n" +
 	"Allocation\x12M\n" +
 	"\x05Grant\x12#.acquired.v1.GrantAllocationRequest\x1a\x1f.acquired.v1.AllocationResponse\x12O\n" +
@@ -979,7 +1102,7 @@ func file_acquired_v1_allocation_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_allocation_proto_rawDescData
 }
 
-var file_acquired_v1_allocation_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_acquired_v1_allocation_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_acquired_v1_allocation_proto_goTypes = []any{
 	(*GrantAllocationRequest)(nil),  // 0: acquired.v1.GrantAllocationRequest
 	(*ChangeAllocationRequest)(nil), // 1: acquired.v1.ChangeAllocationRequest
@@ -989,27 +1112,29 @@ var file_acquired_v1_allocation_proto_goTypes = []any{
 	(*ListAllocationsRequest)(nil),  // 5: acquired.v1.ListAllocationsRequest
 	(*ListAllocationsResponse)(nil), // 6: acquired.v1.ListAllocationsResponse
 	(*ProjectAllocation)(nil),       // 7: acquired.v1.ProjectAllocation
-	(*UsageSubtotal)(nil),           // 8: acquired.v1.UsageSubtotal
+	(*AllocationStanding)(nil),      // 8: acquired.v1.AllocationStanding
+	(*UsageSubtotal)(nil),           // 9: acquired.v1.UsageSubtotal
 }
 var file_acquired_v1_allocation_proto_depIdxs = []int32{
 	7, // 0: acquired.v1.AllocationResponse.allocation:type_name -> acquired.v1.ProjectAllocation
 	7, // 1: acquired.v1.ListAllocationsResponse.allocations:type_name -> acquired.v1.ProjectAllocation
-	8, // 2: acquired.v1.ProjectAllocation.used_by_month:type_name -> acquired.v1.UsageSubtotal
-	0, // 3: acquired.v1.Allocation.Grant:input_type -> acquired.v1.GrantAllocationRequest
-	1, // 4: acquired.v1.Allocation.Change:input_type -> acquired.v1.ChangeAllocationRequest
-	2, // 5: acquired.v1.Allocation.Renew:input_type -> acquired.v1.RenewAllocationRequest
-	3, // 6: acquired.v1.Allocation.Cancel:input_type -> acquired.v1.CancelAllocationRequest
-	5, // 7: acquired.v1.Allocation.List:input_type -> acquired.v1.ListAllocationsRequest
-	4, // 8: acquired.v1.Allocation.Grant:output_type -> acquired.v1.AllocationResponse
-	4, // 9: acquired.v1.Allocation.Change:output_type -> acquired.v1.AllocationResponse
-	4, // 10: acquired.v1.Allocation.Renew:output_type -> acquired.v1.AllocationResponse
-	4, // 11: acquired.v1.Allocation.Cancel:output_type -> acquired.v1.AllocationResponse
-	6, // 12: acquired.v1.Allocation.List:output_type -> acquired.v1.ListAllocationsResponse
-	8, // [8:13] is the sub-list for method output_type
-	3, // [3:8] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	9, // 2: acquired.v1.ProjectAllocation.used_by_month:type_name -> acquired.v1.UsageSubtotal
+	8, // 3: acquired.v1.ProjectAllocation.standing:type_name -> acquired.v1.AllocationStanding
+	0, // 4: acquired.v1.Allocation.Grant:input_type -> acquired.v1.GrantAllocationRequest
+	1, // 5: acquired.v1.Allocation.Change:input_type -> acquired.v1.ChangeAllocationRequest
+	2, // 6: acquired.v1.Allocation.Renew:input_type -> acquired.v1.RenewAllocationRequest
+	3, // 7: acquired.v1.Allocation.Cancel:input_type -> acquired.v1.CancelAllocationRequest
+	5, // 8: acquired.v1.Allocation.List:input_type -> acquired.v1.ListAllocationsRequest
+	4, // 9: acquired.v1.Allocation.Grant:output_type -> acquired.v1.AllocationResponse
+	4, // 10: acquired.v1.Allocation.Change:output_type -> acquired.v1.AllocationResponse
+	4, // 11: acquired.v1.Allocation.Renew:output_type -> acquired.v1.AllocationResponse
+	4, // 12: acquired.v1.Allocation.Cancel:output_type -> acquired.v1.AllocationResponse
+	6, // 13: acquired.v1.Allocation.List:output_type -> acquired.v1.ListAllocationsResponse
+	9, // [9:14] is the sub-list for method output_type
+	4, // [4:9] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_allocation_proto_init() }
@@ -1025,7 +1150,7 @@ func file_acquired_v1_allocation_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_allocation_proto_rawDesc), len(file_acquired_v1_allocation_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -93,13 +93,13 @@ func grantFromPool(tx *command.Tx, req *pb.GrantAllocationRequest) (*pb.Allocati
 	if len(req.Resources) > project.MaxPaidFor {
 		return nil, fault.Conflict.New("the pool %s names %d resources: an allocation has at most %d", req.Source, len(req.Resources), project.MaxPaidFor)
 	}
-	return grant(tx, req)
+	return grant(tx, req, "")
 }
 
-func grant(tx *command.Tx, req *pb.GrantAllocationRequest) (*pb.AllocationResponse, error) {
+func grant(tx *command.Tx, req *pb.GrantAllocationRequest, importedAs string) (*pb.AllocationResponse, error) {
 	month, _ := calendar.Month(tx.Time)
 	a := &funds.Allocation{
-		Description: req.Description, Created: tx.Time, Start: cmp.Or(req.StartUnixNanos, month), End: req.EndUnixNanos,
+		Description: req.Description, ImportedAs: importedAs, Created: tx.Time, Start: cmp.Or(req.StartUnixNanos, month), End: req.EndUnixNanos,
 		CarryOver: req.AtEnd == funds.AtEndCarryOver, Older: funds.UsageSample{At: month}, Newer: funds.UsageSample{At: month},
 	}
 	if tx.Format >= 4 { // backdated usage fills the samples
@@ -124,6 +124,9 @@ func grant(tx *command.Tx, req *pb.GrantAllocationRequest) (*pb.AllocationRespon
 		if err := link(tx, a, req.Renews); err != nil {
 			return nil, err
 		}
+	}
+	if err := claimRemainders(tx, a); err != nil {
+		return nil, err
 	}
 	return commitAllocation(tx, a), nil
 }
@@ -258,10 +261,9 @@ func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.Allo
 	case req.Reduce != "":
 		err = a.Reduce(tx, req.Reduce)
 	}
-	if err != nil {
+	if err := cmp.Or(err, setDescription(tx, a, req.Description)); err != nil {
 		return nil, err
 	}
-	a.Description = cmp.Or(req.Description, a.Description)
 	if req.AtEnd != "" {
 		a.CarryOver = req.AtEnd == funds.AtEndCarryOver
 	}

@@ -1,9 +1,22 @@
 package admin
 
 import (
+	"cmp"
 	"math/big"
 	"regexp"
 	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/schema"
+	"acquired/proto/fault"
+)
+
+const (
+	// textOnlyFormat keeps the facts of an import when the text of a description changes.
+	textOnlyFormat = 6
+	// SlurmBalancePrefix begins the description of an allocation that was imported from Slurm.
+	SlurmBalancePrefix = "Balance of the Slurm account "
 )
 
 // ImportNote is the description of an allocation that was loaded from another portal. Such an
@@ -38,6 +51,43 @@ func (n ImportNote) String() string {
 		mark += "; " + n.Used + " used"
 	}
 	return strings.TrimSpace(n.Text + " (imported: " + mark + ")")
+}
+
+// setDescription changes an allocation's description, unless the new one is empty. Only a description with
+// an import's mark changes what was imported.
+func setDescription(tx *command.Tx, a *funds.Allocation, description string) error {
+	if description == "" || tx.Format < textOnlyFormat {
+		a.Description = cmp.Or(description, a.Description)
+		return nil
+	}
+	present, wanted := ParseImportNote(a.Description), ParseImportNote(description)
+	switch {
+	case wanted.Award != "":
+		if wanted.Text != present.Text || present.Award == "" {
+			a.ImportedAs = ""
+		}
+	case present.Award != "":
+		present.Text = strings.TrimSpace(description)
+		description = present.String()
+		if excess := len(description) - schema.MaxLabel; excess > 0 {
+			return fault.Invalid.New(`description of %d bytes: allocation %s has room for %d, because it keeps the "(imported: ...)" at the end`,
+				len(present.Text), a.Name(), max(0, len(present.Text)-excess)).With("field", "description")
+		}
+		a.ImportedAs = cmp.Or(a.ImportedAs, a.Description)
+	case strings.HasPrefix(a.Description, SlurmBalancePrefix):
+		a.ImportedAs = cmp.Or(a.ImportedAs, a.Description)
+	}
+	a.Description = description
+	return nil
+}
+
+// inheritedImport returns the ImportedAs of an allocation's renewal. That is still the balance of the same
+// Slurm account, but no longer a portal's award.
+func inheritedImport(a *funds.Allocation) string {
+	if ParseImportNote(a.Description).Award != "" {
+		return ""
+	}
+	return a.ImportedAs
 }
 
 // wholeAmount adds what was used before the import to what the allocation was granted.

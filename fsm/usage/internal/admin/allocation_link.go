@@ -55,20 +55,21 @@ func link(tx *command.Tx, a *funds.Allocation, renews string) error {
 // that it received.
 func relink(tx *command.Tx, a *funds.Allocation, renews string) error {
 	former := a.Predecessor
-	if err := link(tx, a, renews); err != nil || former == a.Predecessor {
+	if err := link(tx, a, renews); err != nil {
 		return err
+	}
+	declinesRemainders := tx.Format >= funds.UnlinkedCarryFormat && renews == renewsNone
+	if former == a.Predecessor && !declinesRemainders {
+		return nil
 	}
 	var refilled []funds.Allocation
 	for _, earlier := range slices.Collect(funds.AllocationsOfProject(tx, a.Project.Born)) {
 		if earlier.Successor != a.ID || earlier.ID == a.Predecessor {
 			continue
 		}
-		a.Reclaim(tx, schema.MinAmount(earlier.CarriedOut, a.CarriedIn))
-		if _, complete := giveBack(tx, "Correction of", a, &earlier); !complete {
-			return fault.Conflict.New("allocation %s cannot give back the remainder of allocation %s: check that neither account is frozen or closed",
-				a.Name(), earlier.Name())
+		if err := undoCarryOver(tx, &earlier, a); err != nil {
+			return err
 		}
-		earlier.Store(tx)
 		refilled = append(refilled, earlier)
 	}
 	a.Store(tx)
@@ -77,6 +78,33 @@ func relink(tx *command.Tx, a *funds.Allocation, renews string) error {
 	}
 	remindOfEnd(tx, former)
 	*a, _ = funds.FindAllocation(tx, a.ID)
+	return claimRemainders(tx, a)
+}
+
+// undoCarryOver returns what is left of an earlier allocation's remainder to it. The caller stores the successor.
+func undoCarryOver(tx *command.Tx, earlier, successor *funds.Allocation) error {
+	successor.Reclaim(tx, schema.MinAmount(earlier.CarriedOut, successor.CarriedIn))
+	if _, complete := giveBack(tx, "Correction of", successor, earlier); !complete {
+		return fault.Conflict.New("allocation %s cannot give back the remainder of allocation %s: check that neither account is frozen or closed",
+			successor.Name(), earlier.Name())
+	}
+	earlier.Store(tx)
+	return nil
+}
+
+// claimRemainders gives a new renewal what is left of the remainders that other allocations received in its place.
+func claimRemainders(tx *command.Tx, renewal *funds.Allocation) error {
+	for _, id := range renewal.RemaindersToClaim(tx) {
+		renewal.Store(tx)
+		earlier, _ := funds.FindAllocation(tx, id)
+		holder, _ := funds.FindAllocation(tx, earlier.Successor)
+		if err := undoCarryOver(tx, &earlier, &holder); err != nil {
+			return err
+		}
+		holder.Update(tx)
+		funds.UpdateAllocationOf(tx, earlier.Account)
+		*renewal, _ = funds.FindAllocation(tx, renewal.ID)
+	}
 	return nil
 }
 

@@ -86,10 +86,14 @@ func grantNext(tx *command.Tx, req *pb.RenewAllocationRequest) (*pb.AllocationRe
 	if tx.Format >= funds.LinkFormat {
 		next.Renews = a.Name()
 	}
-	if err := authorizeGrant(tx, next); err != nil {
+	checked := proto.CloneOf(next)
+	if tx.Format >= textOnlyFormat { // an erasure can make a description longer than a new one may be
+		checked.Description = ""
+	}
+	if err := authorizeGrant(tx, checked); err != nil {
 		return nil, err
 	}
-	return grant(tx, next) // with the predecessor's resources, whatever its pool names today
+	return grant(tx, next, inheritedImport(a)) // with the predecessor's resources, whatever its pool names today
 }
 
 // CheckRenewable returns why an allocation cannot be renewed, or nil. It checks no permission.

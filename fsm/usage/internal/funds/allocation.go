@@ -71,6 +71,9 @@ type Allocation struct {
 	// Predecessor is the allocation that this one renews, or 0. Link says how that was decided.
 	Predecessor uint64
 	Link        Link
+
+	// ImportedAs is the description that an import gave it, once its text has been edited.
+	ImportedAs string
 }
 
 // CarriedBack is an amount that a cancellation returned to an earlier allocation.
@@ -93,7 +96,11 @@ func (a *Allocation) fields(f kv.Fields) kv.Fields {
 	if f.End(a.Link == linkUnknown) {
 		return f
 	}
-	return f.Uint(&a.Predecessor).Uint8((*uint8)(&a.Link))
+	f = f.Uint(&a.Predecessor).Uint8((*uint8)(&a.Link))
+	if f.End(a.ImportedAs == "") {
+		return f
+	}
+	return f.Text(&a.ImportedAs)
 }
 
 // Name returns the id as users see it.
@@ -190,11 +197,10 @@ func (a *Allocation) passRemainder(tx *command.Tx, cause *posting.Cause) (retry 
 	}
 	var moved money.Amount
 	to := a.Source
-	waitsUntil := max(a.End+LateWindow, a.WaitsUntil)
-	if a.CarryOver && !a.Cancelled && tx.Time < waitsUntil && a.Project.Find(tx) != nil {
+	if a.carriesOverAt(tx.Time) && a.Project.Find(tx) != nil {
 		next, ok := a.findSuccessor(tx)
 		if !ok {
-			return waitsUntil
+			return a.endOfWait()
 		}
 		moved = a.Transfer(tx, "Carried over from", a.Account, next.Account, rest)
 		a.Successor, a.CarriedOut, next.CarriedIn = next.ID, schema.AddAmounts(a.CarriedOut, moved), schema.AddAmounts(next.CarriedIn, moved)
@@ -211,7 +217,7 @@ func (a *Allocation) passRemainder(tx *command.Tx, cause *posting.Cause) (retry 
 	return 0
 }
 
-// findSuccessor returns the successor, or the renewal that is to become it.
+// findSuccessor returns the successor, or the allocation that is to become it: the renewal, if there is one.
 func (a *Allocation) findSuccessor(tx *command.Tx) (next Allocation, ok bool) {
 	if a.Successor != 0 {
 		return FindAllocation(tx, a.Successor)
@@ -219,11 +225,14 @@ func (a *Allocation) findSuccessor(tx *command.Tx) (next Allocation, ok bool) {
 	if tx.Format < LinkFormat {
 		return a.findSuccessorFormat4(tx)
 	}
-	heir := RenewalsOf(tx, a.Project.Born).lastingBeyond(a.ID, tx.Time)
-	if heir == nil || !heir.hasSameFunds(a) {
+	links := RenewalsOf(tx, a.Project.Born)
+	if heir := links.lastingBeyond(a.ID, tx.Time); heir != nil && heir.hasSameFunds(a) {
+		return *heir, true
+	}
+	if tx.Format < UnlinkedCarryFormat || a.renews() { // an archived project gets its next period when it resumes
 		return next, false
 	}
-	return *heir, true
+	return links.endingNext(a, tx.Time)
 }
 
 // HasMoney reports whether the allocation has something to pay with, or could reclaim it.
@@ -236,7 +245,7 @@ func (a *Allocation) HasMoney(tx *command.Tx) bool {
 // Reclaim takes back as much of the remainder as is needed to have an amount in the account. The
 // caller must call Update.
 func (a *Allocation) Reclaim(tx *command.Tx, amount money.Amount) {
-	if a.Cancelled && tx.Format < 4 || tx.Time < a.End || tx.Time >= max(a.End+LateWindow, a.WaitsUntil) {
+	if a.Cancelled && tx.Format < 4 || tx.Time < a.End || tx.Time >= a.endOfWait() {
 		return
 	}
 	need := schema.SubOrZero(amount, AmountsOf(tx, a.Account, tx.Time).Free)

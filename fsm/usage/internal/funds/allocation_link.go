@@ -128,14 +128,18 @@ func (links *Renewals) descendsFrom(a *Allocation, id uint64) bool {
 	return a != nil
 }
 
-// isRenewed reports whether the project has a renewal to go on with within a day of the allocation's end.
-func (a *Allocation) isRenewed(tx *command.Tx) bool {
-	if tx.Format < LinkFormat {
-		return false
-	}
-	links := RenewalsOf(tx, a.Project.Born)
+// continuation returns the renewal that the project goes on with within a day of an allocation's end, or nil.
+func (links *Renewals) continuation(a *Allocation) *Allocation {
 	next := links.lastingBeyond(a.ID, a.End)
-	return links.renewalOf(a.ID) != nil && next != nil && next.Start <= a.End+calendar.Day
+	if links.renewalOf(a.ID) == nil || next == nil || next.Start > a.End+calendar.Day {
+		return nil
+	}
+	return next
+}
+
+// isRenewed reports whether the allocation has a continuation.
+func (a *Allocation) isRenewed(tx *command.Tx) bool {
+	return tx.Format >= LinkFormat && RenewalsOf(tx, a.Project.Born).continuation(a) != nil
 }
 
 func (a *Allocation) hasSameFunds(other *Allocation) bool {
@@ -149,7 +153,7 @@ func (a *Allocation) looksLikeRenewal(earlier *Allocation) bool {
 	if a.LastEnd() <= earlier.End || a.Cancelled || earlier.Cancelled || earlier.renews() || !a.hasSameFunds(earlier) {
 		return false
 	}
-	deadline := max(earlier.End+LateWindow, earlier.WaitsUntil)
+	deadline := earlier.endOfWait()
 	takesOver := a.Start > earlier.Start && a.Start >= earlier.End-earlyRenewal && a.Start < deadline
 	isAwaited := earlier.CarryOver && a.ID > earlier.ID && a.Created < deadline
 	return takesOver && a.hasPartOf(earlier, 4) || isAwaited && a.hasPartOf(earlier, 2)

@@ -14,7 +14,7 @@ import (
 // PersonalRules export and erase what the package stores about a person.
 func PersonalRules() []personal.TableRule {
 	return []personal.TableRule{
-		personal.For(Allocations, schema.ReasonRule(func(a *Allocation) []*string { return []*string{&a.Description} })),
+		personal.For(Allocations, schema.ReasonRule(func(a *Allocation) []*string { return []*string{&a.Description, &a.ImportedAs} })),
 		personal.For(Allowances, personal.Rule[Allowance]{Kind: "waiting Slurm jobs", Erase: eraseWaitingJobs}),
 		personal.For(Captures, personal.Rule[Capture]{Kind: "payments", Export: exportCapture}),
 		personal.For(MemberUses, personal.Rule[MemberUse]{

@@ -53,7 +53,10 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 	}
 	res, told, reads := &pb.ListAllocationsResponse{}, acl.NamesFor(v, &v.Caller, v.Time), acl.HistoryFor(v)
 	readsSource, looked := acl.MayOne(v, &v.Caller, v.Time, command.Read), 0
-	renewals := make(map[uint64]*funds.Renewals)
+	isListed := func(a *funds.Allocation) bool {
+		return reads.Reads(a.Project) || funds.IsOpen(v, a.Source) && readsSource(a.Source.Path)
+	}
+	standings := make(map[uint64]*funds.Standings)
 	for a := range allocationsAfter(v, in.Project, after) {
 		if only != 0 && a.ID != only {
 			break
@@ -66,19 +69,12 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 		if req.Current && (a.Cancelled || a.End <= v.Time) {
 			continue
 		}
-		if reads.Reads(a.Project) || funds.IsOpen(v, a.Source) && readsSource(a.Source.Path) {
-			shown := a.Describe(v, told, v.Time)
-			shown.Archived = a.IsArchived(v)
-			if renewals[a.Project.Born] == nil {
-				renewals[a.Project.Born] = funds.RenewalsOf(v, a.Project.Born)
+		if isListed(&a) {
+			if standings[a.Project.Born] == nil {
+				standings[a.Project.Born] = funds.StandingsIn(v, a.Project.Born, isListed)
 			}
-			renewals[a.Project.Born].Describe(a.ID, shown)
-			if shown.State == "active" && req.ByMonth {
-				shown.UsedByMonth = usedByMonth(v, &a)
-			}
-			if shown.State == "active" && ledger.IsFrozen(v, a.Account.Path) { // not in Describe, whose result commands store
-				shown.State = "frozen"
-			}
+			shown := describeListed(v, &a, told, req.ByMonth)
+			standings[a.Project.Born].Describe(&a, shown)
 			res.Allocations = append(res.Allocations, shown)
 		}
 	}
@@ -89,6 +85,19 @@ func listAllocations(v *command.Reading, req *pb.ListAllocationsRequest) (*pb.Li
 		return nil, funds.AllocationNotFound(req.Allocation)
 	}
 	return res, in.CheckReadable(v)
+}
+
+// describeListed adds the fields that commands leave out, because they store their responses.
+func describeListed(v *command.Reading, a *funds.Allocation, told *acl.Names, byMonth bool) *pb.ProjectAllocation {
+	shown := a.Describe(v, told, v.Time)
+	shown.Archived, shown.ImportedAs = a.IsArchived(v), a.ImportedAs
+	if shown.State == "active" && byMonth {
+		shown.UsedByMonth = usedByMonth(v, a)
+	}
+	if shown.State == "active" && ledger.IsFrozen(v, a.Account.Path) {
+		shown.State = "frozen"
+	}
+	return shown
 }
 
 // allocationsAfter returns, in the order of their ids, the allocations of the nearest project at or
