@@ -174,6 +174,7 @@ func TestRenewedIsNotEnding(t *testing.T) {
 			"beside":      {func(p string) { c.grant(p, "5", -60, 370) }, true},
 			"brief":       {func(p string) { c.grant(p, "5", 5, 10) }, true},
 			"chained":     {func(p string) { c.grant(p, "5", 5, 10); c.grant(p, "5", 10, 370) }, false},
+			"gap":         {func(p string) { c.grant(p, "5", 15, 370) }, true},
 			"late":        {func(p string) { c.grant(p, "5", 200, 370) }, true},
 			"cancelled": {func(p string) {
 				must(api.Allocation.Cancel(t.Context(), &pb.CancelAllocationRequest{Allocation: c.grant(p, "5", 5, 370)}))

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	fsmusage "acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -19,6 +20,8 @@ type funding struct {
 	Percent                       int
 	// End is when the next of the allocations ends, and RunsOut when the project first lacks funds.
 	End, RunsOut int64
+	// Lapses is when the next of them, or of their renewals, ends without being renewed.
+	Lapses int64
 	// EndsInParts reports that some of the allocations last beyond End.
 	EndsInParts bool
 	// Soon reports that one ends soon without a renewal, and Renewed that those that end soon have one.
@@ -58,7 +61,7 @@ func fundingsOf(p *pb.ProjectDescription, all []*pb.ProjectAllocation, counted f
 			passedOn = a.CarriedOut
 		}
 		sums[i].addAmounts(a, passedOn)
-		sums[i].addDates(a, all, now)
+		sums[i].addDates(a, now)
 	}
 	if len(sums) == 0 {
 		return []*funding{&blank}
@@ -76,10 +79,11 @@ func fieldOf(p *pb.ProjectDescription, name string) string {
 }
 
 func (f *funding) addAmounts(a *pb.ProjectAllocation, passedOn string) {
-	if f.Asset == "" && isZero(a.CarriedIn) && isZero(passedOn) { // the usual case needs no arithmetic
-		f.Granted, f.Used, f.Reserved, f.Left = a.Granted, a.Used, a.Reserved, a.Left
+	granted := fsmusage.StandingOf(a).Granted
+	if f.Asset == "" && isZero(passedOn) { // the usual case needs no arithmetic
+		f.Granted, f.Used, f.Reserved, f.Left = granted, a.Used, a.Reserved, a.Left
 	} else {
-		f.Granted = new(total).add(f.Granted, a.Granted, a.CarriedIn).subtract(passedOn).String()
+		f.Granted = new(total).add(f.Granted, granted).subtract(passedOn).String()
 		f.Used = new(total).add(f.Used, a.Used).String()
 		f.Reserved = new(total).add(f.Reserved, a.Reserved).String()
 		f.Left = new(total).add(f.Left, a.Left).String()
@@ -87,12 +91,12 @@ func (f *funding) addAmounts(a *pb.ProjectAllocation, passedOn string) {
 	if f.Asset == "" {
 		f.Asset, f.Ended = a.Asset, true
 	}
-	if granted := approximate(f.Granted); granted > 0 {
-		f.Percent = int(100 * approximate(f.Used) / granted)
+	if whole := approximate(f.Granted); whole > 0 {
+		f.Percent = int(100 * approximate(f.Used) / whole)
 	}
 }
 
-func (f *funding) addDates(a *pb.ProjectAllocation, all []*pb.ProjectAllocation, now time.Time) {
+func (f *funding) addDates(a *pb.ProjectAllocation, now time.Time) {
 	if a.EndUnixNanos <= now.UnixNano() {
 		if f.Ended {
 			f.End = max(f.End, a.EndUnixNanos)
@@ -110,25 +114,15 @@ func (f *funding) addDates(a *pb.ProjectAllocation, all []*pb.ProjectAllocation,
 		return
 	}
 	f.Frozen = f.Frozen || a.State == "frozen"
+	standing := fsmusage.StandingOf(a)
+	f.Lapses = earliest(f.Lapses, standing.LastsUntilUnixNanos)
+	f.Soon = endsSoon(f.Lapses, now)
 	if endsSoon(a.EndUnixNanos, now) {
-		f.Soon = f.Soon || !isRenewed(a, all, now)
 		f.Renewed = !f.Soon
 	}
-	// The others that can pay for the same resources take over when this one is empty.
-	own, together := approximate(a.Left)+approximate(a.Reserved), 0.0
-	for _, other := range all {
-		if other == a || other.State == "active" && replaces(other, a) {
-			together += approximate(other.Left) + approximate(other.Reserved)
-		}
-	}
-	if together == 0 && (!f.UsedUp || len(a.Resources) == 0) {
+	f.RunsOut = earliest(f.RunsOut, standing.FundsRunOutUnixNanos)
+	if standing.FundsUsedUp && (!f.UsedUp || len(a.Resources) == 0) {
 		f.UsedUp, f.UsedUpFor = true, forResources(a.Resources)
-	}
-	if a.RunsOutUnixNanos != 0 && own > 0 {
-		lasts := float64(a.RunsOutUnixNanos-now.UnixNano()) * together / own
-		if lasts < float64(a.EndUnixNanos-now.UnixNano()) {
-			f.RunsOut = earliest(f.RunsOut, now.UnixNano()+int64(lasts))
-		}
 	}
 }
 
@@ -144,44 +138,6 @@ func forResources(resources []string) string {
 }
 
 func endsSoon(end int64, now time.Time) bool { return end < now.Add(endingSoon).UnixNano() }
-
-// replaces reports whether an allocation can pay for all that another can.
-func replaces(a, other *pb.ProjectAllocation) bool {
-	if a.Asset != other.Asset || a.Project != other.Project {
-		return false
-	}
-	uncovered := func(resource string) bool {
-		return !slices.ContainsFunc(a.Resources, func(own string) bool { return isAtOrBelow(resource, own) })
-	}
-	return len(a.Resources) == 0 || len(other.Resources) > 0 && !slices.ContainsFunc(other.Resources, uncovered)
-}
-
-// isRenewed reports whether the project has funds after an allocation: its renewals follow one another
-// within 30 days, up to one that has something left and does not just end soon too.
-func isRenewed(a *pb.ProjectAllocation, all []*pb.ProjectAllocation, now time.Time) bool {
-	for range all { // pages that were read at different times could form a cycle
-		if a.Renew != "" && !endsSoon(a.RenewsUntilUnixNanos, now) {
-			return true
-		}
-		i := slices.IndexFunc(all, func(next *pb.ProjectAllocation) bool { return next.Id == a.RenewedBy })
-		if i < 0 || all[i].StartUnixNanos > a.EndUnixNanos+int64(endingSoon) {
-			return false
-		}
-		a = all[i]
-		if a.State != "frozen" && !isUsedUp(a) && !endsSoon(a.EndUnixNanos, now) {
-			return true
-		}
-	}
-	return false
-}
-
-// runsOut returns when an allocation will be used up, or 0 if it ends before that.
-func runsOut(a *pb.ProjectAllocation) int64 {
-	if a.RunsOutUnixNanos >= a.EndUnixNanos {
-		return 0
-	}
-	return a.RunsOutUnixNanos
-}
 
 // earliest returns the earlier of two times, where 0 is never.
 func earliest(a, b int64) int64 {

@@ -30,12 +30,14 @@ func TestAlertsSayWhatIsEmpty(t *testing.T) {
 	allocation := func(state, left string, resources ...string) *pb.ProjectAllocation {
 		return &pb.ProjectAllocation{Asset: "SU", State: state, Granted: "9", Left: left, Resources: resources, EndUnixNanos: newYear(2028).UnixNano()}
 	}
+	lastForGPU := allocation("active", "0", "/resource/gpu")
+	lastForGPU.Standing = &pb.AllocationStanding{Granted: "9", FundsUsedUp: true}
 	for _, test := range []struct {
 		project string
 		all     []*pb.ProjectAllocation
 		want    string
 	}{
-		{"/project/a", []*pb.ProjectAllocation{allocation("active", "0", "/resource/gpu"), allocation("active", "9", "/resource/cpu")}, "in SU for gpu is used up"},
+		{"/project/a", []*pb.ProjectAllocation{lastForGPU, allocation("active", "9", "/resource/cpu")}, "in SU for gpu is used up"},
 		{"/project/a", []*pb.ProjectAllocation{allocation("active", "0", "/resource/gpu"), allocation("active", "9")}, ""},
 		{"/project/a", []*pb.ProjectAllocation{allocation("cancelled", "0")}, "no active allocation"},
 		{"/project/a/b", []*pb.ProjectAllocation{allocation("cancelled", "0")}, ""},

@@ -53,6 +53,9 @@ type allocationView struct {
 // Note is the description, without the mark by which "project import" recognizes the allocation.
 func (a allocationView) Note() string { return fsmusage.ParseImportNote(a.Description).Text }
 
+// Renewable reports whether it has no renewal yet, not even after a gap.
+func (a allocationView) Renewable() bool { return a.RenewedBy == "" && a.Renew == "" }
+
 func (v *visit) standingOf(p *pb.ProjectDescription) (s standing, err error) {
 	s.ProjectDescription = p
 	if s.Manages, err = v.can("Admin", p.Path); err != nil {
@@ -178,10 +181,10 @@ func (s *standing) assessFunding(f *funding, hasPayer bool) {
 	case f.UsedUp:
 		s.alert("The allocation in %s is used up. New jobs cannot be paid from it until the project gets more.", f.Asset+f.UsedUpFor)
 	case f.RunsOut != 0:
-		s.Notes = append(s.Notes, "At the current rate, the allocation in "+f.Asset+" runs out on "+day(f.RunsOut)+", before it ends.")
+		s.Notes = append(s.Notes, "At the current rate, the allocated funds in "+f.Asset+" run out on "+day(f.RunsOut)+", before they end.")
 	}
 	if f.Soon {
-		s.Notes = append(s.Notes, "An allocation in "+f.Asset+" ends on "+lastDay(f.End)+", and has not been renewed.")
+		s.Notes = append(s.Notes, "An allocation in "+f.Asset+" ends on "+lastDay(f.Lapses)+", and has not been renewed.")
 	}
 }
 
@@ -190,22 +193,22 @@ func (s *standing) alert(format string, args ...any) {
 }
 
 func viewAllocation(a *pb.ProjectAllocation, now time.Time) allocationView {
-	view := allocationView{ProjectAllocation: a, Total: new(total).add(a.Granted, a.CarriedIn).String(), Status: a.State}
-	view.Renewed = a.RenewedBy != "" || a.Renew != ""
+	outlook := fsmusage.StandingOf(a)
+	view := allocationView{ProjectAllocation: a, Total: outlook.Granted, Status: a.State, Renewed: outlook.Renewed}
 	if a.State != "active" {
 		return view
 	}
 	switch {
 	case isUsedUp(a):
 		view.Status, view.Forecast = "used up", "already used up"
+	case outlook.RunsOutUnixNanos != 0:
+		view.Forecast = day(outlook.RunsOutUnixNanos)
 	case isZero(a.Left):
 		view.Forecast = "the rest is reserved"
 	case a.RunsOutUnixNanos == 0:
 		view.Forecast = "no recent use"
-	case runsOut(a) == 0:
-		view.Forecast = "not at the current rate"
 	default:
-		view.Forecast = day(runsOut(a))
+		view.Forecast = "not at the current rate"
 	}
 	view.Curve = newCurve(view, now)
 	return view

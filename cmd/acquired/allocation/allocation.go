@@ -14,10 +14,11 @@ import (
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/endflag"
 	"acquired/cmd/acquired/internal/pool"
+	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
-const atEndHelp = `what happens to the remainder: "return" to the source, or "carry-over" to its renewal`
+const atEndHelp = `what happens to the remainder: "return" to the source, or "carry-over" to its renewal or the next allocation`
 
 const renewsHelp = `the id of the allocation that this one renews, or "none" for a separate award`
 
@@ -95,8 +96,9 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 		Use:      "list [PROJECT]",
 		Short:    "Show what was granted, used and reserved, and what is left",
 		Everyday: true,
-		Long: `list shows a project's allocations, or those of the nearest project above it that has any. RUNS OUT
-is the day on which an allocation is used up at the rate of the last weeks. JSON has more fields.`,
+		Long: `list shows a project's allocations, or those of the nearest project above it that has any. GRANTED
+includes what was carried in. RUNS OUT is the day on which an allocation is used up at the rate of the
+last weeks, if that is before its end. JSON has more fields.`,
 		Example: "  acquired allocation list /project/physics",
 		Flags:   map[string]string{"id=allocation": "only this allocation"},
 		Print:   printList,
@@ -167,7 +169,8 @@ func printResult(done string) func(io.Writer, proto.Message) {
 			fmt.Fprintf(w, "%s %s returned to %s, %s used, %s reserved, %s left\n", a.Returned, a.Asset, a.Source, a.Used, a.Reserved, a.Left)
 			return
 		}
-		fmt.Fprintf(w, "%s of %s %s left, from %s to %s\n", a.Left, a.Granted, a.Asset, formatBound(a.StartUnixNanos, false), formatBound(a.EndUnixNanos, true))
+		fmt.Fprintf(w, "%s of %s %s left, from %s to %s\n", a.Left, usage.StandingOf(a).Granted, a.Asset,
+			formatBound(a.StartUnixNanos, false), formatBound(a.EndUnixNanos, true))
 		printRenewal(w, a)
 	}
 }
@@ -189,23 +192,40 @@ func printRenewal(w io.Writer, a *pb.ProjectAllocation) {
 	}
 }
 
+// printOutlook says what follows when an allocation ends or runs out.
+func printOutlook(w io.Writer, a *pb.ProjectAllocation, isAlone bool) {
+	switch {
+	case a.RenewedBy == "":
+	case a.Standing != nil && !a.Standing.Renewed:
+		fmt.Fprintf(w, "allocation %s: allocation %s does not take over when it ends\n", a.Id, a.RenewedBy)
+	case isAlone: // in a list, the renewal's own line says so
+		fmt.Fprintf(w, "allocation %s: is renewed by allocation %s\n", a.Id, a.RenewedBy)
+	}
+	if together := a.Standing.GetFundsRunOutUnixNanos(); together > a.Standing.GetRunsOutUnixNanos() {
+		fmt.Fprintf(w, "allocation %s: with the project's other allocations, the funds run out on %s\n", a.Id, formatDay(together))
+	}
+}
+
+func formatDay(nanos int64) string {
+	day, _, _ := strings.Cut(cli.FormatNanos(nanos), "T")
+	return cli.OrDash(day)
+}
+
 func printList(w io.Writer, answer proto.Message) {
 	res := answer.(*pb.ListAllocationsResponse)
 	cli.Row(w, "ID", "PROJECT", "STATE", "START", "END", "GRANTED", "USED", "RESERVED", "LEFT", "ASSET", "RUNS OUT")
 	for _, a := range res.Allocations {
-		runsOut, _, _ := strings.Cut(cli.FormatNanos(a.RunsOutUnixNanos), "T")
+		standing := usage.StandingOf(a)
 		state := a.State
 		if a.Archived && state == "active" {
 			state = "archived"
 		}
 		cli.Row(w, a.Id, a.Project, state, formatBound(a.StartUnixNanos, false), formatBound(a.EndUnixNanos, true),
-			a.Granted, a.Used, a.Reserved, a.Left, a.Asset, cli.OrDash(runsOut))
+			standing.Granted, a.Used, a.Reserved, a.Left, a.Asset, formatDay(standing.RunsOutUnixNanos))
 	}
 	for _, a := range res.Allocations {
 		printRenewal(w, a)
-		if a.RenewedBy != "" && len(res.Allocations) == 1 { // in a list, the renewal's own line says so
-			fmt.Fprintf(w, "allocation %s: is renewed by allocation %s\n", a.Id, a.RenewedBy)
-		}
+		printOutlook(w, a, len(res.Allocations) == 1)
 		for _, moved := range [][2]string{{a.CarriedIn, "carried in"}, {a.CarriedOut, "carried over"}, {a.Returned, "returned to " + a.Source}} {
 			if !isZero(moved[0]) {
 				fmt.Fprintf(w, "allocation %s: %s %s %s\n", a.Id, moved[0], a.Asset, moved[1])
