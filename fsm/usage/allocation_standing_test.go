@@ -31,7 +31,7 @@ func TestTheStandingAgreesWithTheMail(t *testing.T) {
 		}
 		e.at("2026-04-02T00:00:00Z")
 		e.settle()
-		wantText(t, "granted", e.allocations()[1].Standing.Granted, "120.00")
+		wantText(t, "granted", e.allocations()[1].Standing.Total, "120.00")
 	}
 }
 

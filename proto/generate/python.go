@@ -20,7 +20,7 @@ const pythonDir = "../client/python/acquired"
 var amountFields = strings.Fields(`add amount available balance captured carried_in carried_out cashed charges closing
 	closing_balance corrections cost credited credits_pending credits_posted debits_pending debits_posted due expired granted held
 	left max_cost open opening opening_balance overpaid paid payments reduce refund_due refunded released remaining reserved returned
-	spent_today uncharged used written_off UsageBill.credit`)
+	spent_today uncharged used written_off UsageBill.credit AllocationStanding.total`)
 
 var pythonKeywords = strings.Fields(`and as assert async await break class continue def del elif else except finally for from
 	global if import in is lambda nonlocal not or pass raise return try while with yield self`)

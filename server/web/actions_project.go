@@ -150,7 +150,7 @@ func allocationFacts(v *visit, vs values) ([]field, error) {
 		return nil, err
 	}
 	return []field{
-		{"Project", sayProject(v, vs, a.Project)}, {"Granted", unit.Amount(fsmusage.StandingOf(a).Granted, a.Asset)},
+		{"Project", sayProject(v, vs, a.Project)}, {"Granted", unit.Amount(fsmusage.StandingOf(a).Total, a.Asset)},
 		{"Left", unit.Amount(a.Left, a.Asset)}, {"Last day", lastDay(cmp.Or(a.RenewsUntilUnixNanos, a.EndUnixNanos))},
 	}, nil
 }

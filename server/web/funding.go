@@ -79,7 +79,7 @@ func fieldOf(p *pb.ProjectDescription, name string) string {
 }
 
 func (f *funding) addAmounts(a *pb.ProjectAllocation, passedOn string) {
-	granted := fsmusage.StandingOf(a).Granted
+	granted := fsmusage.StandingOf(a).Total
 	if f.Asset == "" && isZero(passedOn) { // the usual case needs no arithmetic
 		f.Granted, f.Used, f.Reserved, f.Left = granted, a.Used, a.Reserved, a.Left
 	} else {

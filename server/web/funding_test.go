@@ -31,7 +31,7 @@ func TestAlertsSayWhatIsEmpty(t *testing.T) {
 		return &pb.ProjectAllocation{Asset: "SU", State: state, Granted: "9", Left: left, Resources: resources, EndUnixNanos: newYear(2028).UnixNano()}
 	}
 	lastForGPU := allocation("active", "0", "/resource/gpu")
-	lastForGPU.Standing = &pb.AllocationStanding{Granted: "9", FundsUsedUp: true}
+	lastForGPU.Standing = &pb.AllocationStanding{Total: "9", FundsUsedUp: true}
 	for _, test := range []struct {
 		project string
 		all     []*pb.ProjectAllocation

@@ -194,7 +194,7 @@ func (s *standing) alert(format string, args ...any) {
 
 func viewAllocation(a *pb.ProjectAllocation, now time.Time) allocationView {
 	outlook := fsmusage.StandingOf(a)
-	view := allocationView{ProjectAllocation: a, Total: outlook.Granted, Status: a.State, Renewed: outlook.Renewed}
+	view := allocationView{ProjectAllocation: a, Total: outlook.Total, Status: a.State, Renewed: outlook.Renewed}
 	if a.State != "active" {
 		return view
 	}

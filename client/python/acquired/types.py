@@ -586,7 +586,7 @@ class ProjectAllocation:
 @dc.dataclass
 class AllocationStanding:
     """AllocationStanding is what the console and the command line show about an allocation."""
-    granted: t.Optional[Decimal] = None
+    total: t.Optional[Decimal] = None
     """What it was granted, including what was carried in."""
     renewed: bool = False
     """It renews by itself, or its renewal starts at most a day after its end. The manager then gets no mail

@@ -169,7 +169,7 @@ func printResult(done string) func(io.Writer, proto.Message) {
 			fmt.Fprintf(w, "%s %s returned to %s, %s used, %s reserved, %s left\n", a.Returned, a.Asset, a.Source, a.Used, a.Reserved, a.Left)
 			return
 		}
-		fmt.Fprintf(w, "%s of %s %s left, from %s to %s\n", a.Left, usage.StandingOf(a).Granted, a.Asset,
+		fmt.Fprintf(w, "%s of %s %s left, from %s to %s\n", a.Left, usage.StandingOf(a).Total, a.Asset,
 			formatBound(a.StartUnixNanos, false), formatBound(a.EndUnixNanos, true))
 		printRenewal(w, a)
 	}
@@ -221,7 +221,7 @@ func printList(w io.Writer, answer proto.Message) {
 			state = "archived"
 		}
 		cli.Row(w, a.Id, a.Project, state, formatBound(a.StartUnixNanos, false), formatBound(a.EndUnixNanos, true),
-			standing.Granted, a.Used, a.Reserved, a.Left, a.Asset, formatDay(standing.RunsOutUnixNanos))
+			standing.Total, a.Used, a.Reserved, a.Left, a.Asset, formatDay(standing.RunsOutUnixNanos))
 	}
 	for _, a := range res.Allocations {
 		printRenewal(w, a)

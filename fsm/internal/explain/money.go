@@ -76,7 +76,7 @@ func (e *Explainer) standing(a *pb.ProjectAllocation) string {
 	if !e.isOpen() {
 		return ""
 	}
-	return " (" + unit.Amount(a.Left, "") + " of " + unit.Amount(a.Standing.Granted, "") + " left)"
+	return " (" + unit.Amount(a.Left, "") + " of " + unit.Amount(a.Standing.Total, "") + " left)"
 }
 
 // withPoolResources returns a grant with the resources that approving it now would give it.
@@ -123,7 +123,7 @@ func (e *Explainer) warnOfOverlap(g *pb.GrantAllocationRequest, except string) {
 	for _, a := range query(e.v, usage.Allocations, &pb.ListAllocationsRequest{Project: g.Project, Limit: 1000}).GetAllocations() {
 		overlaps := a.StartUnixNanos < g.EndUnixNanos && a.EndUnixNanos > max(g.StartUnixNanos, e.v.Time)
 		if overlaps && a.Id != except && a.Project == g.Project && a.Source == g.Source && a.State != "cancelled" {
-			e.warn("the project already has allocation " + a.Id + " in this period: " + unit.Amount(a.Standing.Granted, a.Asset) + " until " + lastDay(a.EndUnixNanos))
+			e.warn("the project already has allocation " + a.Id + " in this period: " + unit.Amount(a.Standing.Total, a.Asset) + " until " + lastDay(a.EndUnixNanos))
 			return
 		}
 	}
@@ -201,7 +201,7 @@ func (e *Explainer) changeAllocation(c *pb.ChangeAllocationRequest) string {
 	}
 	var wishes []string
 	if by := cmp.Or(c.Add, c.Reduce); by != "" {
-		e.shift("Granted", a.Standing.Granted, by, c.Add != "")
+		e.shift("Granted", a.Standing.Total, by, c.Add != "")
 		if a.State != "ended" {
 			e.shift("Left", a.Left, by, c.Add != "")
 		}

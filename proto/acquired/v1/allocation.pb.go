@@ -891,7 +891,7 @@ func (x *ProjectAllocation) GetImportedAs() string {
 type AllocationStanding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What it was granted, including what was carried in.
-	Granted string `protobuf:"bytes,1,opt,name=granted,proto3" json:"granted,omitempty"`
+	Total string `protobuf:"bytes,1,opt,name=total,proto3" json:"total,omitempty"`
 	// It renews by itself, or its renewal starts at most a day after its end. The manager then gets no
 	// mail about that end.
 	Renewed bool `protobuf:"varint,2,opt,name=renewed,proto3" json:"renewed,omitempty"`
@@ -938,9 +938,9 @@ func (*AllocationStanding) Descriptor() ([]byte, []int) {
 	return file_acquired_v1_allocation_proto_rawDescGZIP(), []int{8}
 }
 
-func (x *AllocationStanding) GetGranted() string {
+func (x *AllocationStanding) GetTotal() string {
 	if x != nil {
-		return x.Granted
+		return x.Total
 	}
 	return ""
 }
@@ -1074,9 +1074,9 @@ const file_acquired_v1_allocation_proto_rawDesc = "" +
 	"\barchived\x18! \x01(\bB\x04\x80\xa6&\x01R\barchived\x12A\n" +
 	"\bstanding\x18\" \x01(\v2\x1f.acquired.v1.AllocationStandingB\x04\x80\xa6&\x01R\bstanding\x12%\n" +
 	"\vimported_as\x18# \x01(\tB\x04\x80\xa6&\x01R\n" +
-	"importedAs\"\x88\x02\n" +
-	"\x12AllocationStanding\x12\x18\n" +
-	"\agranted\x18\x01 \x01(\tR\agranted\x12\x18\n" +
+	"importedAs\"\x84\x02\n" +
+	"\x12AllocationStanding\x12\x14\n" +
+	"\x05total\x18\x01 \x01(\tR\x05total\x12\x18\n" +
 	"\arenewed\x18\x02 \x01(\bR\arenewed\x123\n" +
 	"\x16lasts_until_unix_nanos\x18\x03 \x01(\x03R\x13lastsUntilUnixNanos\x12-\n" +
 	"\x13runs_out_unix_nanos\x18\x04 \x01(\x03R\x10runsOutUnixNanos\x126\n" +

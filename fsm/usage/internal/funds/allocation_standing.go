@@ -24,7 +24,7 @@ func StandingOf(a *pb.ProjectAllocation) *pb.AllocationStanding {
 	_, decimals, _ := strings.Cut(a.Granted, ".")
 	granted := schema.Add(schema.ParseMinorUnits(a.Granted), schema.ParseMinorUnits(a.CarriedIn))
 	standing := &pb.AllocationStanding{
-		Granted:             schema.FormatSigned(granted, uint8(len(decimals))),
+		Total:               schema.FormatSigned(granted, uint8(len(decimals))),
 		Renewed:             a.Renew != "",
 		LastsUntilUnixNanos: max(a.EndUnixNanos, a.RenewsUntilUnixNanos),
 	}
