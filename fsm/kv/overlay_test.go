@@ -155,3 +155,37 @@ func TestOverlaysBesideTheStore(t *testing.T) {
 		}
 	}
 }
+
+func TestAsOfShowsAnEarlierStateOfATransaction(t *testing.T) {
+	t.Parallel()
+	for _, s := range shelves {
+		read := func(r kv.Reader) []record {
+			named, _ := s.byName.Find(r, "three")
+			return slices.Concat(slices.Collect(s.records.All(r)), slices.Collect(s.byTag.Scan(r, 0, nil, false)), []record{named})
+		}
+		store := open(kv.NewMemory())
+		write(store, func(tx *kv.Tx) { s.records.Insert(tx, record{id: 1, name: "one", tags: 1}) })
+		write(store, func(tx *kv.Tx) {
+			states := map[int][]record{0: read(tx)}
+			for _, r := range []record{
+				{id: 3, name: "three", tags: 1}, {id: 3, name: "three", tags: 3}, {id: 1, name: "uno", tags: 2},
+				{id: 3}, {id: 1}, {id: 3, name: "three", tags: 2}, {id: 3, name: "three", tags: 1},
+			} {
+				if r.name == "" {
+					s.records.Delete(tx, r.id)
+				} else {
+					s.records.Put(tx, r)
+				}
+				states[tx.Changes()] = read(tx)
+			}
+			for mark, want := range states {
+				if diff := cmp.Diff(want, read(tx.AsOf(mark)), cmp.AllowUnexported(record{})); diff != "" {
+					t.Errorf("%s after %d changes (-want +got):\n%s", s.records.Name(), mark, diff)
+				}
+			}
+			if diff := cmp.Diff(states[tx.Changes()], read(tx), cmp.AllowUnexported(record{})); diff != "" {
+				t.Errorf("the transaction changed (-want +got):\n%s", diff)
+			}
+		})
+	}
+}
