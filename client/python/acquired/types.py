@@ -7428,6 +7428,8 @@ class RetryUsageResponse:
     index: int = 0
     next: str = ""
     """Where the next records begin, as a call tries 1000; empty when there are none."""
+    due_changes: t.Optional[DueChanges] = None
+    """How the call changed what is due."""
 
 
 @dc.dataclass
@@ -7472,6 +7474,8 @@ class SettleUsageResponse:
     due: int = 0
     postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
     """The postings that the call made, and the refunds that it left owed."""
+    due_changes: t.Optional[DueChanges] = None
+    """How the call changed what is due."""
 
 
 @dc.dataclass
@@ -7994,6 +7998,8 @@ class VoidUsageResponse:
     """What was refunded for records of jobs, which are paid without a bill."""
     postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
     """The postings that the call made, and the refunds that it left owed."""
+    due_changes: t.Optional[DueChanges] = None
+    """How the call changed what is due."""
 
 
 @dc.dataclass
@@ -8074,6 +8080,8 @@ class StopUsageResponse:
     changes: t.List[BillChange] = dc.field(default_factory=builtins.list)
     postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
     """The postings that the call made, and the refunds that it left owed."""
+    due_changes: t.Optional[DueChanges] = None
+    """How the call changed what is due."""
 
 
 @dc.dataclass
@@ -8124,6 +8132,8 @@ class CorrectPriceResponse:
     """
     postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
     """The postings that the call made, and the refunds that it left owed."""
+    due_changes: t.Optional[DueChanges] = None
+    """How the call changed what is due."""
 
 
 @dc.dataclass
@@ -8146,6 +8156,8 @@ class WriteOffResponse:
     bills: t.List[WrittenOff] = dc.field(default_factory=builtins.list)
     postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
     """The postings that the call made, and the refunds that it left owed."""
+    due_changes: t.Optional[DueChanges] = None
+    """How the call changed what is due."""
 
 
 @dc.dataclass
@@ -8205,6 +8217,8 @@ class CreditResponse:
     credits: t.List[Credited] = dc.field(default_factory=builtins.list)
     postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
     """The postings that the call made, and the refunds that it left owed."""
+    due_changes: t.Optional[DueChanges] = None
+    """How the call changed what is due."""
 
 
 @dc.dataclass
@@ -8238,6 +8252,8 @@ class PayDebtsResponse:
     """The debts that the funds could have paid."""
     postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
     """The postings that the call made, and the refunds that it left owed."""
+    due_changes: t.Optional[DueChanges] = None
+    """How the call changed what is due."""
 
 
 @dc.dataclass
@@ -8275,6 +8291,8 @@ class ReassignResponse:
     changes: t.List[FundingChange] = dc.field(default_factory=builtins.list)
     postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
     """The postings that the call made, and the refunds that it left owed."""
+    due_changes: t.Optional[DueChanges] = None
+    """How the call changed what is due."""
 
 
 @dc.dataclass
@@ -8432,6 +8450,42 @@ class UsageReceiptResponse:
 
 
 @dc.dataclass
+class DueChanges:
+    """DueChanges says how a correction has changed what projects owe and are owed. A response has it from
+    format 6, if anything changed.
+    """
+    bills: t.List[DueChange] = dc.field(default_factory=builtins.list)
+    incomplete: bool = False
+    """The correction changed too many bills to list them all."""
+
+
+@dc.dataclass
+class DueChange:
+    """DueChange is the change of one bill in one asset."""
+    project: str = ""
+    resource: str = ""
+    plan: str = ""
+    month: str = ""
+    """The month of the bill, such as "2027-01"."""
+    asset: str = ""
+    due: t.Optional[Decimal] = None
+    """How much more is due than before; negative if it is less."""
+    refund_due: t.Optional[Decimal] = None
+    """How much more has yet to be refunded than before; negative if it is less."""
+    next_settlement: t.Optional[ExpectedSettlement] = None
+    """Set if more is due or has to be refunded, and the bill's next settlement is expected to move money."""
+
+
+@dc.dataclass
+class ExpectedSettlement:
+    """ExpectedSettlement is what the settlement of a bill would do, if it ran right after the correction."""
+    postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
+    due: t.Optional[Decimal] = None
+    """The further changes of DueChange's amounts."""
+    refund_due: t.Optional[Decimal] = None
+
+
+@dc.dataclass
 class ImportLabel:
     """ImportLabel makes the records of a call part of an import, which can be undone as a whole. They must
     all be of one resource.
@@ -8505,6 +8559,8 @@ class UndoImportResponse:
     """
     postings: t.List[Recharge] = dc.field(default_factory=builtins.list)
     """The postings that the call made, and the refunds that it left owed."""
+    due_changes: t.Optional[DueChanges] = None
+    """How the call changed what is due."""
 
 
 @dc.dataclass
@@ -9000,6 +9056,8 @@ class CorrectSlurmJobsResponse:
     """The postings that the call made, and the refunds that it left owed."""
     next_step: str = ""
     """Where the next step begins; empty after the last. A step may have no runs."""
+    due_changes: t.Optional[DueChanges] = None
+    """How the call changed what is due."""
 
 
 @dc.dataclass

@@ -773,7 +773,9 @@ type RetryUsageResponse struct {
 	Results []*RetriedUsage        `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	Index   uint64                 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	// Where the next records begin, as a call tries 1000; empty when there are none.
-	Next          string `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
+	Next string `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
+	// How the call changed what is due.
+	DueChanges    *DueChanges `protobuf:"bytes,15,opt,name=due_changes,json=dueChanges,proto3" json:"due_changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -827,6 +829,13 @@ func (x *RetryUsageResponse) GetNext() string {
 		return x.Next
 	}
 	return ""
+}
+
+func (x *RetryUsageResponse) GetDueChanges() *DueChanges {
+	if x != nil {
+		return x.DueChanges
+	}
+	return nil
 }
 
 type RetriedUsage struct {
@@ -1081,7 +1090,9 @@ type SettleUsageResponse struct {
 	Settled uint64 `protobuf:"varint,2,opt,name=settled,proto3" json:"settled,omitempty"`
 	Due     uint64 `protobuf:"varint,3,opt,name=due,proto3" json:"due,omitempty"`
 	// The postings that the call made, and the refunds that it left owed.
-	Postings      []*Recharge `protobuf:"bytes,4,rep,name=postings,proto3" json:"postings,omitempty"`
+	Postings []*Recharge `protobuf:"bytes,4,rep,name=postings,proto3" json:"postings,omitempty"`
+	// How the call changed what is due.
+	DueChanges    *DueChanges `protobuf:"bytes,15,opt,name=due_changes,json=dueChanges,proto3" json:"due_changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1140,6 +1151,13 @@ func (x *SettleUsageResponse) GetDue() uint64 {
 func (x *SettleUsageResponse) GetPostings() []*Recharge {
 	if x != nil {
 		return x.Postings
+	}
+	return nil
+}
+
+func (x *SettleUsageResponse) GetDueChanges() *DueChanges {
+	if x != nil {
+		return x.DueChanges
 	}
 	return nil
 }
@@ -2813,7 +2831,7 @@ var File_acquired_v1_usage_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\n" +
-	"\x17acquired/v1/usage.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a!acquired/v1/usage_allowance.proto\x1a\"acquired/v1/usage_correction.proto\x1a\x1dacquired/v1/usage_funds.proto\x1a\x1eacquired/v1/usage_member.proto\x1a\x1eacquired/v1/usage_import.proto\x1a\x1cacquired/v1/usage_plan.proto\x1a\x1dacquired/v1/usage_queue.proto\x1a\x1cacquired/v1/usage_sale.proto\x1a!acquired/v1/usage_scheduler.proto\x1a!acquired/v1/usage_statement.proto\"\x91\x03\n" +
+	"\x17acquired/v1/usage.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a!acquired/v1/usage_allowance.proto\x1a\"acquired/v1/usage_correction.proto\x1a\x1dacquired/v1/usage_funds.proto\x1a\x1eacquired/v1/usage_import.proto\x1a\x1eacquired/v1/usage_member.proto\x1a\x1cacquired/v1/usage_plan.proto\x1a\x1dacquired/v1/usage_queue.proto\x1a\x1cacquired/v1/usage_sale.proto\x1a!acquired/v1/usage_scheduler.proto\x1a!acquired/v1/usage_statement.proto\"\x91\x03\n" +
 	"\vUsageRecord\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +
@@ -2877,11 +2895,13 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x10\n" +
 	"\x03ids\x18\x03 \x03(\tR\x03ids\x12\x1b\n" +
 	"\tinto_open\x18\x04 \x01(\bR\bintoOpen\x12\x14\n" +
-	"\x05after\x18\x05 \x01(\tR\x05after\"s\n" +
+	"\x05after\x18\x05 \x01(\tR\x05after\"\xad\x01\n" +
 	"\x12RetryUsageResponse\x123\n" +
 	"\aresults\x18\x01 \x03(\v2\x19.acquired.v1.RetriedUsageR\aresults\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x12\n" +
-	"\x04next\x18\x03 \x01(\tR\x04next\"d\n" +
+	"\x04next\x18\x03 \x01(\tR\x04next\x128\n" +
+	"\vdue_changes\x18\x0f \x01(\v2\x17.acquired.v1.DueChangesR\n" +
+	"dueChanges\"d\n" +
 	"\fRetriedUsage\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
@@ -2897,12 +2917,14 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\tdiscarded\x18\x02 \x01(\x04R\tdiscarded\"K\n" +
 	"\x12SettleUsageRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1b\n" +
-	"\trefund_to\x18\x02 \x01(\tR\brefundTo\"\x90\x01\n" +
+	"\trefund_to\x18\x02 \x01(\tR\brefundTo\"\xca\x01\n" +
 	"\x13SettleUsageResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\asettled\x18\x02 \x01(\x04R\asettled\x12\x10\n" +
 	"\x03due\x18\x03 \x01(\x04R\x03due\x127\n" +
-	"\bpostings\x18\x04 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\"R\n" +
+	"\bpostings\x18\x04 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\x128\n" +
+	"\vdue_changes\x18\x0f \x01(\v2\x17.acquired.v1.DueChangesR\n" +
+	"dueChanges\"R\n" +
 	"\x14SetUsageTermsRequest\x12\x1d\n" +
 	"\n" +
 	"slack_days\x18\x01 \x01(\rR\tslackDays\x12\x1b\n" +
@@ -3168,88 +3190,89 @@ var file_acquired_v1_usage_proto_goTypes = []any{
 	(*ConnectorPosition)(nil),         // 38: acquired.v1.ConnectorPosition
 	(*MemberRunning)(nil),             // 39: acquired.v1.MemberRunning
 	(*AllowanceState)(nil),            // 40: acquired.v1.AllowanceState
-	(*Recharge)(nil),                  // 41: acquired.v1.Recharge
-	(*PutPlanRequest)(nil),            // 42: acquired.v1.PutPlanRequest
-	(*ReserveRequest)(nil),            // 43: acquired.v1.ReserveRequest
-	(*FinishRequest)(nil),             // 44: acquired.v1.FinishRequest
-	(*ReleaseSaleRequest)(nil),        // 45: acquired.v1.ReleaseSaleRequest
-	(*SalesRequest)(nil),              // 46: acquired.v1.SalesRequest
-	(*VoidUsageRequest)(nil),          // 47: acquired.v1.VoidUsageRequest
-	(*StopUsageRequest)(nil),          // 48: acquired.v1.StopUsageRequest
-	(*UndoImportRequest)(nil),         // 49: acquired.v1.UndoImportRequest
-	(*UsageImportsRequest)(nil),       // 50: acquired.v1.UsageImportsRequest
-	(*ReportQueueRequest)(nil),        // 51: acquired.v1.ReportQueueRequest
-	(*SlurmJobsRequest)(nil),          // 52: acquired.v1.SlurmJobsRequest
-	(*RefundSlurmJobsRequest)(nil),    // 53: acquired.v1.RefundSlurmJobsRequest
-	(*MoveSlurmJobsRequest)(nil),      // 54: acquired.v1.MoveSlurmJobsRequest
-	(*WithdrawPlanRequest)(nil),       // 55: acquired.v1.WithdrawPlanRequest
-	(*CorrectPriceRequest)(nil),       // 56: acquired.v1.CorrectPriceRequest
-	(*WriteOffRequest)(nil),           // 57: acquired.v1.WriteOffRequest
-	(*HoldMonthRequest)(nil),          // 58: acquired.v1.HoldMonthRequest
-	(*CreditRequest)(nil),             // 59: acquired.v1.CreditRequest
-	(*PayDebtsRequest)(nil),           // 60: acquired.v1.PayDebtsRequest
-	(*ReassignRequest)(nil),           // 61: acquired.v1.ReassignRequest
-	(*SetClassRequest)(nil),           // 62: acquired.v1.SetClassRequest
-	(*UsageReceiptRequest)(nil),       // 63: acquired.v1.UsageReceiptRequest
-	(*ClassesRequest)(nil),            // 64: acquired.v1.ClassesRequest
-	(*RechargesRequest)(nil),          // 65: acquired.v1.RechargesRequest
-	(*RunningUsageRequest)(nil),       // 66: acquired.v1.RunningUsageRequest
-	(*PlansRequest)(nil),              // 67: acquired.v1.PlansRequest
-	(*UsageStatementRequest)(nil),     // 68: acquired.v1.UsageStatementRequest
-	(*UnixNamesRequest)(nil),          // 69: acquired.v1.UnixNamesRequest
-	(*PinUnixNamesRequest)(nil),       // 70: acquired.v1.PinUnixNamesRequest
-	(*SetMemberCapRequest)(nil),       // 71: acquired.v1.SetMemberCapRequest
-	(*RemoveMemberCapRequest)(nil),    // 72: acquired.v1.RemoveMemberCapRequest
-	(*MemberCapsRequest)(nil),         // 73: acquired.v1.MemberCapsRequest
-	(*DropAllowancesRequest)(nil),     // 74: acquired.v1.DropAllowancesRequest
-	(*BindAccountRequest)(nil),        // 75: acquired.v1.BindAccountRequest
-	(*EnforceProjectRequest)(nil),     // 76: acquired.v1.EnforceProjectRequest
-	(*SchedulerAccountsRequest)(nil),  // 77: acquired.v1.SchedulerAccountsRequest
-	(*SaveAssociationsRequest)(nil),   // 78: acquired.v1.SaveAssociationsRequest
-	(*SavedAssociationsRequest)(nil),  // 79: acquired.v1.SavedAssociationsRequest
-	(*ConfirmHeldRequest)(nil),        // 80: acquired.v1.ConfirmHeldRequest
-	(*RosterRequest)(nil),             // 81: acquired.v1.RosterRequest
-	(*AllowancesRequest)(nil),         // 82: acquired.v1.AllowancesRequest
-	(*PutPlanResponse)(nil),           // 83: acquired.v1.PutPlanResponse
-	(*ReserveResponse)(nil),           // 84: acquired.v1.ReserveResponse
-	(*FinishResponse)(nil),            // 85: acquired.v1.FinishResponse
-	(*ReleaseSaleResponse)(nil),       // 86: acquired.v1.ReleaseSaleResponse
-	(*SalesResponse)(nil),             // 87: acquired.v1.SalesResponse
-	(*VoidUsageResponse)(nil),         // 88: acquired.v1.VoidUsageResponse
-	(*StopUsageResponse)(nil),         // 89: acquired.v1.StopUsageResponse
-	(*UndoImportResponse)(nil),        // 90: acquired.v1.UndoImportResponse
-	(*UsageImportsResponse)(nil),      // 91: acquired.v1.UsageImportsResponse
-	(*ReportQueueResponse)(nil),       // 92: acquired.v1.ReportQueueResponse
-	(*SlurmJobsResponse)(nil),         // 93: acquired.v1.SlurmJobsResponse
-	(*CorrectSlurmJobsResponse)(nil),  // 94: acquired.v1.CorrectSlurmJobsResponse
-	(*WithdrawPlanResponse)(nil),      // 95: acquired.v1.WithdrawPlanResponse
-	(*CorrectPriceResponse)(nil),      // 96: acquired.v1.CorrectPriceResponse
-	(*WriteOffResponse)(nil),          // 97: acquired.v1.WriteOffResponse
-	(*HoldMonthResponse)(nil),         // 98: acquired.v1.HoldMonthResponse
-	(*CreditResponse)(nil),            // 99: acquired.v1.CreditResponse
-	(*PayDebtsResponse)(nil),          // 100: acquired.v1.PayDebtsResponse
-	(*ReassignResponse)(nil),          // 101: acquired.v1.ReassignResponse
-	(*SetClassResponse)(nil),          // 102: acquired.v1.SetClassResponse
-	(*UsageReceiptResponse)(nil),      // 103: acquired.v1.UsageReceiptResponse
-	(*ClassesResponse)(nil),           // 104: acquired.v1.ClassesResponse
-	(*RechargesResponse)(nil),         // 105: acquired.v1.RechargesResponse
-	(*RunningUsageResponse)(nil),      // 106: acquired.v1.RunningUsageResponse
-	(*PlansResponse)(nil),             // 107: acquired.v1.PlansResponse
-	(*UsageStatementResponse)(nil),    // 108: acquired.v1.UsageStatementResponse
-	(*UnixNamesResponse)(nil),         // 109: acquired.v1.UnixNamesResponse
-	(*PinUnixNamesResponse)(nil),      // 110: acquired.v1.PinUnixNamesResponse
-	(*SetMemberCapResponse)(nil),      // 111: acquired.v1.SetMemberCapResponse
-	(*RemoveMemberCapResponse)(nil),   // 112: acquired.v1.RemoveMemberCapResponse
-	(*MemberCapsResponse)(nil),        // 113: acquired.v1.MemberCapsResponse
-	(*DropAllowancesResponse)(nil),    // 114: acquired.v1.DropAllowancesResponse
-	(*BindAccountResponse)(nil),       // 115: acquired.v1.BindAccountResponse
-	(*EnforceProjectResponse)(nil),    // 116: acquired.v1.EnforceProjectResponse
-	(*SchedulerAccountsResponse)(nil), // 117: acquired.v1.SchedulerAccountsResponse
-	(*SaveAssociationsResponse)(nil),  // 118: acquired.v1.SaveAssociationsResponse
-	(*SavedAssociationsResponse)(nil), // 119: acquired.v1.SavedAssociationsResponse
-	(*ConfirmHeldResponse)(nil),       // 120: acquired.v1.ConfirmHeldResponse
-	(*RosterResponse)(nil),            // 121: acquired.v1.RosterResponse
-	(*AllowancesResponse)(nil),        // 122: acquired.v1.AllowancesResponse
+	(*DueChanges)(nil),                // 41: acquired.v1.DueChanges
+	(*Recharge)(nil),                  // 42: acquired.v1.Recharge
+	(*PutPlanRequest)(nil),            // 43: acquired.v1.PutPlanRequest
+	(*ReserveRequest)(nil),            // 44: acquired.v1.ReserveRequest
+	(*FinishRequest)(nil),             // 45: acquired.v1.FinishRequest
+	(*ReleaseSaleRequest)(nil),        // 46: acquired.v1.ReleaseSaleRequest
+	(*SalesRequest)(nil),              // 47: acquired.v1.SalesRequest
+	(*VoidUsageRequest)(nil),          // 48: acquired.v1.VoidUsageRequest
+	(*StopUsageRequest)(nil),          // 49: acquired.v1.StopUsageRequest
+	(*UndoImportRequest)(nil),         // 50: acquired.v1.UndoImportRequest
+	(*UsageImportsRequest)(nil),       // 51: acquired.v1.UsageImportsRequest
+	(*ReportQueueRequest)(nil),        // 52: acquired.v1.ReportQueueRequest
+	(*SlurmJobsRequest)(nil),          // 53: acquired.v1.SlurmJobsRequest
+	(*RefundSlurmJobsRequest)(nil),    // 54: acquired.v1.RefundSlurmJobsRequest
+	(*MoveSlurmJobsRequest)(nil),      // 55: acquired.v1.MoveSlurmJobsRequest
+	(*WithdrawPlanRequest)(nil),       // 56: acquired.v1.WithdrawPlanRequest
+	(*CorrectPriceRequest)(nil),       // 57: acquired.v1.CorrectPriceRequest
+	(*WriteOffRequest)(nil),           // 58: acquired.v1.WriteOffRequest
+	(*HoldMonthRequest)(nil),          // 59: acquired.v1.HoldMonthRequest
+	(*CreditRequest)(nil),             // 60: acquired.v1.CreditRequest
+	(*PayDebtsRequest)(nil),           // 61: acquired.v1.PayDebtsRequest
+	(*ReassignRequest)(nil),           // 62: acquired.v1.ReassignRequest
+	(*SetClassRequest)(nil),           // 63: acquired.v1.SetClassRequest
+	(*UsageReceiptRequest)(nil),       // 64: acquired.v1.UsageReceiptRequest
+	(*ClassesRequest)(nil),            // 65: acquired.v1.ClassesRequest
+	(*RechargesRequest)(nil),          // 66: acquired.v1.RechargesRequest
+	(*RunningUsageRequest)(nil),       // 67: acquired.v1.RunningUsageRequest
+	(*PlansRequest)(nil),              // 68: acquired.v1.PlansRequest
+	(*UsageStatementRequest)(nil),     // 69: acquired.v1.UsageStatementRequest
+	(*UnixNamesRequest)(nil),          // 70: acquired.v1.UnixNamesRequest
+	(*PinUnixNamesRequest)(nil),       // 71: acquired.v1.PinUnixNamesRequest
+	(*SetMemberCapRequest)(nil),       // 72: acquired.v1.SetMemberCapRequest
+	(*RemoveMemberCapRequest)(nil),    // 73: acquired.v1.RemoveMemberCapRequest
+	(*MemberCapsRequest)(nil),         // 74: acquired.v1.MemberCapsRequest
+	(*DropAllowancesRequest)(nil),     // 75: acquired.v1.DropAllowancesRequest
+	(*BindAccountRequest)(nil),        // 76: acquired.v1.BindAccountRequest
+	(*EnforceProjectRequest)(nil),     // 77: acquired.v1.EnforceProjectRequest
+	(*SchedulerAccountsRequest)(nil),  // 78: acquired.v1.SchedulerAccountsRequest
+	(*SaveAssociationsRequest)(nil),   // 79: acquired.v1.SaveAssociationsRequest
+	(*SavedAssociationsRequest)(nil),  // 80: acquired.v1.SavedAssociationsRequest
+	(*ConfirmHeldRequest)(nil),        // 81: acquired.v1.ConfirmHeldRequest
+	(*RosterRequest)(nil),             // 82: acquired.v1.RosterRequest
+	(*AllowancesRequest)(nil),         // 83: acquired.v1.AllowancesRequest
+	(*PutPlanResponse)(nil),           // 84: acquired.v1.PutPlanResponse
+	(*ReserveResponse)(nil),           // 85: acquired.v1.ReserveResponse
+	(*FinishResponse)(nil),            // 86: acquired.v1.FinishResponse
+	(*ReleaseSaleResponse)(nil),       // 87: acquired.v1.ReleaseSaleResponse
+	(*SalesResponse)(nil),             // 88: acquired.v1.SalesResponse
+	(*VoidUsageResponse)(nil),         // 89: acquired.v1.VoidUsageResponse
+	(*StopUsageResponse)(nil),         // 90: acquired.v1.StopUsageResponse
+	(*UndoImportResponse)(nil),        // 91: acquired.v1.UndoImportResponse
+	(*UsageImportsResponse)(nil),      // 92: acquired.v1.UsageImportsResponse
+	(*ReportQueueResponse)(nil),       // 93: acquired.v1.ReportQueueResponse
+	(*SlurmJobsResponse)(nil),         // 94: acquired.v1.SlurmJobsResponse
+	(*CorrectSlurmJobsResponse)(nil),  // 95: acquired.v1.CorrectSlurmJobsResponse
+	(*WithdrawPlanResponse)(nil),      // 96: acquired.v1.WithdrawPlanResponse
+	(*CorrectPriceResponse)(nil),      // 97: acquired.v1.CorrectPriceResponse
+	(*WriteOffResponse)(nil),          // 98: acquired.v1.WriteOffResponse
+	(*HoldMonthResponse)(nil),         // 99: acquired.v1.HoldMonthResponse
+	(*CreditResponse)(nil),            // 100: acquired.v1.CreditResponse
+	(*PayDebtsResponse)(nil),          // 101: acquired.v1.PayDebtsResponse
+	(*ReassignResponse)(nil),          // 102: acquired.v1.ReassignResponse
+	(*SetClassResponse)(nil),          // 103: acquired.v1.SetClassResponse
+	(*UsageReceiptResponse)(nil),      // 104: acquired.v1.UsageReceiptResponse
+	(*ClassesResponse)(nil),           // 105: acquired.v1.ClassesResponse
+	(*RechargesResponse)(nil),         // 106: acquired.v1.RechargesResponse
+	(*RunningUsageResponse)(nil),      // 107: acquired.v1.RunningUsageResponse
+	(*PlansResponse)(nil),             // 108: acquired.v1.PlansResponse
+	(*UsageStatementResponse)(nil),    // 109: acquired.v1.UsageStatementResponse
+	(*UnixNamesResponse)(nil),         // 110: acquired.v1.UnixNamesResponse
+	(*PinUnixNamesResponse)(nil),      // 111: acquired.v1.PinUnixNamesResponse
+	(*SetMemberCapResponse)(nil),      // 112: acquired.v1.SetMemberCapResponse
+	(*RemoveMemberCapResponse)(nil),   // 113: acquired.v1.RemoveMemberCapResponse
+	(*MemberCapsResponse)(nil),        // 114: acquired.v1.MemberCapsResponse
+	(*DropAllowancesResponse)(nil),    // 115: acquired.v1.DropAllowancesResponse
+	(*BindAccountResponse)(nil),       // 116: acquired.v1.BindAccountResponse
+	(*EnforceProjectResponse)(nil),    // 117: acquired.v1.EnforceProjectResponse
+	(*SchedulerAccountsResponse)(nil), // 118: acquired.v1.SchedulerAccountsResponse
+	(*SaveAssociationsResponse)(nil),  // 119: acquired.v1.SaveAssociationsResponse
+	(*SavedAssociationsResponse)(nil), // 120: acquired.v1.SavedAssociationsResponse
+	(*ConfirmHeldResponse)(nil),       // 121: acquired.v1.ConfirmHeldResponse
+	(*RosterResponse)(nil),            // 122: acquired.v1.RosterResponse
+	(*AllowancesResponse)(nil),        // 123: acquired.v1.AllowancesResponse
 }
 var file_acquired_v1_usage_proto_depIdxs = []int32{
 	1,   // 0: acquired.v1.UsageRecord.measures:type_name -> acquired.v1.UsageMeasure
@@ -3266,133 +3289,135 @@ var file_acquired_v1_usage_proto_depIdxs = []int32{
 	5,   // 11: acquired.v1.AllowResponse.results:type_name -> acquired.v1.UsageResult
 	40,  // 12: acquired.v1.AllowResponse.allowances:type_name -> acquired.v1.AllowanceState
 	10,  // 13: acquired.v1.RetryUsageResponse.results:type_name -> acquired.v1.RetriedUsage
-	41,  // 14: acquired.v1.SettleUsageResponse.postings:type_name -> acquired.v1.Recharge
-	21,  // 15: acquired.v1.UsageReportResponse.rows:type_name -> acquired.v1.UsageRow
-	25,  // 16: acquired.v1.UsageBillsResponse.bills:type_name -> acquired.v1.UsageBill
-	26,  // 17: acquired.v1.UsageBill.lines:type_name -> acquired.v1.UsageLine
-	29,  // 18: acquired.v1.UsageRecordsResponse.records:type_name -> acquired.v1.CountedUsage
-	1,   // 19: acquired.v1.CountedUsage.quantities:type_name -> acquired.v1.UsageMeasure
-	32,  // 20: acquired.v1.FailedUsageResponse.failed:type_name -> acquired.v1.FailedUsage
-	0,   // 21: acquired.v1.FailedUsage.record:type_name -> acquired.v1.UsageRecord
-	42,  // 22: acquired.v1.Usage.PutPlan:input_type -> acquired.v1.PutPlanRequest
-	2,   // 23: acquired.v1.Usage.Submit:input_type -> acquired.v1.SubmitUsageRequest
-	43,  // 24: acquired.v1.Usage.Reserve:input_type -> acquired.v1.ReserveRequest
-	44,  // 25: acquired.v1.Usage.Finish:input_type -> acquired.v1.FinishRequest
-	45,  // 26: acquired.v1.Usage.ReleaseSale:input_type -> acquired.v1.ReleaseSaleRequest
-	46,  // 27: acquired.v1.Usage.Sales:input_type -> acquired.v1.SalesRequest
-	8,   // 28: acquired.v1.Usage.Retry:input_type -> acquired.v1.RetryUsageRequest
-	11,  // 29: acquired.v1.Usage.Discard:input_type -> acquired.v1.DiscardUsageRequest
-	13,  // 30: acquired.v1.Usage.Settle:input_type -> acquired.v1.SettleUsageRequest
-	15,  // 31: acquired.v1.Usage.SetTerms:input_type -> acquired.v1.SetUsageTermsRequest
-	47,  // 32: acquired.v1.Usage.Void:input_type -> acquired.v1.VoidUsageRequest
-	48,  // 33: acquired.v1.Usage.Stop:input_type -> acquired.v1.StopUsageRequest
-	3,   // 34: acquired.v1.Usage.Import:input_type -> acquired.v1.ImportUsageRequest
-	49,  // 35: acquired.v1.Usage.UndoImport:input_type -> acquired.v1.UndoImportRequest
-	50,  // 36: acquired.v1.Usage.Imports:input_type -> acquired.v1.UsageImportsRequest
-	51,  // 37: acquired.v1.Usage.ReportQueue:input_type -> acquired.v1.ReportQueueRequest
-	52,  // 38: acquired.v1.Usage.SlurmJobs:input_type -> acquired.v1.SlurmJobsRequest
-	53,  // 39: acquired.v1.Usage.RefundSlurmJobs:input_type -> acquired.v1.RefundSlurmJobsRequest
-	54,  // 40: acquired.v1.Usage.MoveSlurmJobs:input_type -> acquired.v1.MoveSlurmJobsRequest
-	55,  // 41: acquired.v1.Usage.WithdrawPlan:input_type -> acquired.v1.WithdrawPlanRequest
-	56,  // 42: acquired.v1.Usage.CorrectPrice:input_type -> acquired.v1.CorrectPriceRequest
-	57,  // 43: acquired.v1.Usage.WriteOff:input_type -> acquired.v1.WriteOffRequest
-	58,  // 44: acquired.v1.Usage.HoldMonth:input_type -> acquired.v1.HoldMonthRequest
-	59,  // 45: acquired.v1.Usage.Credit:input_type -> acquired.v1.CreditRequest
-	60,  // 46: acquired.v1.Usage.PayDebts:input_type -> acquired.v1.PayDebtsRequest
-	61,  // 47: acquired.v1.Usage.Reassign:input_type -> acquired.v1.ReassignRequest
-	62,  // 48: acquired.v1.Usage.SetClass:input_type -> acquired.v1.SetClassRequest
-	63,  // 49: acquired.v1.Usage.Receipt:input_type -> acquired.v1.UsageReceiptRequest
-	61,  // 50: acquired.v1.Usage.PreviewReassign:input_type -> acquired.v1.ReassignRequest
-	64,  // 51: acquired.v1.Usage.Classes:input_type -> acquired.v1.ClassesRequest
-	65,  // 52: acquired.v1.Usage.Recharges:input_type -> acquired.v1.RechargesRequest
-	56,  // 53: acquired.v1.Usage.PreviewPrice:input_type -> acquired.v1.CorrectPriceRequest
-	66,  // 54: acquired.v1.Usage.Running:input_type -> acquired.v1.RunningUsageRequest
-	67,  // 55: acquired.v1.Usage.Plans:input_type -> acquired.v1.PlansRequest
-	19,  // 56: acquired.v1.Usage.Report:input_type -> acquired.v1.UsageReportRequest
-	22,  // 57: acquired.v1.Usage.ByDepartment:input_type -> acquired.v1.UsageByDepartmentRequest
-	23,  // 58: acquired.v1.Usage.Bills:input_type -> acquired.v1.UsageBillsRequest
-	68,  // 59: acquired.v1.Usage.Statement:input_type -> acquired.v1.UsageStatementRequest
-	27,  // 60: acquired.v1.Usage.Records:input_type -> acquired.v1.UsageRecordsRequest
-	30,  // 61: acquired.v1.Usage.Failed:input_type -> acquired.v1.FailedUsageRequest
-	17,  // 62: acquired.v1.Usage.Terms:input_type -> acquired.v1.UsageTermsRequest
-	33,  // 63: acquired.v1.Usage.Verify:input_type -> acquired.v1.VerifyUsageRequest
-	69,  // 64: acquired.v1.Usage.UnixNames:input_type -> acquired.v1.UnixNamesRequest
-	70,  // 65: acquired.v1.Usage.PinUnixNames:input_type -> acquired.v1.PinUnixNamesRequest
-	71,  // 66: acquired.v1.Usage.SetMemberCap:input_type -> acquired.v1.SetMemberCapRequest
-	72,  // 67: acquired.v1.Usage.RemoveMemberCap:input_type -> acquired.v1.RemoveMemberCapRequest
-	73,  // 68: acquired.v1.Usage.MemberCaps:input_type -> acquired.v1.MemberCapsRequest
-	6,   // 69: acquired.v1.Usage.Allow:input_type -> acquired.v1.AllowRequest
-	74,  // 70: acquired.v1.Usage.DropAllowances:input_type -> acquired.v1.DropAllowancesRequest
-	75,  // 71: acquired.v1.Usage.BindAccount:input_type -> acquired.v1.BindAccountRequest
-	76,  // 72: acquired.v1.Usage.EnforceProject:input_type -> acquired.v1.EnforceProjectRequest
-	77,  // 73: acquired.v1.Usage.SchedulerAccounts:input_type -> acquired.v1.SchedulerAccountsRequest
-	78,  // 74: acquired.v1.Usage.SaveAssociations:input_type -> acquired.v1.SaveAssociationsRequest
-	79,  // 75: acquired.v1.Usage.SavedAssociations:input_type -> acquired.v1.SavedAssociationsRequest
-	80,  // 76: acquired.v1.Usage.ConfirmHeld:input_type -> acquired.v1.ConfirmHeldRequest
-	81,  // 77: acquired.v1.Usage.Roster:input_type -> acquired.v1.RosterRequest
-	82,  // 78: acquired.v1.Usage.Allowances:input_type -> acquired.v1.AllowancesRequest
-	83,  // 79: acquired.v1.Usage.PutPlan:output_type -> acquired.v1.PutPlanResponse
-	4,   // 80: acquired.v1.Usage.Submit:output_type -> acquired.v1.SubmitUsageResponse
-	84,  // 81: acquired.v1.Usage.Reserve:output_type -> acquired.v1.ReserveResponse
-	85,  // 82: acquired.v1.Usage.Finish:output_type -> acquired.v1.FinishResponse
-	86,  // 83: acquired.v1.Usage.ReleaseSale:output_type -> acquired.v1.ReleaseSaleResponse
-	87,  // 84: acquired.v1.Usage.Sales:output_type -> acquired.v1.SalesResponse
-	9,   // 85: acquired.v1.Usage.Retry:output_type -> acquired.v1.RetryUsageResponse
-	12,  // 86: acquired.v1.Usage.Discard:output_type -> acquired.v1.DiscardUsageResponse
-	14,  // 87: acquired.v1.Usage.Settle:output_type -> acquired.v1.SettleUsageResponse
-	16,  // 88: acquired.v1.Usage.SetTerms:output_type -> acquired.v1.SetUsageTermsResponse
-	88,  // 89: acquired.v1.Usage.Void:output_type -> acquired.v1.VoidUsageResponse
-	89,  // 90: acquired.v1.Usage.Stop:output_type -> acquired.v1.StopUsageResponse
-	4,   // 91: acquired.v1.Usage.Import:output_type -> acquired.v1.SubmitUsageResponse
-	90,  // 92: acquired.v1.Usage.UndoImport:output_type -> acquired.v1.UndoImportResponse
-	91,  // 93: acquired.v1.Usage.Imports:output_type -> acquired.v1.UsageImportsResponse
-	92,  // 94: acquired.v1.Usage.ReportQueue:output_type -> acquired.v1.ReportQueueResponse
-	93,  // 95: acquired.v1.Usage.SlurmJobs:output_type -> acquired.v1.SlurmJobsResponse
-	94,  // 96: acquired.v1.Usage.RefundSlurmJobs:output_type -> acquired.v1.CorrectSlurmJobsResponse
-	94,  // 97: acquired.v1.Usage.MoveSlurmJobs:output_type -> acquired.v1.CorrectSlurmJobsResponse
-	95,  // 98: acquired.v1.Usage.WithdrawPlan:output_type -> acquired.v1.WithdrawPlanResponse
-	96,  // 99: acquired.v1.Usage.CorrectPrice:output_type -> acquired.v1.CorrectPriceResponse
-	97,  // 100: acquired.v1.Usage.WriteOff:output_type -> acquired.v1.WriteOffResponse
-	98,  // 101: acquired.v1.Usage.HoldMonth:output_type -> acquired.v1.HoldMonthResponse
-	99,  // 102: acquired.v1.Usage.Credit:output_type -> acquired.v1.CreditResponse
-	100, // 103: acquired.v1.Usage.PayDebts:output_type -> acquired.v1.PayDebtsResponse
-	101, // 104: acquired.v1.Usage.Reassign:output_type -> acquired.v1.ReassignResponse
-	102, // 105: acquired.v1.Usage.SetClass:output_type -> acquired.v1.SetClassResponse
-	103, // 106: acquired.v1.Usage.Receipt:output_type -> acquired.v1.UsageReceiptResponse
-	101, // 107: acquired.v1.Usage.PreviewReassign:output_type -> acquired.v1.ReassignResponse
-	104, // 108: acquired.v1.Usage.Classes:output_type -> acquired.v1.ClassesResponse
-	105, // 109: acquired.v1.Usage.Recharges:output_type -> acquired.v1.RechargesResponse
-	96,  // 110: acquired.v1.Usage.PreviewPrice:output_type -> acquired.v1.CorrectPriceResponse
-	106, // 111: acquired.v1.Usage.Running:output_type -> acquired.v1.RunningUsageResponse
-	107, // 112: acquired.v1.Usage.Plans:output_type -> acquired.v1.PlansResponse
-	20,  // 113: acquired.v1.Usage.Report:output_type -> acquired.v1.UsageReportResponse
-	20,  // 114: acquired.v1.Usage.ByDepartment:output_type -> acquired.v1.UsageReportResponse
-	24,  // 115: acquired.v1.Usage.Bills:output_type -> acquired.v1.UsageBillsResponse
-	108, // 116: acquired.v1.Usage.Statement:output_type -> acquired.v1.UsageStatementResponse
-	28,  // 117: acquired.v1.Usage.Records:output_type -> acquired.v1.UsageRecordsResponse
-	31,  // 118: acquired.v1.Usage.Failed:output_type -> acquired.v1.FailedUsageResponse
-	18,  // 119: acquired.v1.Usage.Terms:output_type -> acquired.v1.UsageTermsResponse
-	34,  // 120: acquired.v1.Usage.Verify:output_type -> acquired.v1.VerifyUsageResponse
-	109, // 121: acquired.v1.Usage.UnixNames:output_type -> acquired.v1.UnixNamesResponse
-	110, // 122: acquired.v1.Usage.PinUnixNames:output_type -> acquired.v1.PinUnixNamesResponse
-	111, // 123: acquired.v1.Usage.SetMemberCap:output_type -> acquired.v1.SetMemberCapResponse
-	112, // 124: acquired.v1.Usage.RemoveMemberCap:output_type -> acquired.v1.RemoveMemberCapResponse
-	113, // 125: acquired.v1.Usage.MemberCaps:output_type -> acquired.v1.MemberCapsResponse
-	7,   // 126: acquired.v1.Usage.Allow:output_type -> acquired.v1.AllowResponse
-	114, // 127: acquired.v1.Usage.DropAllowances:output_type -> acquired.v1.DropAllowancesResponse
-	115, // 128: acquired.v1.Usage.BindAccount:output_type -> acquired.v1.BindAccountResponse
-	116, // 129: acquired.v1.Usage.EnforceProject:output_type -> acquired.v1.EnforceProjectResponse
-	117, // 130: acquired.v1.Usage.SchedulerAccounts:output_type -> acquired.v1.SchedulerAccountsResponse
-	118, // 131: acquired.v1.Usage.SaveAssociations:output_type -> acquired.v1.SaveAssociationsResponse
-	119, // 132: acquired.v1.Usage.SavedAssociations:output_type -> acquired.v1.SavedAssociationsResponse
-	120, // 133: acquired.v1.Usage.ConfirmHeld:output_type -> acquired.v1.ConfirmHeldResponse
-	121, // 134: acquired.v1.Usage.Roster:output_type -> acquired.v1.RosterResponse
-	122, // 135: acquired.v1.Usage.Allowances:output_type -> acquired.v1.AllowancesResponse
-	79,  // [79:136] is the sub-list for method output_type
-	22,  // [22:79] is the sub-list for method input_type
-	22,  // [22:22] is the sub-list for extension type_name
-	22,  // [22:22] is the sub-list for extension extendee
-	0,   // [0:22] is the sub-list for field type_name
+	41,  // 14: acquired.v1.RetryUsageResponse.due_changes:type_name -> acquired.v1.DueChanges
+	42,  // 15: acquired.v1.SettleUsageResponse.postings:type_name -> acquired.v1.Recharge
+	41,  // 16: acquired.v1.SettleUsageResponse.due_changes:type_name -> acquired.v1.DueChanges
+	21,  // 17: acquired.v1.UsageReportResponse.rows:type_name -> acquired.v1.UsageRow
+	25,  // 18: acquired.v1.UsageBillsResponse.bills:type_name -> acquired.v1.UsageBill
+	26,  // 19: acquired.v1.UsageBill.lines:type_name -> acquired.v1.UsageLine
+	29,  // 20: acquired.v1.UsageRecordsResponse.records:type_name -> acquired.v1.CountedUsage
+	1,   // 21: acquired.v1.CountedUsage.quantities:type_name -> acquired.v1.UsageMeasure
+	32,  // 22: acquired.v1.FailedUsageResponse.failed:type_name -> acquired.v1.FailedUsage
+	0,   // 23: acquired.v1.FailedUsage.record:type_name -> acquired.v1.UsageRecord
+	43,  // 24: acquired.v1.Usage.PutPlan:input_type -> acquired.v1.PutPlanRequest
+	2,   // 25: acquired.v1.Usage.Submit:input_type -> acquired.v1.SubmitUsageRequest
+	44,  // 26: acquired.v1.Usage.Reserve:input_type -> acquired.v1.ReserveRequest
+	45,  // 27: acquired.v1.Usage.Finish:input_type -> acquired.v1.FinishRequest
+	46,  // 28: acquired.v1.Usage.ReleaseSale:input_type -> acquired.v1.ReleaseSaleRequest
+	47,  // 29: acquired.v1.Usage.Sales:input_type -> acquired.v1.SalesRequest
+	8,   // 30: acquired.v1.Usage.Retry:input_type -> acquired.v1.RetryUsageRequest
+	11,  // 31: acquired.v1.Usage.Discard:input_type -> acquired.v1.DiscardUsageRequest
+	13,  // 32: acquired.v1.Usage.Settle:input_type -> acquired.v1.SettleUsageRequest
+	15,  // 33: acquired.v1.Usage.SetTerms:input_type -> acquired.v1.SetUsageTermsRequest
+	48,  // 34: acquired.v1.Usage.Void:input_type -> acquired.v1.VoidUsageRequest
+	49,  // 35: acquired.v1.Usage.Stop:input_type -> acquired.v1.StopUsageRequest
+	3,   // 36: acquired.v1.Usage.Import:input_type -> acquired.v1.ImportUsageRequest
+	50,  // 37: acquired.v1.Usage.UndoImport:input_type -> acquired.v1.UndoImportRequest
+	51,  // 38: acquired.v1.Usage.Imports:input_type -> acquired.v1.UsageImportsRequest
+	52,  // 39: acquired.v1.Usage.ReportQueue:input_type -> acquired.v1.ReportQueueRequest
+	53,  // 40: acquired.v1.Usage.SlurmJobs:input_type -> acquired.v1.SlurmJobsRequest
+	54,  // 41: acquired.v1.Usage.RefundSlurmJobs:input_type -> acquired.v1.RefundSlurmJobsRequest
+	55,  // 42: acquired.v1.Usage.MoveSlurmJobs:input_type -> acquired.v1.MoveSlurmJobsRequest
+	56,  // 43: acquired.v1.Usage.WithdrawPlan:input_type -> acquired.v1.WithdrawPlanRequest
+	57,  // 44: acquired.v1.Usage.CorrectPrice:input_type -> acquired.v1.CorrectPriceRequest
+	58,  // 45: acquired.v1.Usage.WriteOff:input_type -> acquired.v1.WriteOffRequest
+	59,  // 46: acquired.v1.Usage.HoldMonth:input_type -> acquired.v1.HoldMonthRequest
+	60,  // 47: acquired.v1.Usage.Credit:input_type -> acquired.v1.CreditRequest
+	61,  // 48: acquired.v1.Usage.PayDebts:input_type -> acquired.v1.PayDebtsRequest
+	62,  // 49: acquired.v1.Usage.Reassign:input_type -> acquired.v1.ReassignRequest
+	63,  // 50: acquired.v1.Usage.SetClass:input_type -> acquired.v1.SetClassRequest
+	64,  // 51: acquired.v1.Usage.Receipt:input_type -> acquired.v1.UsageReceiptRequest
+	62,  // 52: acquired.v1.Usage.PreviewReassign:input_type -> acquired.v1.ReassignRequest
+	65,  // 53: acquired.v1.Usage.Classes:input_type -> acquired.v1.ClassesRequest
+	66,  // 54: acquired.v1.Usage.Recharges:input_type -> acquired.v1.RechargesRequest
+	57,  // 55: acquired.v1.Usage.PreviewPrice:input_type -> acquired.v1.CorrectPriceRequest
+	67,  // 56: acquired.v1.Usage.Running:input_type -> acquired.v1.RunningUsageRequest
+	68,  // 57: acquired.v1.Usage.Plans:input_type -> acquired.v1.PlansRequest
+	19,  // 58: acquired.v1.Usage.Report:input_type -> acquired.v1.UsageReportRequest
+	22,  // 59: acquired.v1.Usage.ByDepartment:input_type -> acquired.v1.UsageByDepartmentRequest
+	23,  // 60: acquired.v1.Usage.Bills:input_type -> acquired.v1.UsageBillsRequest
+	69,  // 61: acquired.v1.Usage.Statement:input_type -> acquired.v1.UsageStatementRequest
+	27,  // 62: acquired.v1.Usage.Records:input_type -> acquired.v1.UsageRecordsRequest
+	30,  // 63: acquired.v1.Usage.Failed:input_type -> acquired.v1.FailedUsageRequest
+	17,  // 64: acquired.v1.Usage.Terms:input_type -> acquired.v1.UsageTermsRequest
+	33,  // 65: acquired.v1.Usage.Verify:input_type -> acquired.v1.VerifyUsageRequest
+	70,  // 66: acquired.v1.Usage.UnixNames:input_type -> acquired.v1.UnixNamesRequest
+	71,  // 67: acquired.v1.Usage.PinUnixNames:input_type -> acquired.v1.PinUnixNamesRequest
+	72,  // 68: acquired.v1.Usage.SetMemberCap:input_type -> acquired.v1.SetMemberCapRequest
+	73,  // 69: acquired.v1.Usage.RemoveMemberCap:input_type -> acquired.v1.RemoveMemberCapRequest
+	74,  // 70: acquired.v1.Usage.MemberCaps:input_type -> acquired.v1.MemberCapsRequest
+	6,   // 71: acquired.v1.Usage.Allow:input_type -> acquired.v1.AllowRequest
+	75,  // 72: acquired.v1.Usage.DropAllowances:input_type -> acquired.v1.DropAllowancesRequest
+	76,  // 73: acquired.v1.Usage.BindAccount:input_type -> acquired.v1.BindAccountRequest
+	77,  // 74: acquired.v1.Usage.EnforceProject:input_type -> acquired.v1.EnforceProjectRequest
+	78,  // 75: acquired.v1.Usage.SchedulerAccounts:input_type -> acquired.v1.SchedulerAccountsRequest
+	79,  // 76: acquired.v1.Usage.SaveAssociations:input_type -> acquired.v1.SaveAssociationsRequest
+	80,  // 77: acquired.v1.Usage.SavedAssociations:input_type -> acquired.v1.SavedAssociationsRequest
+	81,  // 78: acquired.v1.Usage.ConfirmHeld:input_type -> acquired.v1.ConfirmHeldRequest
+	82,  // 79: acquired.v1.Usage.Roster:input_type -> acquired.v1.RosterRequest
+	83,  // 80: acquired.v1.Usage.Allowances:input_type -> acquired.v1.AllowancesRequest
+	84,  // 81: acquired.v1.Usage.PutPlan:output_type -> acquired.v1.PutPlanResponse
+	4,   // 82: acquired.v1.Usage.Submit:output_type -> acquired.v1.SubmitUsageResponse
+	85,  // 83: acquired.v1.Usage.Reserve:output_type -> acquired.v1.ReserveResponse
+	86,  // 84: acquired.v1.Usage.Finish:output_type -> acquired.v1.FinishResponse
+	87,  // 85: acquired.v1.Usage.ReleaseSale:output_type -> acquired.v1.ReleaseSaleResponse
+	88,  // 86: acquired.v1.Usage.Sales:output_type -> acquired.v1.SalesResponse
+	9,   // 87: acquired.v1.Usage.Retry:output_type -> acquired.v1.RetryUsageResponse
+	12,  // 88: acquired.v1.Usage.Discard:output_type -> acquired.v1.DiscardUsageResponse
+	14,  // 89: acquired.v1.Usage.Settle:output_type -> acquired.v1.SettleUsageResponse
+	16,  // 90: acquired.v1.Usage.SetTerms:output_type -> acquired.v1.SetUsageTermsResponse
+	89,  // 91: acquired.v1.Usage.Void:output_type -> acquired.v1.VoidUsageResponse
+	90,  // 92: acquired.v1.Usage.Stop:output_type -> acquired.v1.StopUsageResponse
+	4,   // 93: acquired.v1.Usage.Import:output_type -> acquired.v1.SubmitUsageResponse
+	91,  // 94: acquired.v1.Usage.UndoImport:output_type -> acquired.v1.UndoImportResponse
+	92,  // 95: acquired.v1.Usage.Imports:output_type -> acquired.v1.UsageImportsResponse
+	93,  // 96: acquired.v1.Usage.ReportQueue:output_type -> acquired.v1.ReportQueueResponse
+	94,  // 97: acquired.v1.Usage.SlurmJobs:output_type -> acquired.v1.SlurmJobsResponse
+	95,  // 98: acquired.v1.Usage.RefundSlurmJobs:output_type -> acquired.v1.CorrectSlurmJobsResponse
+	95,  // 99: acquired.v1.Usage.MoveSlurmJobs:output_type -> acquired.v1.CorrectSlurmJobsResponse
+	96,  // 100: acquired.v1.Usage.WithdrawPlan:output_type -> acquired.v1.WithdrawPlanResponse
+	97,  // 101: acquired.v1.Usage.CorrectPrice:output_type -> acquired.v1.CorrectPriceResponse
+	98,  // 102: acquired.v1.Usage.WriteOff:output_type -> acquired.v1.WriteOffResponse
+	99,  // 103: acquired.v1.Usage.HoldMonth:output_type -> acquired.v1.HoldMonthResponse
+	100, // 104: acquired.v1.Usage.Credit:output_type -> acquired.v1.CreditResponse
+	101, // 105: acquired.v1.Usage.PayDebts:output_type -> acquired.v1.PayDebtsResponse
+	102, // 106: acquired.v1.Usage.Reassign:output_type -> acquired.v1.ReassignResponse
+	103, // 107: acquired.v1.Usage.SetClass:output_type -> acquired.v1.SetClassResponse
+	104, // 108: acquired.v1.Usage.Receipt:output_type -> acquired.v1.UsageReceiptResponse
+	102, // 109: acquired.v1.Usage.PreviewReassign:output_type -> acquired.v1.ReassignResponse
+	105, // 110: acquired.v1.Usage.Classes:output_type -> acquired.v1.ClassesResponse
+	106, // 111: acquired.v1.Usage.Recharges:output_type -> acquired.v1.RechargesResponse
+	97,  // 112: acquired.v1.Usage.PreviewPrice:output_type -> acquired.v1.CorrectPriceResponse
+	107, // 113: acquired.v1.Usage.Running:output_type -> acquired.v1.RunningUsageResponse
+	108, // 114: acquired.v1.Usage.Plans:output_type -> acquired.v1.PlansResponse
+	20,  // 115: acquired.v1.Usage.Report:output_type -> acquired.v1.UsageReportResponse
+	20,  // 116: acquired.v1.Usage.ByDepartment:output_type -> acquired.v1.UsageReportResponse
+	24,  // 117: acquired.v1.Usage.Bills:output_type -> acquired.v1.UsageBillsResponse
+	109, // 118: acquired.v1.Usage.Statement:output_type -> acquired.v1.UsageStatementResponse
+	28,  // 119: acquired.v1.Usage.Records:output_type -> acquired.v1.UsageRecordsResponse
+	31,  // 120: acquired.v1.Usage.Failed:output_type -> acquired.v1.FailedUsageResponse
+	18,  // 121: acquired.v1.Usage.Terms:output_type -> acquired.v1.UsageTermsResponse
+	34,  // 122: acquired.v1.Usage.Verify:output_type -> acquired.v1.VerifyUsageResponse
+	110, // 123: acquired.v1.Usage.UnixNames:output_type -> acquired.v1.UnixNamesResponse
+	111, // 124: acquired.v1.Usage.PinUnixNames:output_type -> acquired.v1.PinUnixNamesResponse
+	112, // 125: acquired.v1.Usage.SetMemberCap:output_type -> acquired.v1.SetMemberCapResponse
+	113, // 126: acquired.v1.Usage.RemoveMemberCap:output_type -> acquired.v1.RemoveMemberCapResponse
+	114, // 127: acquired.v1.Usage.MemberCaps:output_type -> acquired.v1.MemberCapsResponse
+	7,   // 128: acquired.v1.Usage.Allow:output_type -> acquired.v1.AllowResponse
+	115, // 129: acquired.v1.Usage.DropAllowances:output_type -> acquired.v1.DropAllowancesResponse
+	116, // 130: acquired.v1.Usage.BindAccount:output_type -> acquired.v1.BindAccountResponse
+	117, // 131: acquired.v1.Usage.EnforceProject:output_type -> acquired.v1.EnforceProjectResponse
+	118, // 132: acquired.v1.Usage.SchedulerAccounts:output_type -> acquired.v1.SchedulerAccountsResponse
+	119, // 133: acquired.v1.Usage.SaveAssociations:output_type -> acquired.v1.SaveAssociationsResponse
+	120, // 134: acquired.v1.Usage.SavedAssociations:output_type -> acquired.v1.SavedAssociationsResponse
+	121, // 135: acquired.v1.Usage.ConfirmHeld:output_type -> acquired.v1.ConfirmHeldResponse
+	122, // 136: acquired.v1.Usage.Roster:output_type -> acquired.v1.RosterResponse
+	123, // 137: acquired.v1.Usage.Allowances:output_type -> acquired.v1.AllowancesResponse
+	81,  // [81:138] is the sub-list for method output_type
+	24,  // [24:81] is the sub-list for method input_type
+	24,  // [24:24] is the sub-list for extension type_name
+	24,  // [24:24] is the sub-list for extension extendee
+	0,   // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_proto_init() }
@@ -3404,8 +3429,8 @@ func file_acquired_v1_usage_proto_init() {
 	file_acquired_v1_usage_allowance_proto_init()
 	file_acquired_v1_usage_correction_proto_init()
 	file_acquired_v1_usage_funds_proto_init()
-	file_acquired_v1_usage_member_proto_init()
 	file_acquired_v1_usage_import_proto_init()
+	file_acquired_v1_usage_member_proto_init()
 	file_acquired_v1_usage_plan_proto_init()
 	file_acquired_v1_usage_queue_proto_init()
 	file_acquired_v1_usage_sale_proto_init()

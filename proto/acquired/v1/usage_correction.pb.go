@@ -113,7 +113,9 @@ type VoidUsageResponse struct {
 	// What was refunded for records of jobs, which are paid without a bill.
 	Credits []*Credited `protobuf:"bytes,5,rep,name=credits,proto3" json:"credits,omitempty"`
 	// The postings that the call made, and the refunds that it left owed.
-	Postings      []*Recharge `protobuf:"bytes,6,rep,name=postings,proto3" json:"postings,omitempty"`
+	Postings []*Recharge `protobuf:"bytes,6,rep,name=postings,proto3" json:"postings,omitempty"`
+	// How the call changed what is due.
+	DueChanges    *DueChanges `protobuf:"bytes,15,opt,name=due_changes,json=dueChanges,proto3" json:"due_changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -186,6 +188,13 @@ func (x *VoidUsageResponse) GetCredits() []*Credited {
 func (x *VoidUsageResponse) GetPostings() []*Recharge {
 	if x != nil {
 		return x.Postings
+	}
+	return nil
+}
+
+func (x *VoidUsageResponse) GetDueChanges() *DueChanges {
+	if x != nil {
+		return x.DueChanges
 	}
 	return nil
 }
@@ -635,7 +644,9 @@ type StopUsageResponse struct {
 	Ids     []string      `protobuf:"bytes,3,rep,name=ids,proto3" json:"ids,omitempty"`
 	Changes []*BillChange `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
 	// The postings that the call made, and the refunds that it left owed.
-	Postings      []*Recharge `protobuf:"bytes,5,rep,name=postings,proto3" json:"postings,omitempty"`
+	Postings []*Recharge `protobuf:"bytes,5,rep,name=postings,proto3" json:"postings,omitempty"`
+	// How the call changed what is due.
+	DueChanges    *DueChanges `protobuf:"bytes,15,opt,name=due_changes,json=dueChanges,proto3" json:"due_changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -701,6 +712,13 @@ func (x *StopUsageResponse) GetChanges() []*BillChange {
 func (x *StopUsageResponse) GetPostings() []*Recharge {
 	if x != nil {
 		return x.Postings
+	}
+	return nil
+}
+
+func (x *StopUsageResponse) GetDueChanges() *DueChanges {
+	if x != nil {
+		return x.DueChanges
 	}
 	return nil
 }
@@ -951,7 +969,9 @@ type CorrectPriceResponse struct {
 	// the other projects in the background.
 	Continues bool `protobuf:"varint,3,opt,name=continues,proto3" json:"continues,omitempty"`
 	// The postings that the call made, and the refunds that it left owed.
-	Postings      []*Recharge `protobuf:"bytes,4,rep,name=postings,proto3" json:"postings,omitempty"`
+	Postings []*Recharge `protobuf:"bytes,4,rep,name=postings,proto3" json:"postings,omitempty"`
+	// How the call changed what is due.
+	DueChanges    *DueChanges `protobuf:"bytes,15,opt,name=due_changes,json=dueChanges,proto3" json:"due_changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1010,6 +1030,13 @@ func (x *CorrectPriceResponse) GetContinues() bool {
 func (x *CorrectPriceResponse) GetPostings() []*Recharge {
 	if x != nil {
 		return x.Postings
+	}
+	return nil
+}
+
+func (x *CorrectPriceResponse) GetDueChanges() *DueChanges {
+	if x != nil {
+		return x.DueChanges
 	}
 	return nil
 }
@@ -1107,7 +1134,9 @@ type WriteOffResponse struct {
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Bills []*WrittenOff          `protobuf:"bytes,2,rep,name=bills,proto3" json:"bills,omitempty"`
 	// The postings that the call made, and the refunds that it left owed.
-	Postings      []*Recharge `protobuf:"bytes,3,rep,name=postings,proto3" json:"postings,omitempty"`
+	Postings []*Recharge `protobuf:"bytes,3,rep,name=postings,proto3" json:"postings,omitempty"`
+	// How the call changed what is due.
+	DueChanges    *DueChanges `protobuf:"bytes,15,opt,name=due_changes,json=dueChanges,proto3" json:"due_changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1159,6 +1188,13 @@ func (x *WriteOffResponse) GetBills() []*WrittenOff {
 func (x *WriteOffResponse) GetPostings() []*Recharge {
 	if x != nil {
 		return x.Postings
+	}
+	return nil
+}
+
+func (x *WriteOffResponse) GetDueChanges() *DueChanges {
+	if x != nil {
+		return x.DueChanges
 	}
 	return nil
 }
@@ -1356,14 +1392,16 @@ const file_acquired_v1_usage_correction_proto_rawDesc = "" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x10\n" +
 	"\x03ids\x18\x03 \x03(\tR\x03ids\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1b\n" +
-	"\trefund_to\x18\x05 \x01(\tR\brefundTo\"\x8b\x02\n" +
+	"\trefund_to\x18\x05 \x01(\tR\brefundTo\"\xc5\x02\n" +
 	"\x11VoidUsageResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06voided\x18\x02 \x01(\x04R\x06voided\x12%\n" +
 	"\x0ealready_voided\x18\x03 \x01(\x04R\ralreadyVoided\x121\n" +
 	"\achanges\x18\x04 \x03(\v2\x17.acquired.v1.BillChangeR\achanges\x125\n" +
 	"\acredits\x18\x05 \x03(\v2\x15.acquired.v1.CreditedB\x04\x80\xa6&\x01R\acredits\x127\n" +
-	"\bpostings\x18\x06 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\"\xd1\x01\n" +
+	"\bpostings\x18\x06 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\x128\n" +
+	"\vdue_changes\x18\x0f \x01(\v2\x17.acquired.v1.DueChangesR\n" +
+	"dueChanges\"\xd1\x01\n" +
 	"\n" +
 	"BillChange\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x12\n" +
@@ -1402,13 +1440,15 @@ const file_acquired_v1_usage_correction_proto_rawDesc = "" +
 	"\aproject\x18\x03 \x01(\tR\aproject\x12\"\n" +
 	"\rat_unix_nanos\x18\x04 \x01(\x03R\vatUnixNanos\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x1b\n" +
-	"\trefund_to\x18\x06 \x01(\tR\brefundTo\"\xcb\x01\n" +
+	"\trefund_to\x18\x06 \x01(\tR\brefundTo\"\x85\x02\n" +
 	"\x11StopUsageResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\"\n" +
 	"\rat_unix_nanos\x18\x02 \x01(\x03R\vatUnixNanos\x12\x10\n" +
 	"\x03ids\x18\x03 \x03(\tR\x03ids\x121\n" +
 	"\achanges\x18\x04 \x03(\v2\x17.acquired.v1.BillChangeR\achanges\x127\n" +
-	"\bpostings\x18\x05 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\"_\n" +
+	"\bpostings\x18\x05 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\x128\n" +
+	"\vdue_changes\x18\x0f \x01(\v2\x17.acquired.v1.DueChangesR\n" +
+	"dueChanges\"_\n" +
 	"\x13WithdrawPlanRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -1427,23 +1467,27 @@ const file_acquired_v1_usage_correction_proto_rawDesc = "" +
 	"\aversion\x18\b \x01(\rR\aversion\x12\x16\n" +
 	"\x06reason\x18\t \x01(\tR\x06reason\x12\x14\n" +
 	"\x05class\x18\n" +
-	" \x01(\tR\x05class\"\xbc\x01\n" +
+	" \x01(\tR\x05class\"\xf6\x01\n" +
 	"\x14CorrectPriceResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x121\n" +
 	"\achanges\x18\x02 \x03(\v2\x17.acquired.v1.BillChangeR\achanges\x12\"\n" +
 	"\tcontinues\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\tcontinues\x127\n" +
-	"\bpostings\x18\x04 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\"\xb1\x01\n" +
+	"\bpostings\x18\x04 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\x128\n" +
+	"\vdue_changes\x18\x0f \x01(\v2\x17.acquired.v1.DueChangesR\n" +
+	"dueChanges\"\xb1\x01\n" +
 	"\x0fWriteOffRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
 	"\x04plan\x18\x03 \x01(\tR\x04plan\x12(\n" +
 	"\x10month_unix_nanos\x18\x04 \x01(\x03R\x0emonthUnixNanos\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x12\n" +
-	"\x04undo\x18\x06 \x01(\bR\x04undo\"\x90\x01\n" +
+	"\x04undo\x18\x06 \x01(\bR\x04undo\"\xca\x01\n" +
 	"\x10WriteOffResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12-\n" +
 	"\x05bills\x18\x02 \x03(\v2\x17.acquired.v1.WrittenOffR\x05bills\x127\n" +
-	"\bpostings\x18\x03 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\"d\n" +
+	"\bpostings\x18\x03 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\x128\n" +
+	"\vdue_changes\x18\x0f \x01(\v2\x17.acquired.v1.DueChangesR\n" +
+	"dueChanges\"d\n" +
 	"\n" +
 	"WrittenOff\x12\x12\n" +
 	"\x04plan\x18\x01 \x01(\tR\x04plan\x12\x14\n" +
@@ -1491,23 +1535,28 @@ var file_acquired_v1_usage_correction_proto_goTypes = []any{
 	(*HoldMonthResponse)(nil),    // 16: acquired.v1.HoldMonthResponse
 	(*Credited)(nil),             // 17: acquired.v1.Credited
 	(*Recharge)(nil),             // 18: acquired.v1.Recharge
+	(*DueChanges)(nil),           // 19: acquired.v1.DueChanges
 }
 var file_acquired_v1_usage_correction_proto_depIdxs = []int32{
 	2,  // 0: acquired.v1.VoidUsageResponse.changes:type_name -> acquired.v1.BillChange
 	17, // 1: acquired.v1.VoidUsageResponse.credits:type_name -> acquired.v1.Credited
 	18, // 2: acquired.v1.VoidUsageResponse.postings:type_name -> acquired.v1.Recharge
-	5,  // 3: acquired.v1.RunningUsageResponse.instances:type_name -> acquired.v1.RunningInstance
-	2,  // 4: acquired.v1.StopUsageResponse.changes:type_name -> acquired.v1.BillChange
-	18, // 5: acquired.v1.StopUsageResponse.postings:type_name -> acquired.v1.Recharge
-	2,  // 6: acquired.v1.CorrectPriceResponse.changes:type_name -> acquired.v1.BillChange
-	18, // 7: acquired.v1.CorrectPriceResponse.postings:type_name -> acquired.v1.Recharge
-	14, // 8: acquired.v1.WriteOffResponse.bills:type_name -> acquired.v1.WrittenOff
-	18, // 9: acquired.v1.WriteOffResponse.postings:type_name -> acquired.v1.Recharge
-	10, // [10:10] is the sub-list for method output_type
-	10, // [10:10] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	19, // 3: acquired.v1.VoidUsageResponse.due_changes:type_name -> acquired.v1.DueChanges
+	5,  // 4: acquired.v1.RunningUsageResponse.instances:type_name -> acquired.v1.RunningInstance
+	2,  // 5: acquired.v1.StopUsageResponse.changes:type_name -> acquired.v1.BillChange
+	18, // 6: acquired.v1.StopUsageResponse.postings:type_name -> acquired.v1.Recharge
+	19, // 7: acquired.v1.StopUsageResponse.due_changes:type_name -> acquired.v1.DueChanges
+	2,  // 8: acquired.v1.CorrectPriceResponse.changes:type_name -> acquired.v1.BillChange
+	18, // 9: acquired.v1.CorrectPriceResponse.postings:type_name -> acquired.v1.Recharge
+	19, // 10: acquired.v1.CorrectPriceResponse.due_changes:type_name -> acquired.v1.DueChanges
+	14, // 11: acquired.v1.WriteOffResponse.bills:type_name -> acquired.v1.WrittenOff
+	18, // 12: acquired.v1.WriteOffResponse.postings:type_name -> acquired.v1.Recharge
+	19, // 13: acquired.v1.WriteOffResponse.due_changes:type_name -> acquired.v1.DueChanges
+	14, // [14:14] is the sub-list for method output_type
+	14, // [14:14] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_correction_proto_init() }

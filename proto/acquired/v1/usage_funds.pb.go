@@ -145,7 +145,9 @@ type CreditResponse struct {
 	Index   uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Credits []*Credited            `protobuf:"bytes,2,rep,name=credits,proto3" json:"credits,omitempty"`
 	// The postings that the call made, and the refunds that it left owed.
-	Postings      []*Recharge `protobuf:"bytes,3,rep,name=postings,proto3" json:"postings,omitempty"`
+	Postings []*Recharge `protobuf:"bytes,3,rep,name=postings,proto3" json:"postings,omitempty"`
+	// How the call changed what is due.
+	DueChanges    *DueChanges `protobuf:"bytes,15,opt,name=due_changes,json=dueChanges,proto3" json:"due_changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -197,6 +199,13 @@ func (x *CreditResponse) GetCredits() []*Credited {
 func (x *CreditResponse) GetPostings() []*Recharge {
 	if x != nil {
 		return x.Postings
+	}
+	return nil
+}
+
+func (x *CreditResponse) GetDueChanges() *DueChanges {
+	if x != nil {
+		return x.DueChanges
 	}
 	return nil
 }
@@ -350,7 +359,9 @@ type PayDebtsResponse struct {
 	// The debts that the funds could have paid.
 	Debts []*PaidDebt `protobuf:"bytes,2,rep,name=debts,proto3" json:"debts,omitempty"`
 	// The postings that the call made, and the refunds that it left owed.
-	Postings      []*Recharge `protobuf:"bytes,3,rep,name=postings,proto3" json:"postings,omitempty"`
+	Postings []*Recharge `protobuf:"bytes,3,rep,name=postings,proto3" json:"postings,omitempty"`
+	// How the call changed what is due.
+	DueChanges    *DueChanges `protobuf:"bytes,15,opt,name=due_changes,json=dueChanges,proto3" json:"due_changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -402,6 +413,13 @@ func (x *PayDebtsResponse) GetDebts() []*PaidDebt {
 func (x *PayDebtsResponse) GetPostings() []*Recharge {
 	if x != nil {
 		return x.Postings
+	}
+	return nil
+}
+
+func (x *PayDebtsResponse) GetDueChanges() *DueChanges {
+	if x != nil {
+		return x.DueChanges
 	}
 	return nil
 }
@@ -586,7 +604,9 @@ type ReassignResponse struct {
 	Index   uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Changes []*FundingChange       `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`
 	// The postings that the call made, and the refunds that it left owed.
-	Postings      []*Recharge `protobuf:"bytes,3,rep,name=postings,proto3" json:"postings,omitempty"`
+	Postings []*Recharge `protobuf:"bytes,3,rep,name=postings,proto3" json:"postings,omitempty"`
+	// How the call changed what is due.
+	DueChanges    *DueChanges `protobuf:"bytes,15,opt,name=due_changes,json=dueChanges,proto3" json:"due_changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -638,6 +658,13 @@ func (x *ReassignResponse) GetChanges() []*FundingChange {
 func (x *ReassignResponse) GetPostings() []*Recharge {
 	if x != nil {
 		return x.Postings
+	}
+	return nil
+}
+
+func (x *ReassignResponse) GetDueChanges() *DueChanges {
+	if x != nil {
+		return x.DueChanges
 	}
 	return nil
 }
@@ -1501,6 +1528,228 @@ func (x *UsageReceiptResponse) GetDocuments() []string {
 	return nil
 }
 
+// DueChanges says how a correction has changed what projects owe and are owed. A response has it from
+// format 6, if anything changed.
+type DueChanges struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Bills []*DueChange           `protobuf:"bytes,1,rep,name=bills,proto3" json:"bills,omitempty"`
+	// The correction changed too many bills to list them all.
+	Incomplete    bool `protobuf:"varint,2,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DueChanges) Reset() {
+	*x = DueChanges{}
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DueChanges) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DueChanges) ProtoMessage() {}
+
+func (x *DueChanges) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DueChanges.ProtoReflect.Descriptor instead.
+func (*DueChanges) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *DueChanges) GetBills() []*DueChange {
+	if x != nil {
+		return x.Bills
+	}
+	return nil
+}
+
+func (x *DueChanges) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
+// DueChange is the change of one bill in one asset.
+type DueChange struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Project  string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
+	Resource string                 `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
+	Plan     string                 `protobuf:"bytes,3,opt,name=plan,proto3" json:"plan,omitempty"`
+	// The month of the bill, such as "2027-01".
+	Month string `protobuf:"bytes,4,opt,name=month,proto3" json:"month,omitempty"`
+	Asset string `protobuf:"bytes,5,opt,name=asset,proto3" json:"asset,omitempty"`
+	// How much more is due than before; negative if it is less.
+	Due string `protobuf:"bytes,6,opt,name=due,proto3" json:"due,omitempty"`
+	// How much more has yet to be refunded than before; negative if it is less.
+	RefundDue string `protobuf:"bytes,7,opt,name=refund_due,json=refundDue,proto3" json:"refund_due,omitempty"`
+	// Set if more is due or has to be refunded, and the bill's next settlement is expected to move money.
+	NextSettlement *ExpectedSettlement `protobuf:"bytes,8,opt,name=next_settlement,json=nextSettlement,proto3" json:"next_settlement,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *DueChange) Reset() {
+	*x = DueChange{}
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DueChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DueChange) ProtoMessage() {}
+
+func (x *DueChange) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DueChange.ProtoReflect.Descriptor instead.
+func (*DueChange) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *DueChange) GetProject() string {
+	if x != nil {
+		return x.Project
+	}
+	return ""
+}
+
+func (x *DueChange) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *DueChange) GetPlan() string {
+	if x != nil {
+		return x.Plan
+	}
+	return ""
+}
+
+func (x *DueChange) GetMonth() string {
+	if x != nil {
+		return x.Month
+	}
+	return ""
+}
+
+func (x *DueChange) GetAsset() string {
+	if x != nil {
+		return x.Asset
+	}
+	return ""
+}
+
+func (x *DueChange) GetDue() string {
+	if x != nil {
+		return x.Due
+	}
+	return ""
+}
+
+func (x *DueChange) GetRefundDue() string {
+	if x != nil {
+		return x.RefundDue
+	}
+	return ""
+}
+
+func (x *DueChange) GetNextSettlement() *ExpectedSettlement {
+	if x != nil {
+		return x.NextSettlement
+	}
+	return nil
+}
+
+// ExpectedSettlement is what the settlement of a bill would do, if it ran right after the correction.
+type ExpectedSettlement struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Postings []*Recharge            `protobuf:"bytes,1,rep,name=postings,proto3" json:"postings,omitempty"`
+	// The further changes of DueChange's amounts.
+	Due           string `protobuf:"bytes,2,opt,name=due,proto3" json:"due,omitempty"`
+	RefundDue     string `protobuf:"bytes,3,opt,name=refund_due,json=refundDue,proto3" json:"refund_due,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpectedSettlement) Reset() {
+	*x = ExpectedSettlement{}
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpectedSettlement) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpectedSettlement) ProtoMessage() {}
+
+func (x *ExpectedSettlement) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_usage_funds_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpectedSettlement.ProtoReflect.Descriptor instead.
+func (*ExpectedSettlement) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_usage_funds_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *ExpectedSettlement) GetPostings() []*Recharge {
+	if x != nil {
+		return x.Postings
+	}
+	return nil
+}
+
+func (x *ExpectedSettlement) GetDue() string {
+	if x != nil {
+		return x.Due
+	}
+	return ""
+}
+
+func (x *ExpectedSettlement) GetRefundDue() string {
+	if x != nil {
+		return x.RefundDue
+	}
+	return ""
+}
+
 var File_acquired_v1_usage_funds_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_funds_proto_rawDesc = "" +
@@ -1515,11 +1764,13 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"\x05asset\x18\x06 \x01(\tR\x05asset\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12\x1b\n" +
 	"\trefund_to\x18\b \x01(\tR\brefundTo\x12$\n" +
-	"\x0eday_unix_nanos\x18\t \x01(\x03R\fdayUnixNanos\"\x90\x01\n" +
+	"\x0eday_unix_nanos\x18\t \x01(\x03R\fdayUnixNanos\"\xca\x01\n" +
 	"\x0eCreditResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12/\n" +
 	"\acredits\x18\x02 \x03(\v2\x15.acquired.v1.CreditedR\acredits\x127\n" +
-	"\bpostings\x18\x03 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\"R\n" +
+	"\bpostings\x18\x03 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\x128\n" +
+	"\vdue_changes\x18\x0f \x01(\v2\x17.acquired.v1.DueChangesR\n" +
+	"dueChanges\"R\n" +
 	"\bCredited\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x16\n" +
 	"\x06amount\x18\x02 \x01(\tR\x06amount\x12\x14\n" +
@@ -1531,11 +1782,13 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"allocation\x12\x18\n" +
 	"\aaccount\x18\x03 \x01(\tR\aaccount\x12\x1a\n" +
 	"\bresource\x18\x04 \x01(\tR\bresource\x12(\n" +
-	"\x10month_unix_nanos\x18\x05 \x01(\x03R\x0emonthUnixNanos\"\x8e\x01\n" +
+	"\x10month_unix_nanos\x18\x05 \x01(\x03R\x0emonthUnixNanos\"\xc8\x01\n" +
 	"\x10PayDebtsResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12+\n" +
 	"\x05debts\x18\x02 \x03(\v2\x15.acquired.v1.PaidDebtR\x05debts\x127\n" +
-	"\bpostings\x18\x03 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\"\xa6\x01\n" +
+	"\bpostings\x18\x03 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\x128\n" +
+	"\vdue_changes\x18\x0f \x01(\v2\x17.acquired.v1.DueChangesR\n" +
+	"dueChanges\"\xa6\x01\n" +
 	"\bPaidDebt\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
@@ -1549,11 +1802,13 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12(\n" +
 	"\x10month_unix_nanos\x18\x03 \x01(\x03R\x0emonthUnixNanos\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1b\n" +
-	"\trefund_to\x18\x05 \x01(\tR\brefundTo\"\x97\x01\n" +
+	"\trefund_to\x18\x05 \x01(\tR\brefundTo\"\xd1\x01\n" +
 	"\x10ReassignResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x124\n" +
 	"\achanges\x18\x02 \x03(\v2\x1a.acquired.v1.FundingChangeR\achanges\x127\n" +
-	"\bpostings\x18\x03 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\"\x8d\x01\n" +
+	"\bpostings\x18\x03 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\x128\n" +
+	"\vdue_changes\x18\x0f \x01(\v2\x17.acquired.v1.DueChangesR\n" +
+	"dueChanges\"\x8d\x01\n" +
 	"\rFundingChange\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x16\n" +
 	"\x06before\x18\x02 \x01(\tR\x06before\x12\x14\n" +
@@ -1625,7 +1880,28 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"\x02id\x18\x04 \x01(\tR\x02id\"J\n" +
 	"\x14UsageReceiptResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1c\n" +
-	"\tdocuments\x18\x02 \x03(\tR\tdocumentsB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
+	"\tdocuments\x18\x02 \x03(\tR\tdocuments\"`\n" +
+	"\n" +
+	"DueChanges\x12,\n" +
+	"\x05bills\x18\x01 \x03(\v2\x16.acquired.v1.DueChangeR\x05bills\x12$\n" +
+	"\n" +
+	"incomplete\x18\x02 \x01(\bB\x04\x80\xa6&\x01R\n" +
+	"incomplete\"\xfc\x01\n" +
+	"\tDueChange\x12\x18\n" +
+	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
+	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
+	"\x04plan\x18\x03 \x01(\tR\x04plan\x12\x14\n" +
+	"\x05month\x18\x04 \x01(\tR\x05month\x12\x14\n" +
+	"\x05asset\x18\x05 \x01(\tR\x05asset\x12\x10\n" +
+	"\x03due\x18\x06 \x01(\tR\x03due\x12\x1d\n" +
+	"\n" +
+	"refund_due\x18\a \x01(\tR\trefundDue\x12H\n" +
+	"\x0fnext_settlement\x18\b \x01(\v2\x1f.acquired.v1.ExpectedSettlementR\x0enextSettlement\"x\n" +
+	"\x12ExpectedSettlement\x121\n" +
+	"\bpostings\x18\x01 \x03(\v2\x15.acquired.v1.RechargeR\bpostings\x12\x10\n" +
+	"\x03due\x18\x02 \x01(\tR\x03due\x12\x1d\n" +
+	"\n" +
+	"refund_due\x18\x03 \x01(\tR\trefundDueB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
 	file_acquired_v1_usage_funds_proto_rawDescOnce sync.Once
@@ -1639,7 +1915,7 @@ func file_acquired_v1_usage_funds_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_usage_funds_proto_rawDescData
 }
 
-var file_acquired_v1_usage_funds_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_acquired_v1_usage_funds_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_acquired_v1_usage_funds_proto_goTypes = []any{
 	(*CreditRequest)(nil),        // 0: acquired.v1.CreditRequest
 	(*CreditResponse)(nil),       // 1: acquired.v1.CreditResponse
@@ -1660,21 +1936,30 @@ var file_acquired_v1_usage_funds_proto_goTypes = []any{
 	(*Recharge)(nil),             // 16: acquired.v1.Recharge
 	(*UsageReceiptRequest)(nil),  // 17: acquired.v1.UsageReceiptRequest
 	(*UsageReceiptResponse)(nil), // 18: acquired.v1.UsageReceiptResponse
+	(*DueChanges)(nil),           // 19: acquired.v1.DueChanges
+	(*DueChange)(nil),            // 20: acquired.v1.DueChange
+	(*ExpectedSettlement)(nil),   // 21: acquired.v1.ExpectedSettlement
 }
 var file_acquired_v1_usage_funds_proto_depIdxs = []int32{
 	2,  // 0: acquired.v1.CreditResponse.credits:type_name -> acquired.v1.Credited
 	16, // 1: acquired.v1.CreditResponse.postings:type_name -> acquired.v1.Recharge
-	5,  // 2: acquired.v1.PayDebtsResponse.debts:type_name -> acquired.v1.PaidDebt
-	16, // 3: acquired.v1.PayDebtsResponse.postings:type_name -> acquired.v1.Recharge
-	8,  // 4: acquired.v1.ReassignResponse.changes:type_name -> acquired.v1.FundingChange
-	16, // 5: acquired.v1.ReassignResponse.postings:type_name -> acquired.v1.Recharge
-	13, // 6: acquired.v1.ClassesResponse.periods:type_name -> acquired.v1.ClassPeriod
-	16, // 7: acquired.v1.RechargesResponse.rows:type_name -> acquired.v1.Recharge
-	8,  // [8:8] is the sub-list for method output_type
-	8,  // [8:8] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	19, // 2: acquired.v1.CreditResponse.due_changes:type_name -> acquired.v1.DueChanges
+	5,  // 3: acquired.v1.PayDebtsResponse.debts:type_name -> acquired.v1.PaidDebt
+	16, // 4: acquired.v1.PayDebtsResponse.postings:type_name -> acquired.v1.Recharge
+	19, // 5: acquired.v1.PayDebtsResponse.due_changes:type_name -> acquired.v1.DueChanges
+	8,  // 6: acquired.v1.ReassignResponse.changes:type_name -> acquired.v1.FundingChange
+	16, // 7: acquired.v1.ReassignResponse.postings:type_name -> acquired.v1.Recharge
+	19, // 8: acquired.v1.ReassignResponse.due_changes:type_name -> acquired.v1.DueChanges
+	13, // 9: acquired.v1.ClassesResponse.periods:type_name -> acquired.v1.ClassPeriod
+	16, // 10: acquired.v1.RechargesResponse.rows:type_name -> acquired.v1.Recharge
+	20, // 11: acquired.v1.DueChanges.bills:type_name -> acquired.v1.DueChange
+	21, // 12: acquired.v1.DueChange.next_settlement:type_name -> acquired.v1.ExpectedSettlement
+	16, // 13: acquired.v1.ExpectedSettlement.postings:type_name -> acquired.v1.Recharge
+	14, // [14:14] is the sub-list for method output_type
+	14, // [14:14] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_funds_proto_init() }
@@ -1689,7 +1974,7 @@ func file_acquired_v1_usage_funds_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_usage_funds_proto_rawDesc), len(file_acquired_v1_usage_funds_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   19,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

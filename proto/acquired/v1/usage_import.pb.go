@@ -398,7 +398,9 @@ type UndoImportResponse struct {
 	// voided, moved or charged by another import, or are no longer kept.
 	LeftAlone uint64 `protobuf:"varint,6,opt,name=left_alone,json=leftAlone,proto3" json:"left_alone,omitempty"`
 	// The postings that the call made, and the refunds that it left owed.
-	Postings      []*Recharge `protobuf:"bytes,7,rep,name=postings,proto3" json:"postings,omitempty"`
+	Postings []*Recharge `protobuf:"bytes,7,rep,name=postings,proto3" json:"postings,omitempty"`
+	// How the call changed what is due.
+	DueChanges    *DueChanges `protobuf:"bytes,15,opt,name=due_changes,json=dueChanges,proto3" json:"due_changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -482,6 +484,13 @@ func (x *UndoImportResponse) GetPostings() []*Recharge {
 	return nil
 }
 
+func (x *UndoImportResponse) GetDueChanges() *DueChanges {
+	if x != nil {
+		return x.DueChanges
+	}
+	return nil
+}
+
 var File_acquired_v1_usage_import_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_import_proto_rawDesc = "" +
@@ -512,7 +521,7 @@ const file_acquired_v1_usage_import_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x14\n" +
 	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x1b\n" +
-	"\trefund_to\x18\x05 \x01(\tR\brefundTo\"\xff\x01\n" +
+	"\trefund_to\x18\x05 \x01(\tR\brefundTo\"\xb9\x02\n" +
 	"\x12UndoImportResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06undone\x18\x02 \x01(\x04R\x06undone\x12\x1c\n" +
@@ -521,7 +530,9 @@ const file_acquired_v1_usage_import_proto_rawDesc = "" +
 	"\x04more\x18\x05 \x01(\bR\x04more\x12\x1d\n" +
 	"\n" +
 	"left_alone\x18\x06 \x01(\x04R\tleftAlone\x127\n" +
-	"\bpostings\x18\a \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostingsB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
+	"\bpostings\x18\a \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\x128\n" +
+	"\vdue_changes\x18\x0f \x01(\v2\x17.acquired.v1.DueChangesR\n" +
+	"dueChangesB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
 	file_acquired_v1_usage_import_proto_rawDescOnce sync.Once
@@ -545,16 +556,18 @@ var file_acquired_v1_usage_import_proto_goTypes = []any{
 	(*UndoImportResponse)(nil),   // 5: acquired.v1.UndoImportResponse
 	(*BillChange)(nil),           // 6: acquired.v1.BillChange
 	(*Recharge)(nil),             // 7: acquired.v1.Recharge
+	(*DueChanges)(nil),           // 8: acquired.v1.DueChanges
 }
 var file_acquired_v1_usage_import_proto_depIdxs = []int32{
 	3, // 0: acquired.v1.UsageImportsResponse.imports:type_name -> acquired.v1.UsageImport
 	6, // 1: acquired.v1.UndoImportResponse.changes:type_name -> acquired.v1.BillChange
 	7, // 2: acquired.v1.UndoImportResponse.postings:type_name -> acquired.v1.Recharge
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	8, // 3: acquired.v1.UndoImportResponse.due_changes:type_name -> acquired.v1.DueChanges
+	4, // [4:4] is the sub-list for method output_type
+	4, // [4:4] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_import_proto_init() }

@@ -1192,7 +1192,9 @@ type CorrectSlurmJobsResponse struct {
 	// The postings that the call made, and the refunds that it left owed.
 	Postings []*Recharge `protobuf:"bytes,5,rep,name=postings,proto3" json:"postings,omitempty"`
 	// Where the next step begins; empty after the last. A step may have no runs.
-	NextStep      string `protobuf:"bytes,6,opt,name=next_step,json=nextStep,proto3" json:"next_step,omitempty"`
+	NextStep string `protobuf:"bytes,6,opt,name=next_step,json=nextStep,proto3" json:"next_step,omitempty"`
+	// How the call changed what is due.
+	DueChanges    *DueChanges `protobuf:"bytes,15,opt,name=due_changes,json=dueChanges,proto3" json:"due_changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1267,6 +1269,13 @@ func (x *CorrectSlurmJobsResponse) GetNextStep() string {
 		return x.NextStep
 	}
 	return ""
+}
+
+func (x *CorrectSlurmJobsResponse) GetDueChanges() *DueChanges {
+	if x != nil {
+		return x.DueChanges
+	}
+	return nil
 }
 
 var File_acquired_v1_usage_queue_proto protoreflect.FileDescriptor
@@ -1386,14 +1395,16 @@ const file_acquired_v1_usage_queue_proto_rawDesc = "" +
 	"\x10until_unix_nanos\x18\v \x01(\x03R\x0euntilUnixNanos\x12\x1b\n" +
 	"\tstep_size\x18\f \x01(\rR\bstepSize\x12\x1b\n" +
 	"\tnext_step\x18\r \x01(\tR\bnextStep\x12!\n" +
-	"\fwhole_arrays\x18\x0e \x01(\bR\vwholeArrays\"\xf1\x01\n" +
+	"\fwhole_arrays\x18\x0e \x01(\bR\vwholeArrays\"\xab\x02\n" +
 	"\x18CorrectSlurmJobsResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04runs\x18\x02 \x03(\tR\x04runs\x12\x1c\n" +
 	"\tunchanged\x18\x03 \x03(\tR\tunchanged\x121\n" +
 	"\achanges\x18\x04 \x03(\v2\x17.acquired.v1.BillChangeR\achanges\x127\n" +
 	"\bpostings\x18\x05 \x03(\v2\x15.acquired.v1.RechargeB\x04\x80\xa6&\x01R\bpostings\x12!\n" +
-	"\tnext_step\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\bnextStepB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
+	"\tnext_step\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\bnextStep\x128\n" +
+	"\vdue_changes\x18\x0f \x01(\v2\x17.acquired.v1.DueChangesR\n" +
+	"dueChangesB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
 	file_acquired_v1_usage_queue_proto_rawDescOnce sync.Once
@@ -1421,6 +1432,7 @@ var file_acquired_v1_usage_queue_proto_goTypes = []any{
 	(*CorrectSlurmJobsResponse)(nil), // 9: acquired.v1.CorrectSlurmJobsResponse
 	(*BillChange)(nil),               // 10: acquired.v1.BillChange
 	(*Recharge)(nil),                 // 11: acquired.v1.Recharge
+	(*DueChanges)(nil),               // 12: acquired.v1.DueChanges
 }
 var file_acquired_v1_usage_queue_proto_depIdxs = []int32{
 	2,  // 0: acquired.v1.ReportQueueRequest.jobs:type_name -> acquired.v1.QueuedJob
@@ -1428,11 +1440,12 @@ var file_acquired_v1_usage_queue_proto_depIdxs = []int32{
 	5,  // 2: acquired.v1.SlurmJobsResponse.queues:type_name -> acquired.v1.SlurmQueue
 	10, // 3: acquired.v1.CorrectSlurmJobsResponse.changes:type_name -> acquired.v1.BillChange
 	11, // 4: acquired.v1.CorrectSlurmJobsResponse.postings:type_name -> acquired.v1.Recharge
-	5,  // [5:5] is the sub-list for method output_type
-	5,  // [5:5] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	12, // 5: acquired.v1.CorrectSlurmJobsResponse.due_changes:type_name -> acquired.v1.DueChanges
+	6,  // [6:6] is the sub-list for method output_type
+	6,  // [6:6] is the sub-list for method input_type
+	6,  // [6:6] is the sub-list for extension type_name
+	6,  // [6:6] is the sub-list for extension extendee
+	0,  // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_usage_queue_proto_init() }

@@ -1,0 +1,130 @@
+package settle
+
+import (
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/internal/budget"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/posting"
+	"acquired/fsm/usage/internal/schema"
+	pb "acquired/proto/acquired/v1"
+)
+
+// DueChangesSince compares the bills that have changed since a mark of the transaction with what they were.
+// It has a limit of work of its own, so that no correction is refused for the cost of reporting it.
+func DueChangesSince(tx *command.Tx, mark int) *pb.DueChanges {
+	changes := &pb.DueChanges{}
+	keys := billsChangedSince(tx, mark)
+	if len(keys) == 0 {
+		return changes
+	}
+	c, work := &comparison{tx: tx, earlier: tx.AsOf(mark)}, kv.MeterOf(tx)
+	work.Uncounted(func() {
+		changes.Incomplete = !work.Within(budget.Step, func() {
+			for _, key := range keys {
+				changes.Bills = append(changes.Bills, c.compareBill(key)...)
+			}
+		})
+	})
+	return changes
+}
+
+// billsChangedSince includes the bills that only have new usage, and await their settlement.
+func billsChangedSince(tx *command.Tx, mark int) (keys []schema.BillKey) {
+	seen := make(map[schema.BillKey]bool)
+	add := func(key schema.BillKey) {
+		if !seen[key] {
+			seen[key] = true
+			keys = append(keys, key)
+		}
+	}
+	for _, row := range bill.Table.ChangedSince(tx.Tx, mark) {
+		if row != nil {
+			add(row.Key)
+		}
+	}
+	for _, line := range bill.Lines.ChangedSince(tx.Tx, mark) {
+		if line != nil {
+			add(schema.BillKey{Month: line.Key.Month, ProjectPlanKey: line.Key.ProjectPlanKey})
+		}
+	}
+	return keys
+}
+
+// A comparison reads bills before a command, after it, and after their next settlement.
+type comparison struct {
+	tx      *command.Tx
+	earlier kv.Reader
+	// trial has the settlements that were tried so far, so that no money is expected twice. It is never committed.
+	trial *command.Tx
+}
+
+func (c *comparison) summarize(r kv.Reader, key schema.BillKey) *bill.Summary {
+	row, exists := bill.Table.Get(r, key)
+	if !exists {
+		return &bill.Summary{}
+	}
+	return read(r, c.tx.Format, &row, plan.VersionsOf(r, key.Resource, key.Plan), c.tx.Time).Summary()
+}
+
+func (c *comparison) compareBill(key schema.BillKey) (changes []*pb.DueChange) {
+	before, after := c.summarize(c.earlier, key), c.summarize(c.tx, key)
+	for _, was := range before.Balances {
+		after.BalanceIn(was.Asset) // a reassignment can take the bill out of an asset
+	}
+	hasGrown := false
+	for _, is := range after.Balances {
+		was := before.BalanceIn(is.Asset)
+		due, refundDue := is.Due.Cmp(was.Due), is.RefundDue.Cmp(was.RefundDue)
+		if due == 0 && refundDue == 0 {
+			continue
+		}
+		hasGrown = hasGrown || due > 0 || refundDue > 0
+		row, _ := bill.Table.Get(c.tx, key)
+		names := acl.NamesFor(c.tx, &c.tx.Caller, c.tx.Time)
+		change := &pb.DueChange{
+			Project: names.Of(row.ProjectPath), Resource: names.Of(row.ResourcePath), Plan: key.Plan, Month: schema.MonthName(key.Month), Asset: is.Asset,
+		}
+		change.Due, change.RefundDue = c.differences(was, &is)
+		changes = append(changes, change)
+	}
+	if hasGrown {
+		c.addNextSettlement(key, after, changes)
+	}
+	return changes
+}
+
+func (c *comparison) differences(was, is *bill.Balance) (due, refundDue string) {
+	scale := ledger.ScaleOf(c.tx, is.Asset)
+	return schema.FormatSigned(schema.Sub(is.Due, was.Due), scale), schema.FormatSigned(schema.Sub(is.RefundDue, was.RefundDue), scale)
+}
+
+// addNextSettlement tries the settlement of a bill, to name the accounts that will pay or be refunded.
+func (c *comparison) addNextSettlement(key schema.BillKey, unsettled *bill.Summary, changes []*pb.DueChange) {
+	if c.trial == nil {
+		tx := c.tx
+		c.trial = &command.Tx{
+			Tx: tx.AsOf(tx.Changes()), Index: tx.Index + 1, Time: tx.Time, Caller: tx.Caller, Format: tx.Format,
+			Entry: new(command.Entry), Commands: tx.Commands, Hooks: tx.Hooks,
+		}
+	}
+	row, _ := bill.Table.Get(c.trial, key)
+	run := Run{Cause: &posting.Cause{}}
+	run.One(c.trial, &row)
+	postings, settled := run.Cause.Describe(c.trial), c.summarize(c.trial, key)
+	for _, change := range changes {
+		expected := &pb.ExpectedSettlement{}
+		for _, p := range postings {
+			if p.Asset == change.Asset && p.FileMonth != "" {
+				expected.Postings = append(expected.Postings, p)
+			}
+		}
+		if len(expected.Postings) > 0 {
+			expected.Due, expected.RefundDue = c.differences(unsettled.BalanceIn(change.Asset), settled.BalanceIn(change.Asset))
+			change.NextSettlement = expected
+		}
+	}
+}
