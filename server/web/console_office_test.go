@@ -134,7 +134,14 @@ func TestRefundAJobOfAQueue(t *testing.T) {
 
 		logIn(t, cluster, "/user/member").get("/jobs/"+job.Id).says(t, "Cost 10.00 EUR", "!Refund")
 		admin.get("/jobs/"+job.Id).want(t, 200, "/do/refund-job?")
-		admin.submit(admin.get("/do/refund-job?asset=EUR&id="+job.Id), "amount", "4 EUR", "reason", "slow disk").says(t, "Refunded 4")
+		form := admin.get("/do/refund-job?asset=EUR&id=" + job.Id)
+		form.want(t, 200, `name="preview"`)
+		admin.submit(form, "amount", "40 EUR", "reason", "slow disk", "preview", "on").want(t, 409, ">40.00 EUR cannot be refunded")
+		const table = "Effect Account Project Amount refunded /account/centre/pool/farm/allocation-1 /project/p 4.00 EUR"
+		preview := admin.submit(form, "amount", "4 EUR", "reason", "slow disk", "preview", "on")
+		preview.says(t, table, "Already refunded 0")
+		admin.submit(preview, "amount", "4 EUR", "reason", "slow disk").says(t, table, "Refunded 4")
+		admin.get("/jobs/"+job.Id).says(t, "!"+table)
 		admin.get("/do/refund-job?id="+job.Id).says(t, "Already refunded 4")
 		admin.get("/projects/p").says(t, "Left 94.00 EUR")
 	})

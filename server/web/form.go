@@ -95,6 +95,8 @@ type form struct {
 	Unseen string
 	// Refusal is an error that belongs to no control.
 	Refusal string
+	// Preview is what submitting the form would do, if the user has asked.
+	Preview *correctionTable
 }
 
 // wasPrefix starts the names of the hidden inputs that hold control.Was.

@@ -94,6 +94,9 @@ func (f *form) submit(v *visit) error {
 	if err != nil {
 		return err
 	}
+	if v.PostForm.Has(previewInput) {
+		return f.showPreview(v, req)
+	}
 	if f.Request {
 		return f.ask(v, req)
 	}
@@ -112,6 +115,7 @@ func (f *form) submit(v *visit) error {
 	if err != nil {
 		return err
 	}
+	v.rememberCorrection(res)
 	var done string
 	var warnings []string
 	if f.answer != nil {

@@ -303,6 +303,8 @@ type content struct {
 	Notice string
 	// Warnings came with that action.
 	Warnings []string
+	// Correction is what that action has done with money, or nil.
+	Correction *correctionTable
 	// Sample is Config.Sample.
 	Sample bool
 	Data   any
@@ -321,7 +323,10 @@ func (v *visit) showWithStatus(status int, name, title, command string, data any
 	if notice != "" {
 		v.site.setCookie(v.w, noticeCookie, "", -1)
 	}
-	v.site.write(v.w, status, name, content{Title: title, At: partOf(v.URL.Path), Menu: v.menu(), Me: v.Me, Command: command, Notice: notice, Warnings: v.takeWarnings(), Data: data, fillNames: v.fillNames})
+	v.site.write(v.w, status, name, content{
+		Title: title, At: partOf(v.URL.Path), Menu: v.menu(), Me: v.Me, Command: command, Data: data, fillNames: v.fillNames,
+		Notice: notice, Warnings: v.takeWarnings(), Correction: v.takeCorrection(),
+	})
 	return nil
 }
 

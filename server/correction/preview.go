@@ -1,0 +1,106 @@
+// Package correction previews the calls that correct charges, and summarizes what they do with money.
+// The command line and the console both show its results.
+package correction
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/client"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/api"
+	"acquired/proto/fault"
+)
+
+// The most that one call can correct.
+const (
+	maxSlurmRuns     = 500
+	maxImportRecords = 1000
+)
+
+// A Response is that of a correction.
+type Response interface {
+	proto.Message
+	GetDueChanges() *pb.DueChanges
+}
+
+// NewResponse returns an empty response of a gRPC method, or nil if the method does not correct charges.
+func NewResponse(method string) Response {
+	descriptor, ok := api.Method(method)
+	if !ok {
+		return nil
+	}
+	res, _ := api.MessageType(descriptor.Output()).New().Interface().(Response)
+	return res
+}
+
+// Preview returns the response or the refusal that a correction would get now, and changes nothing.
+// If the correction needs several calls, the response covers a first part, and its Summary says so.
+func Preview(ctx context.Context, conn grpc.ClientConnInterface, method string, req proto.Message) (Response, error) {
+	res := NewResponse(method)
+	if res == nil {
+		return nil, fault.Invalid.New("%s is not a correction, so it has no preview", method)
+	}
+	req = proto.Clone(req)
+	if undo, ok := req.(*pb.UndoImportRequest); ok {
+		undo.Limit = maxImportRecords
+	}
+	for {
+		tx := client.NewTransaction(conn)
+		_ = tx.Invoke(ctx, method, req, res) // DryRun returns its error
+		err := tx.DryRun(ctx)
+		if err == nil {
+			return res, nil
+		}
+		if !errors.Is(err, fault.Exhausted) || !shrinkStep(req) {
+			return nil, explainRefusal(err)
+		}
+	}
+}
+
+// shrinkStep makes a request ask for a smaller first step, and reports whether that was possible.
+func shrinkStep(req proto.Message) bool {
+	var size *uint32
+	switch req := req.(type) {
+	case *pb.RefundSlurmJobsRequest:
+		size = &req.StepSize
+	case *pb.MoveSlurmJobsRequest:
+		size = &req.StepSize
+	case *pb.UndoImportRequest:
+		size = &req.Limit
+	default:
+		return false
+	}
+	if *size == 0 {
+		*size = maxSlurmRuns
+	} else {
+		*size /= 2
+	}
+	return *size > 0
+}
+
+// explainRefusal turns the fault of a dry run into that of its only step.
+func explainRefusal(err error) error {
+	f, ok := errors.AsType[*fault.Fault](err)
+	if !ok {
+		return err
+	}
+	refusal := &fault.Fault{Kind: f.Kind, Details: maps.Clone(f.Details)}
+	refusal.Message = strings.TrimPrefix(f.Message, "step 0 ("+f.Details["command"]+"): ")
+	delete(refusal.Details, "step")
+	delete(refusal.Details, "command")
+	switch {
+	case f.Details["limit"] == "work", f.Details["limit"] == "response":
+		return fault.In("the correction is too large to preview", refusal)
+	case f.Details["cluster_format"] != "":
+		return fault.In("the cluster cannot preview corrections yet", refusal)
+	case f.Details["command"] == "usage.retry" && f.Details["position"] != "":
+		return fault.In("a retry would go on with the other records, but a preview requires that none is refused", refusal)
+	}
+	return refusal
+}

@@ -1,0 +1,210 @@
+package correction
+
+import (
+	"cmp"
+	"maps"
+	"math/big"
+	"slices"
+	"strings"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+// A Summary says who is charged, who is refunded, and what becomes due.
+type Summary struct {
+	Effects []Effect `json:"effects"`
+	// Incomplete is a sentence that says what the effects leave out, or empty.
+	Incomplete string `json:"incomplete,omitempty"`
+}
+
+// An Effect is a net change for one project and, if money moves, one account.
+type Effect struct {
+	// Kind is "charged", "refunded", "refund owed", "credited", "credit reversed", "written off",
+	// "write-off reversed", "becomes due" or "no longer due".
+	Kind    string `json:"kind"`
+	Account string `json:"account"`
+	Project string `json:"project"`
+	// Amount is positive.
+	Amount string `json:"amount"`
+	Asset  string `json:"asset"`
+	Note   string `json:"note"`
+}
+
+// A category has amounts that are set off against each other. The sign of their sum chooses the kind.
+type category struct {
+	order              int
+	positive, negative string
+}
+
+var (
+	payments    = category{0, "charged", "refunded"}
+	owedRefunds = category{1, "", "refund owed"}
+	// laterRefunds is how much more the bills have to refund, less the owedRefunds, which name their accounts.
+	laterRefunds = category{2, "refund owed", ""}
+	credits      = category{3, "credited", "credit reversed"}
+	writeOffs    = category{4, "written off", "write-off reversed"}
+	debts        = category{5, "becomes due", "no longer due"}
+)
+
+const (
+	nextSettlement = "at the next settlement"
+
+	tooLarge   = "The correction is too large to show whole: the table covers only its first part."
+	background = " The cluster corrects the other projects in the background."
+)
+
+// Summarize returns the effects of a correction or of its preview. For one that ran in steps, pass the
+// merged responses.
+func Summarize(res Response) Summary {
+	sums := make(tally)
+	postings := Postings(res)
+	for _, p := range postings {
+		sums.addPosting(p, "")
+	}
+	sums.addBills(res.GetDueChanges().GetBills())
+	if res.GetDueChanges() == nil {
+		sums.addOlderFields(res, len(postings) > 0)
+	}
+	return Summary{Effects: sums.effects(), Incomplete: explainOmissions(res)}
+}
+
+// Postings returns those that a correction has made.
+func Postings(res Response) []*pb.Recharge {
+	if posted, ok := res.(interface{ GetPostings() []*pb.Recharge }); ok {
+		return posted.GetPostings()
+	}
+	return nil
+}
+
+func explainOmissions(res Response) string {
+	hasMore := false
+	switch res := res.(type) {
+	case *pb.CorrectPriceResponse:
+		if res.Continues {
+			return tooLarge + background
+		}
+	case interface{ GetNextStep() string }:
+		hasMore = res.GetNextStep() != ""
+	case interface{ GetNext() string }:
+		hasMore = res.GetNext() != ""
+	case interface{ GetMore() bool }:
+		hasMore = res.GetMore()
+	}
+	if hasMore || res.GetDueChanges().GetIncomplete() {
+		return tooLarge
+	}
+	return ""
+}
+
+// A row is what the amounts of one effect have in common.
+type row struct {
+	category
+	account, project, asset, note string
+	scale                         int
+}
+
+func laterRefundOf(project, asset string) row {
+	return row{category: laterRefunds, project: project, asset: asset}
+}
+
+type tally map[row]*big.Rat
+
+// add ignores an empty amount.
+func (t tally) add(r row, amount string) {
+	sum, ok := new(big.Rat).SetString(amount)
+	if !ok {
+		return
+	}
+	_, fraction, _ := strings.Cut(amount, ".")
+	r.scale = len(fraction)
+	if earlier := t[r]; earlier != nil {
+		sum.Add(sum, earlier)
+	}
+	t[r] = sum
+}
+
+// addBills counts a bill's next settlement as a part of the correction. If several steps have changed the
+// bill, only the last knows what that will be.
+func (t tally) addBills(bills []*pb.DueChange) {
+	type billKey struct{ project, resource, plan, month, asset string }
+	expected := make(map[billKey]*pb.ExpectedSettlement)
+	for _, b := range bills {
+		t.addOpenAmounts(b.Project, b.Asset, b.Due, b.RefundDue)
+		expected[billKey{b.Project, b.Resource, b.Plan, b.Month, b.Asset}] = b.NextSettlement
+	}
+	for key, next := range expected {
+		t.addOpenAmounts(key.project, key.asset, next.GetDue(), next.GetRefundDue())
+		for _, p := range next.GetPostings() {
+			t.addPosting(p, nextSettlement)
+		}
+	}
+}
+
+func (t tally) addOpenAmounts(project, asset, due, refundDue string) {
+	t.add(row{category: debts, project: project, asset: asset}, due)
+	t.add(laterRefundOf(project, asset), refundDue)
+}
+
+func (t tally) addPosting(p *pb.Recharge, defaultNote string) {
+	r := row{category: payments, account: p.Account, project: p.Project, asset: p.Asset, note: defaultNote}
+	switch {
+	case p.Kind == "refund-owed":
+		r.category, r.note = owedRefunds, "see acquired usage settle --help"
+		t.add(laterRefundOf(p.Project, p.Asset), p.Amount)
+	case p.Kind == "credit":
+		r.category = credits
+	case p.Kind == "write-off":
+		r.category, r.note = writeOffs, p.Reason
+	case p.InPlaceOf != "":
+		r.note = "in place of " + p.InPlaceOf
+	case p.PassedTo != "":
+		r.note = "has ended; passed on to " + p.PassedTo
+	}
+	t.add(r, p.Amount)
+}
+
+// addOlderFields is for clusters that report no changes of debts (format 5), or no postings either.
+func (t tally) addOlderFields(res Response, hasPostings bool) {
+	switch res := res.(type) {
+	case *pb.ReassignResponse:
+		for _, c := range res.Changes {
+			if c.Account == "" {
+				t.add(row{category: debts, asset: c.Asset}, c.Difference)
+			} else if !hasPostings {
+				t.add(row{category: payments, account: c.Account, asset: c.Asset}, c.Difference)
+			}
+		}
+	case interface{ GetCredits() []*pb.Credited }:
+		if hasPostings {
+			return
+		}
+		for _, c := range res.GetCredits() {
+			if c.Account == "" {
+				t.add(row{category: credits, asset: c.Asset}, c.Amount)
+			} else {
+				t.add(row{category: payments, account: c.Account, asset: c.Asset}, "-"+c.Amount)
+			}
+		}
+	}
+}
+
+func (t tally) effects() []Effect {
+	effects := []Effect{}
+	for _, r := range slices.SortedFunc(maps.Keys(t), compareRows) {
+		sum, kind := t[r], r.positive
+		if sum.Sign() < 0 {
+			kind = r.negative
+		}
+		if sum.Sign() == 0 || kind == "" {
+			continue
+		}
+		amount := new(big.Rat).Abs(sum).FloatString(r.scale)
+		effects = append(effects, Effect{Kind: kind, Account: r.account, Project: r.project, Amount: amount, Asset: r.asset, Note: r.note})
+	}
+	return effects
+}
+
+func compareRows(a, b row) int {
+	return cmp.Or(cmp.Compare(a.project, b.project), cmp.Compare(a.order, b.order), cmp.Compare(a.account, b.account),
+		cmp.Compare(a.asset, b.asset), cmp.Compare(a.note, b.note))
+}
