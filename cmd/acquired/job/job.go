@@ -33,6 +33,7 @@ func Command(g *cli.Globals) *cobra.Command {
 	noun := cli.Noun("job", "Submit jobs to queues, and see their state, output and cost", cli.Commands(g, verbs)...)
 	noun.AddCommand(createQueueCommand(g), changeQueueCommand(g), submitCommand(g), quoteCommand(g), receiptCommand(g), logsCommand(g),
 		cancelCommand(g), retryCommand(g), waitCommand(g), listCommand(g), showCommand(g), whyCommand(g),
+		billchange.Command(g, refundVerb, &pb.RefundJobRequest{}),
 		severalCommand(g, requeueVerb, &pb.RequeueJobsRequest{}, func(req *pb.RequeueJobsRequest, ids []string) { req.Ids = ids }))
 	return noun
 }
@@ -169,7 +170,9 @@ var verbs = []cli.Verb{{
 	Long:     `queues lists the queues at and below a path. Counts require Read on the queue; otherwise they are "-".`,
 	Example:  "  acquired job queues",
 	Print:    printQueues,
-}, {
+}}
+
+var refundVerb = cli.Verb{
 	Method: pb.Job_Refund_FullMethodName,
 	Use:    "refund ID [AMOUNT] --reason TEXT",
 	Short:  "Give back some or all of what a job, a task or an array cost",
@@ -177,11 +180,7 @@ var verbs = []cli.Verb{{
 Without an amount, it returns all that has not been refunded yet. It requires Admin on the resource.`,
 	Example: "  acquired job refund 81234.2 --reason 'the file system was down'",
 	Flags:   map[string]string{"reason": "why, for the statement, the monthly file and the audit log", "refund-to": billchange.RefundToHelp},
-	Print: func(w io.Writer, answer proto.Message) {
-		res := answer.(*pb.CreditResponse)
-		billchange.PrintCredits(w, res.Credits, res.Postings)
-	},
-}}
+}
 
 var listVerb = cli.Verb{
 	Method:   pb.Job_List_FullMethodName,

@@ -17,6 +17,7 @@ import (
 	"acquired/cmd/acquired/internal/billchange"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	corrections "acquired/server/correction"
 )
 
 const (
@@ -52,42 +53,33 @@ type correction struct {
 func (x *correction) command(g *cli.Globals) *cobra.Command {
 	verb := x.verb
 	verb.Use = strings.Replace(verb.Use, " [JOBID...]", "", 1) // a Verb cannot fill a list from arguments
-	cmd := verb.Fill(x.req.ProtoReflect(), func(cmd *cobra.Command) error { return x.run(cmd, g) })
+	verb.Hint = cli.HintVisible
+	verb.Warning = func(ctx context.Context, c *client.Client, _, _ proto.Message) string { return x.warnOfRest(ctx, c) }
+	cmd := billchange.Correction{Verb: verb, Request: x.req, Send: x.send}.Command(g)
 	x.once.Register(cmd.Flags())
 	cmd.Flags().BoolVar(x.wholeArrays, "whole-arrays", false, "the id of an array names all its tasks, and not only the one with that JobIDRaw")
 	fillAndRun := cmd.RunE
 	cmd.Use, cmd.Args = x.verb.Use, cli.Arguments(0, 1000, "at most 1000 JOBIDs")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 && !(cmd.Flags().Changed("from") && cmd.Flags().Changed("until")) {
+			return cli.HintHelp(cmd, cli.Usage("%s takes JOBIDs, or both --from and --until", cmd.CommandPath()))
+		}
 		*x.jobs = args
 		return fillAndRun(cmd, nil)
 	}
 	return cmd
 }
 
-func (x *correction) run(cmd *cobra.Command, g *cli.Globals) error {
-	if len(*x.jobs) == 0 && (x.req.GetFromUnixNanos() == 0 || x.req.GetUntilUnixNanos() == 0) {
-		return cli.HintHelp(cmd, cli.Usage("%s takes JOBIDs, or both --from and --until", cmd.CommandPath()))
+func (x *correction) send(ctx context.Context, c *client.Client) (corrections.Response, error) {
+	if err := x.checkFormat(ctx, c); err != nil {
+		return nil, err
 	}
-	var warning string
-	err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-		if err := x.checkFormat(ctx, c); err != nil {
-			return nil, err
-		}
-		res := &pb.CorrectSlurmJobsResponse{}
-		err := c.Invoke(client.WithRequestID(ctx, x.once.Resolve()), x.verb.Method, x.req, res)
-		if exceeds(err, "step") {
-			res, err = x.inSteps(ctx, c)
-		} else {
-			err = x.once.Explain(cli.HintVisible(err))
-		}
-		if err != nil {
-			return nil, err
-		}
-		warning = x.warnOfRest(ctx, c)
-		return cli.Answer{Message: res.ProtoReflect(), Print: x.verb.Print}, nil
-	})
-	cli.Warn(cmd, warning)
-	return err
+	res := &pb.CorrectSlurmJobsResponse{}
+	err := c.Invoke(client.WithRequestID(ctx, x.once.Resolve()), x.verb.Method, x.req, res)
+	if exceeds(err, "step") {
+		return x.inSteps(ctx, c)
+	}
+	return res, x.once.Explain(cli.HintVisible(err))
 }
 
 func exceeds(err error, limit string) bool {
@@ -113,7 +105,7 @@ func (x *correction) inSteps(ctx context.Context, c *client.Client) (*pb.Correct
 		total.Runs = append(total.Runs, step.Runs...)
 		total.Unchanged = append(total.Unchanged, step.Unchanged...)
 		total.Changes = billchange.Merge(total.Changes, step.Changes)
-		total.Postings = append(total.Postings, step.Postings...)
+		proto.Merge(total, &pb.CorrectSlurmJobsResponse{Postings: step.Postings, DueChanges: step.DueChanges})
 		if step.NextStep == "" {
 			return total, nil
 		}
@@ -160,7 +152,6 @@ func printCorrection(changed, unchanged string) func(io.Writer, proto.Message) {
 		if len(res.Runs) > 0 {
 			fmt.Fprintf(w, "%s %s: %s\n", changed, cli.Count(len(res.Runs), "run"), nameRuns(res.Runs))
 			billchange.Print(w, res.Changes)
-			billchange.PrintPostings(w, res.Postings)
 		}
 	}
 }

@@ -34,7 +34,6 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 			if len(res.Credits) == 0 || len(res.Changes) > 0 {
 				billchange.Print(w, res.Changes)
 			}
-			billchange.PrintCredits(w, res.Credits, res.Postings)
 		},
 		Hint: cli.HintVisible,
 	}
@@ -62,7 +61,6 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 			res := answer.(*pb.StopUsageResponse)
 			fmt.Fprintf(w, "stopped at %s by record %s\n", cli.FormatNanos(res.AtUnixNanos), strings.Join(res.Ids, ", "))
 			billchange.Print(w, res.Changes)
-			billchange.PrintPostings(w, res.Postings)
 		},
 		Hint: cli.HintVisible,
 	}
@@ -83,10 +81,6 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 			for _, b := range res.Bills {
 				cli.Row(w, b.Plan, b.Month, b.Amount, b.Asset)
 			}
-			for _, p := range res.Postings {
-				p.Reason = "" // the user has just typed it
-			}
-			billchange.PrintPostings(w, res.Postings)
 		},
 		Hint: cli.HintVisible,
 	}
@@ -112,10 +106,10 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 
 func correctionCommands(g *cli.Globals) []*cobra.Command {
 	list := running.Command(g)
-	list.AddCommand(stop.Command(g))
+	list.AddCommand(billchange.Command(g, stop, &pb.StopUsageRequest{}))
 	off, held, released := &pb.WriteOffRequest{}, &pb.HoldMonthRequest{}, &pb.HoldMonthRequest{}
 	return []*cobra.Command{
-		void.Command(g), list, withMonth(writeOff.With(g, off), &off.MonthUnixNanos),
+		billchange.Command(g, void, &pb.VoidUsageRequest{}), list, withMonth(billchange.Command(g, writeOff, off), &off.MonthUnixNanos),
 		withMonth(hold.With(g, held), &held.MonthUnixNanos), withMonth(release.With(g, released), &released.MonthUnixNanos),
 	}
 }
@@ -131,7 +125,7 @@ func withMonth(cmd *cobra.Command, field *int64) *cobra.Command {
 }
 
 func correctPriceCommand(g *cli.Globals) *cobra.Command {
-	req, apply := &pb.CorrectPriceRequest{}, false
+	req := &pb.CorrectPriceRequest{}
 	verb := cli.Verb{
 		Method: pb.Usage_CorrectPrice_FullMethodName,
 		Use:    "correct RESOURCE NAME --metric METRIC --price PRICE",
@@ -147,23 +141,12 @@ Later months keep their price: change that with "acquired price set".`,
 			"class": "correct the price for this class of customer, and not the ordinary one", "reason": "why, for the monthly file and the audit log; required with --apply",
 		},
 		Print: func(w io.Writer, answer proto.Message) {
-			res := answer.(*pb.CorrectPriceResponse)
-			billchange.Print(w, res.Changes)
-			if apply {
-				billchange.PrintPostings(w, res.Postings)
-			}
-			if res.Continues {
-				fmt.Fprintln(w, "These are the first changes. The cluster corrects the bills of the other projects in the background.")
-			}
-			if !apply {
-				fmt.Fprintln(w, "This is a preview. To correct the price, add --apply and --reason.")
-			}
+			billchange.Print(w, answer.(*pb.CorrectPriceResponse).Changes)
 		},
 		Hint:    cli.HintVisible,
 		Warning: warnOfKeptPrices,
 	}
-	cmd := withPreview(g, verb, pb.Usage_PreviewPrice_FullMethodName, req, &apply)
-	cmd.Flags().BoolVar(&apply, "apply", false, "correct the price instead of showing a preview")
+	cmd := billchange.Correction{Verb: verb, Request: req, PreviewQuery: pb.Usage_PreviewPrice_FullMethodName}.Command(g)
 	monthRangeFlags(cmd, &req.FromUnixNanos, &req.UntilUnixNanos)
 	return cmd
 }

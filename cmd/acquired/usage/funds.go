@@ -1,7 +1,6 @@
 package usage
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -37,10 +36,6 @@ queues and prepaid storage cannot be credited by day.`,
 			"asset":     "the asset of the amount, if the project was charged in several",
 			"refund-to": billchange.RefundToHelp,
 		},
-		Print: func(w io.Writer, answer proto.Message) {
-			res := answer.(*pb.CreditResponse)
-			billchange.PrintCredits(w, res.Credits, res.Postings)
-		},
 		Hint: cli.HintVisible,
 	}
 	payDebts = cli.Verb{
@@ -59,7 +54,6 @@ requires Spend on the account, or on the allocation's source.`,
 		Print: func(w io.Writer, answer proto.Message) {
 			res := answer.(*pb.PayDebtsResponse)
 			printPaidDebts(w, res.Debts)
-			billchange.PrintPostings(w, res.Postings)
 		},
 		Hint: cli.HintVisible,
 	}
@@ -90,10 +84,10 @@ parent's class again. It requires Admin on /resource.`,
 
 func fundsCommands(g *cli.Globals) []*cobra.Command {
 	credited, paid := &pb.CreditRequest{}, &pb.PayDebtsRequest{}
-	pay := withMonth(payDebts.With(g, paid), &paid.MonthUnixNanos)
+	pay := withMonth(billchange.Command(g, payDebts, paid), &paid.MonthUnixNanos)
 	pay.Flags().Lookup("month").Usage = "only bills of this month, such as 2027-01 (default: all months)"
 	return []*cobra.Command{
-		withMonth(credit.With(g, credited), &credited.MonthUnixNanos), pay, reassignCommand(g), settleCommand(g),
+		withMonth(billchange.Command(g, credit, credited), &credited.MonthUnixNanos), pay, reassignCommand(g), settleCommand(g),
 		cli.Noun("class", "Manage the classes of customer, such as external, that select prices", cli.Commands(g, classVerbs)...),
 	}
 }
@@ -119,7 +113,7 @@ func printClasses(w io.Writer, answer proto.Message) {
 }
 
 func reassignCommand(g *cli.Globals) *cobra.Command {
-	req, apply := &pb.ReassignRequest{}, false
+	req := &pb.ReassignRequest{}
 	verb := cli.Verb{
 		Method: pb.Usage_Reassign_FullMethodName,
 		Use:    "reassign PROJECT --resource RESOURCE",
@@ -133,20 +127,10 @@ refunds and collects the difference. It requires Admin on the project and on the
 			"resource": "the resource of the bills", "reason": "why, for the monthly file and the audit log; required with --apply",
 			"refund-to": billchange.RefundToHelp,
 		},
-		Print: func(w io.Writer, answer proto.Message) {
-			res := answer.(*pb.ReassignResponse)
-			printFundingChanges(w, res.Changes)
-			if apply {
-				billchange.PrintPostings(w, res.Postings)
-			} else if len(res.Changes) > 0 {
-				fmt.Fprintln(w, "This is a preview. To move the charges, add --apply and --reason.")
-			}
-		},
 		Warning: warnOfSubprojects,
 		Hint:    cli.HintVisible,
 	}
-	cmd := withPreview(g, verb, pb.Usage_PreviewReassign_FullMethodName, req, &apply)
-	cmd.Flags().BoolVar(&apply, "apply", false, "move the charges instead of showing a preview")
+	cmd := billchange.Correction{Verb: verb, Request: req, PreviewQuery: pb.Usage_PreviewReassign_FullMethodName}.Command(g)
 	return withMonth(cmd, &req.MonthUnixNanos)
 }
 
@@ -161,34 +145,9 @@ func warnOfSubprojects(ctx context.Context, c *client.Client, request, _ proto.M
 	return ""
 }
 
-func printFundingChanges(w io.Writer, changes []*pb.FundingChange) {
-	if len(changes) == 0 {
-		fmt.Fprintln(w, "no account pays more or less")
-		return
-	}
-	cli.Row(w, "PAID BY", "BEFORE", "AFTER", "DIFFERENCE", "ASSET")
-	for _, c := range changes {
-		cli.Row(w, cmp.Or(c.Account, "(due)"), c.Before, c.After, c.Difference, c.Asset)
-	}
-}
-
-// withPreview returns a command that calls the preview instead of the verb's method, unless apply is set.
-func withPreview(g *cli.Globals, verb cli.Verb, previewMethod string, req proto.Message, apply *bool) *cobra.Command {
-	cmd := verb.With(g, req)
-	verb.Method = previewMethod
-	change, preview := cmd.RunE, verb.With(g, req).RunE
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if *apply {
-			return change(cmd, args)
-		}
-		return preview(cmd, args)
-	}
-	return cmd
-}
-
 func settleCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.SettleUsageRequest{}
-	return cli.Verb{
+	verb := cli.Verb{
 		Method:   pb.Usage_Settle_FullMethodName,
 		Use:      "settle PROJECT",
 		Short:    "Pay the bills of a project now",
@@ -202,12 +161,12 @@ frozen or closed. To pay it to another account, name that with --refund-to.`,
 		Print: func(w io.Writer, answer proto.Message) {
 			res := answer.(*pb.SettleUsageResponse)
 			fmt.Fprintf(w, "Settled the bills of %s: %d in all, %d of them not yet paid in full\n", req.Project, res.Settled, res.Due)
-			billchange.PrintPostings(w, res.Postings)
 			if res.Due > 0 {
 				fmt.Fprintf(w, "To see what is due, and from which payer: acquired usage bills %s --unpaid\n", req.Project)
 				fmt.Fprintln(w, "To check that payer's funds: acquired budget list PAYER, and acquired allocation list PAYER")
 			}
 		},
 		Hint: cli.HintVisible,
-	}.With(g, req)
+	}
+	return billchange.Command(g, verb, req)
 }

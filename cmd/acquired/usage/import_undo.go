@@ -6,11 +6,13 @@ import (
 	"io"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/billchange"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/correction"
 )
 
 var listImports = cli.Verb{
@@ -33,15 +35,19 @@ connector or another import had counted first stay, and so do those that were re
 It works in steps: if it is interrupted, run it again. It requires Admin on the resource.`,
 		Example: "  acquired usage imports undo /resource/hpc 20270131-150405-k3xq --reason 'the wrong time zone'",
 		Flags:   map[string]string{"reason": "why, for the monthly file and the audit log", "refund-to": billchange.RefundToHelp},
+		Hint:    cli.HintVisible,
 	}
 	list := listImports.Command(g)
-	list.AddCommand(undo.Fill(req.ProtoReflect(), func(cmd *cobra.Command) error {
-		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) { return undoImport(ctx, c, req) })
-	}))
+	list.AddCommand(billchange.Correction{
+		Verb: undo, Request: req, Shape: describeUndone,
+		Send: func(ctx context.Context, c *client.Client) (correction.Response, error) {
+			return undoImport(ctx, c, req)
+		},
+	}.Command(g))
 	return list
 }
 
-// undone adds up the steps in which an import was undone.
+// undone is the output for an import that was undone.
 type undone struct {
 	Undone    uint64           `json:"undone"`
 	Discarded uint64           `json:"discarded"`
@@ -50,8 +56,9 @@ type undone struct {
 	Postings  []*pb.Recharge   `json:"postings,omitempty"`
 }
 
-func undoImport(ctx context.Context, c *client.Client, req *pb.UndoImportRequest) (cli.Shape, error) {
-	total := &undone{Changes: []*pb.BillChange{}}
+// undoImport returns the sum of all steps.
+func undoImport(ctx context.Context, c *client.Client, req *pb.UndoImportRequest) (*pb.UndoImportResponse, error) {
+	total := &pb.UndoImportResponse{}
 	for {
 		res, err := c.Usage.UndoImport(ctx, req)
 		switch {
@@ -63,17 +70,26 @@ func undoImport(ctx context.Context, c *client.Client, req *pb.UndoImportRequest
 		case err != nil:
 			return nil, cli.HintVisible(err)
 		}
-		if total.add(res); !res.More {
+		addUndoStep(total, res)
+		if !res.More {
 			return total, nil
 		}
 		req.Limit = billchange.NextStepSize(req.Limit, len(res.Changes))
 	}
 }
 
-func (u *undone) add(step *pb.UndoImportResponse) {
-	u.Undone, u.Discarded, u.LeftAlone = u.Undone+step.Undone, u.Discarded+step.Discarded, step.LeftAlone
-	u.Postings = append(u.Postings, step.Postings...)
-	u.Changes = billchange.Merge(u.Changes, step.Changes)
+func addUndoStep(total, step *pb.UndoImportResponse) {
+	total.Undone += step.Undone
+	total.Discarded += step.Discarded
+	total.LeftAlone = step.LeftAlone
+	total.Changes = billchange.Merge(total.Changes, step.Changes)
+	proto.Merge(total, &pb.UndoImportResponse{Postings: step.Postings, DueChanges: step.DueChanges})
+}
+
+func describeUndone(response correction.Response) cli.Shape {
+	res := response.(*pb.UndoImportResponse)
+	changes := append([]*pb.BillChange{}, res.Changes...) // never null in JSON
+	return &undone{Undone: res.Undone, Discarded: res.Discarded, LeftAlone: res.LeftAlone, Changes: changes, Postings: res.Postings}
 }
 
 func (u *undone) Table(w io.Writer) {
@@ -85,5 +101,4 @@ func (u *undone) Table(w io.Writer) {
 		fmt.Fprintf(w, "Left %s alone: refunded, moved or charged by another import since, or too old\n", cli.Count(u.LeftAlone, "record"))
 	}
 	billchange.Print(w, u.Changes)
-	billchange.PrintPostings(w, u.Postings)
 }

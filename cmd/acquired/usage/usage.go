@@ -13,9 +13,11 @@ import (
 	"acquired/client"
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/billchange"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/correction"
 )
 
 // Command is "usage".
@@ -107,20 +109,25 @@ func nanosOf(t time.Time) int64 {
 
 func retryCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.RetryUsageRequest{}
-	cmd := retry.Fill(req.ProtoReflect(), func(cmd *cobra.Command) error {
-		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-			all := &pb.RetryUsageResponse{}
-			for {
-				answer, err := c.Usage.Retry(ctx, req)
-				if err != nil {
-					return nil, cli.HintVisible(err)
-				}
-				all.Results, all.Index = append(all.Results, answer.Results...), answer.Index
-				if req.After = answer.Next; req.After == "" {
-					return cli.Answer{Message: all.ProtoReflect()}, nil
-				}
-			}
-		})
-	})
+	cmd := billchange.Correction{
+		Verb: retry, Request: req,
+		Send:  func(ctx context.Context, c *client.Client) (correction.Response, error) { return retryAll(ctx, c, req) },
+		Shape: func(res correction.Response) cli.Shape { return cli.Answer{Message: res.ProtoReflect()} },
+	}.Command(g)
 	return cli.Askable(cmd) // the approval is refused if one call is not enough
+}
+
+func retryAll(ctx context.Context, c *client.Client, req *pb.RetryUsageRequest) (*pb.RetryUsageResponse, error) {
+	all := &pb.RetryUsageResponse{}
+	for {
+		page, err := c.Usage.Retry(ctx, req)
+		if err != nil {
+			return nil, cli.HintVisible(err)
+		}
+		req.After, page.Next = page.Next, ""
+		proto.Merge(all, page)
+		if req.After == "" {
+			return all, nil
+		}
+	}
 }

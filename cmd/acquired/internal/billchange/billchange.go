@@ -1,4 +1,4 @@
-// Package billchange shows how a correction has changed the bills.
+// Package billchange makes the commands that correct charges, with their preview and their output.
 package billchange
 
 import (
