@@ -66,6 +66,9 @@ It covers a project and its subprojects or, without one, all projects, and requi
 			}
 			res.ReadsAll = false // a final file is the same whoever fetches it
 			covered.warn(cmd)
+			if g.Output == cli.FormatCSV {
+				pointToMonthlyFile(cmd, c, req)
+			}
 			if req.Account != "" && len(res.Rows) == 0 {
 				cli.Warn(cmd, explainNoRows(ctx, c, req.Account))
 			}
@@ -83,6 +86,22 @@ It covers a project and its subprojects or, without one, all projects, and requi
 		})
 	}
 	return cmd
+}
+
+// pointToMonthlyFile catches the two ways to send a finance office the wrong CSV: without --final or --month.
+func pointToMonthlyFile(cmd *cobra.Command, c *client.Client, req *pb.RechargesRequest) {
+	isNarrowed := cmd.Flags().NArg() > 0 || req.By+req.Account+req.Allocation != ""
+	if isNarrowed || req.Final && req.MonthUnixNanos != 0 {
+		return
+	}
+	if !req.Final {
+		fmt.Fprintln(cmd.ErrOrStderr(), "note: these figures change with every correction. For the finance office's monthly file, add --final")
+		return
+	}
+	terms, _ := c.Usage.Terms(cmd.Context(), &pb.UsageTermsRequest{}) // a failure only loses the note
+	if open, err := time.Parse("2006-01", terms.GetOpenMonth()); err == nil {
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: for the last month that has closed, add --month %s\n", open.AddDate(0, -1, 0).Format("2006-01"))
+	}
 }
 
 // checkRecharges reads the statement if projects may be hidden, because only it tells whether they have charges.

@@ -131,6 +131,8 @@ type centre struct {
 	sharingAccounts []string
 	// clerks are the ids of the users who have acted as the operator.
 	clerks []uint64
+	// previewed counts the previews that were checked. If it is nil, corrections run without one.
+	previewed map[string]int
 	books
 }
 
@@ -272,10 +274,13 @@ func (c *centre) pathOf(name string) string {
 
 // do runs a command, and checks that its postings, if it returns any, are what it has moved.
 func do[Req, Res proto.Message](c *centre, of command.Command[Req, Res], req Req) error {
+	var res Res
+	preview := c.preview(req, res)
 	res, err := fsmtest.Do(c.Operator, of, req)
 	if posted, ok := any(res).(interface{ GetPostings() []*pb.Recharge }); ok {
 		c.checkPostings(of.Name, posted.GetPostings(), c.readJournal())
 	}
+	c.checkPreview(preview, res, err)
 	return err
 }
 

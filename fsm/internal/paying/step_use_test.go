@@ -73,7 +73,10 @@ func (c *centre) submit(id, project, resource string, used span, measures ...*pb
 	state, reason := result.State, result.Reason
 	if reason == "late" {
 		req := &pb.RetryUsageRequest{Resource: resource, Source: "meter", Ids: []string{id}, IntoOpen: true}
-		retried := fsmtest.Must(c.Operator, usage.Retry, req).Results[0]
+		preview := c.preview(req, &pb.RetryUsageResponse{})
+		res := fsmtest.Must(c.Operator, usage.Retry, req)
+		c.checkPreview(preview, res, nil)
+		retried := res.Results[0]
 		state, reason = retried.State, retried.Reason
 	}
 	if state != "counted" {
