@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/internal/lazyregexp"
+	"acquired/cmd/acquired/internal/unixname"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -28,13 +29,12 @@ type member struct {
 // unixNames gives a Unix name to members who have none: the last part of their path, if no other
 // principal could be meant by it.
 type unixNames struct {
-	// claimants has the principals who have a name or could get it, by the name in lower case.
-	claimants map[string][]*pb.PrincipalUnixName
+	unixname.Index
 }
 
 // readUnixNames lists the principals of --users, unless all members have a name.
 func (r *round) readUnixNames(ctx context.Context, roster []*pb.RosterProject) (*unixNames, error) {
-	names := &unixNames{claimants: make(map[string][]*pb.PrincipalUnixName)}
+	names := &unixNames{}
 	if _, err := r.client.Acl.Describe(ctx, &pb.DescribeRequest{Path: r.Users}); errors.Is(err, fault.NotFound) && r.Users != "/user" {
 		return nil, fault.NotFound.New("--users %s: there is no such directory, so no project would have a member", r.Users)
 	}
@@ -51,7 +51,7 @@ func (r *round) readUnixNames(ctx context.Context, roster []*pb.RosterProject) (
 	}
 	if r.format3 {
 		for _, principal := range slices.Sorted(maps.Keys(unnamed)) {
-			names.add(&pb.PrincipalUnixName{Principal: principal})
+			names.Add(principal, "")
 		}
 		return names, nil
 	}
@@ -61,28 +61,20 @@ func (r *round) readUnixNames(ctx context.Context, roster []*pb.RosterProject) (
 			return nil, err
 		}
 		for _, principal := range page.Principals {
-			names.add(principal)
+			names.Add(principal.Principal, principal.UnixName)
 		}
 	}
 	return names, nil
 }
 
-func (n *unixNames) add(p *pb.PrincipalUnixName) {
-	name := p.UnixName
-	if name == "" {
-		name = path.Base(p.Principal)
-	}
-	n.claimants[strings.ToLower(name)] = append(n.claimants[strings.ToLower(name)], p)
-}
-
 // rivalOf returns another principal who has the name that a principal could get, or else one who could get it too.
-func (n *unixNames) rivalOf(principal string) (rival *pb.PrincipalUnixName) {
-	for _, other := range n.claimants[strings.ToLower(path.Base(principal))] {
-		if other.Principal != principal && (rival == nil || other.UnixName != "") {
-			rival = other
+func (n *unixNames) rivalOf(principal string) string {
+	for _, other := range n.Candidates(path.Base(principal)) {
+		if other != principal {
+			return other
 		}
 	}
-	return rival
+	return ""
 }
 
 // membersOf returns the members of a project that are below --users.
@@ -108,7 +100,7 @@ func (r *round) pinNames(ctx context.Context, roster []*pb.RosterProject) error 
 	candidates := make(map[string]bool)
 	for _, p := range roster {
 		for _, m := range r.membersOf(p) {
-			if m.UnixName == "" && validUser().MatchString(path.Base(m.Principal)) && r.names.rivalOf(m.Principal) == nil {
+			if m.UnixName == "" && validUser().MatchString(path.Base(m.Principal)) && r.names.rivalOf(m.Principal) == "" {
 				candidates[m.Principal] = true
 			}
 		}
@@ -120,7 +112,7 @@ func (r *round) pinNames(ctx context.Context, roster []*pb.RosterProject) error 
 		}
 		for i, refusal := range res.Refusals {
 			if refusal != "" { // the name is that of a principal outside --users
-				r.names.add(&pb.PrincipalUnixName{Principal: "another principal", UnixName: path.Base(batch[i])})
+				r.names.Add("another principal", path.Base(batch[i]))
 			}
 		}
 	}
@@ -158,13 +150,13 @@ func (r *round) nameOf(p *project, m *pb.RosterMember) string {
 	switch {
 	case !validUser().MatchString(name):
 		r.layout.problem("%s is not added to Slurm, because %q cannot be a Unix name: run %s", m.Principal, name, remedy)
-	case rival == nil:
+	case rival == "":
 		return name
-	case rival.UnixName != "":
-		r.layout.problem("%s is not added to Slurm, because the Unix user %s is %s: run %s", m.Principal, name, rival.Principal, remedy)
+	case r.names.HasName(rival):
+		r.layout.problem("%s is not added to Slurm, because the Unix user %s is %s: run %s", m.Principal, name, rival, remedy)
 	default:
 		p.undecided[strings.ToLower(name)] = true
-		r.layout.problem("%s is not added to Slurm, because the Unix user %s could also be %s: run %s", m.Principal, name, rival.Principal, remedy)
+		r.layout.problem("%s is not added to Slurm, because the Unix user %s could also be %s: run %s", m.Principal, name, rival, remedy)
 	}
 	return ""
 }

@@ -1,0 +1,96 @@
+// Package unixname decides which principal a Unix user is, for the Slurm connector and both importers.
+//
+// It is the principal who has that Unix name. If nobody has, it is the only one without a Unix name whose
+// path ends in it. Letter case is ignored.
+package unixname
+
+import (
+	"cmp"
+	"context"
+	"path"
+	"strings"
+
+	"acquired/client"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Index has principals by the Unix names that they have or could get. The zero value is empty.
+type Index struct {
+	// holders and unnamed go by the name in lower case, and names by principal.
+	holders map[string]string
+	unnamed map[string][]string
+	names   map[string]string
+	// disabled is filled only by Read.
+	disabled map[string]bool
+}
+
+// Read indexes all principals who have a Unix name, and the others in a directory.
+func Read(ctx context.Context, c *client.Client, directory string) (*Index, error) {
+	index := &Index{disabled: make(map[string]bool)}
+	for page, err := range client.Pages(ctx, c.Identity.Principals, &pb.PrincipalsRequest{Limit: 1000}) {
+		if err != nil {
+			return nil, err
+		}
+		for _, p := range page.Principals {
+			index.disabled[p.Path] = p.Disabled
+			if p.UnixName != "" || strings.HasPrefix(p.Path, directory+"/") {
+				index.Add(p.Path, p.UnixName)
+			}
+		}
+	}
+	return index, nil
+}
+
+// Add records a principal with its Unix name, which may be empty.
+func (x *Index) Add(principal, name string) {
+	if x.names == nil {
+		x.holders = make(map[string]string)
+		x.unnamed = make(map[string][]string)
+		x.names = make(map[string]string)
+	}
+	if name == "" {
+		login := strings.ToLower(path.Base(principal))
+		x.unnamed[login] = append(x.unnamed[login], principal)
+		return
+	}
+	x.holders[strings.ToLower(name)] = principal
+	x.names[principal] = name
+}
+
+// NameOf returns the Unix name that a principal has or could get, in lower case.
+func (x *Index) NameOf(principal string) string {
+	return strings.ToLower(cmp.Or(x.names[principal], path.Base(principal)))
+}
+
+// HasName reports whether a principal's Unix name is stored.
+func (x *Index) HasName(principal string) bool { return x.names[principal] != "" }
+
+// CanSubmit reports whether a membership gives a principal access to Slurm: it is an enabled user, and nobody
+// else has its Unix name.
+func (x *Index) CanSubmit(principal string) bool {
+	holder := x.holders[x.NameOf(principal)]
+	return strings.HasPrefix(principal, "/user/") && !x.disabled[principal] && (holder == "" || holder == principal)
+}
+
+// Candidates returns the principals that a Unix user could be.
+func (x *Index) Candidates(user string) []string {
+	user = strings.ToLower(user)
+	if holder := x.holders[user]; holder != "" {
+		return []string{holder}
+	}
+	return x.unnamed[user]
+}
+
+// Find returns the principal of a Unix user, or "" if there is none. Several candidates are an error.
+func (x *Index) Find(user string) (string, error) {
+	candidates := x.Candidates(user)
+	switch len(candidates) {
+	case 0:
+		return "", nil
+	case 1:
+		return candidates[0], nil
+	}
+	return "", fault.Conflict.New("the Unix user %s could be %s: choose one with acquired identity set-unix-name PRINCIPAL %s",
+		user, strings.Join(candidates, " or "), user)
+}
