@@ -1,18 +1,51 @@
 -- The allocations of ColdFront 1.1, for "acquired project import --allocations".
--- If your awards are in another attribute than Core Usage (Hours), change the last join.
-WITH attributes AS (
-  SELECT a.project_id, v.allocation_id, t.name, v.value, u.value AS used
+-- The three queries share their WITH clause. If your awards are not in Core Usage (Hours), change that name in each.
+WITH slurm_clusters AS (
+  SELECT v.resource_id
+  FROM resource_resourceattribute v
+  JOIN resource_resourceattributetype t ON t.id = v.resource_attribute_type_id
+  WHERE t.name = 'slurm_cluster'
+), on_cluster AS (
+  -- The allocations for a Slurm cluster or its partitions. If no resource names a Slurm cluster, the type decides.
+  SELECT DISTINCT ar.allocation_id
+  FROM allocation_allocation_resources ar
+  JOIN resource_resource r ON r.id = ar.resource_id
+  JOIN resource_resourcetype t ON t.id = r.resource_type_id
+  WHERE r.id IN (SELECT resource_id FROM slurm_clusters)
+    OR t.name IN ('Cluster', 'Cluster Partition')
+    AND (r.parent_resource_id IN (SELECT resource_id FROM slurm_clusters) OR NOT EXISTS (SELECT 1 FROM slurm_clusters))
+), accounts AS (
+  SELECT v.allocation_id, MIN(LOWER(v.value)) AS name
   FROM allocation_allocationattribute v
-  JOIN allocation_allocation a ON a.id = v.allocation_id
   JOIN allocation_allocationattributetype t ON t.id = v.allocation_attribute_type_id
-  LEFT JOIN allocation_allocationattributeusage u ON u.allocation_attribute_id = v.id
+  WHERE t.name = 'slurm_account_name' AND v.value <> ''
+  GROUP BY v.allocation_id
+), hours AS (
+  SELECT v.id, v.allocation_id, v.value
+  FROM allocation_allocationattribute v
+  JOIN allocation_allocationattributetype t ON t.id = v.allocation_attribute_type_id
+  WHERE t.name = 'Core Usage (Hours)'
+), allocations AS (
+  SELECT
+    a.id,
+    a.project_id,
+    -- Without an account of its own, an allocation for a cluster takes its project's first one.
+    COALESCE(
+      accounts.name,
+      CASE WHEN on_cluster.allocation_id IS NOT NULL THEN MIN(accounts.name) OVER (PARTITION BY a.project_id) END,
+      REPLACE('coldfront-N', 'N', CAST(a.project_id AS CHAR(10)))
+    ) AS project,
+    accounts.name IS NOT NULL AS has_account,
+    on_cluster.allocation_id IS NOT NULL OR a.id IN (SELECT allocation_id FROM hours) AS is_compute,
+    s.name AS status,
+    s.name IN ('Active', 'Renewal Requested') AS is_active
+  FROM allocation_allocation a
+  JOIN allocation_allocationstatuschoice s ON s.id = a.status_id
+  LEFT JOIN accounts ON accounts.allocation_id = a.id
+  LEFT JOIN on_cluster ON on_cluster.allocation_id = a.id
 )
 SELECT
-  COALESCE(
-    (SELECT MIN(LOWER(value)) FROM attributes WHERE name = 'slurm_account_name' AND allocation_id = a.id),
-    (SELECT MIN(LOWER(value)) FROM attributes WHERE name = 'slurm_account_name' AND project_id = a.project_id),
-    REPLACE('coldfront-N', 'N', CAST(a.project_id AS CHAR(10)))
-  ) AS project,
+  named.project,
   -- An allocation can list several resources, and is granted once. A partition counts as its cluster.
   COALESCE((
     SELECT LOWER(REPLACE(COALESCE(parent.name, r.name), ' ', '-'))
@@ -23,13 +56,14 @@ SELECT
     ORDER BY r.is_allocatable DESC, r.name
     LIMIT 1
   ), '') AS resource,
-  s.name AS status,
+  named.status,
   hours.value AS amount,
-  hours.used,
+  u.value AS used,
   a.start_date,
   a.end_date,
   REPLACE('ColdFront allocation N', 'N', CAST(a.id AS CHAR(10))) AS description
 FROM allocation_allocation a
-JOIN allocation_allocationstatuschoice s ON s.id = a.status_id
-LEFT JOIN attributes hours ON hours.allocation_id = a.id AND hours.name = 'Core Usage (Hours)'
+JOIN allocations named ON named.id = a.id
+LEFT JOIN hours ON hours.allocation_id = a.id
+LEFT JOIN allocation_allocationattributeusage u ON u.allocation_attribute_id = hours.id
 ORDER BY a.id;

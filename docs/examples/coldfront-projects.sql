@@ -1,20 +1,63 @@
 -- The projects of ColdFront 1.1, for "acquired project import --projects".
 -- Each Slurm account becomes a project. A project without one is named after its id.
-WITH accounts AS (
-  SELECT DISTINCT a.project_id, LOWER(v.value) AS name
-  FROM allocation_allocation a
-  JOIN allocation_allocationattribute v ON v.allocation_id = a.id
+-- The three queries share their WITH clause. If your awards are not in Core Usage (Hours), change that name in each.
+WITH slurm_clusters AS (
+  SELECT v.resource_id
+  FROM resource_resourceattribute v
+  JOIN resource_resourceattributetype t ON t.id = v.resource_attribute_type_id
+  WHERE t.name = 'slurm_cluster'
+), on_cluster AS (
+  -- The allocations for a Slurm cluster or its partitions. If no resource names a Slurm cluster, the type decides.
+  SELECT DISTINCT ar.allocation_id
+  FROM allocation_allocation_resources ar
+  JOIN resource_resource r ON r.id = ar.resource_id
+  JOIN resource_resourcetype t ON t.id = r.resource_type_id
+  WHERE r.id IN (SELECT resource_id FROM slurm_clusters)
+    OR t.name IN ('Cluster', 'Cluster Partition')
+    AND (r.parent_resource_id IN (SELECT resource_id FROM slurm_clusters) OR NOT EXISTS (SELECT 1 FROM slurm_clusters))
+), accounts AS (
+  SELECT v.allocation_id, MIN(LOWER(v.value)) AS name
+  FROM allocation_allocationattribute v
   JOIN allocation_allocationattributetype t ON t.id = v.allocation_attribute_type_id
-  WHERE t.name = 'slurm_account_name'
+  WHERE t.name = 'slurm_account_name' AND v.value <> ''
+  GROUP BY v.allocation_id
+), hours AS (
+  SELECT v.id, v.allocation_id, v.value
+  FROM allocation_allocationattribute v
+  JOIN allocation_allocationattributetype t ON t.id = v.allocation_attribute_type_id
+  WHERE t.name = 'Core Usage (Hours)'
+), allocations AS (
+  SELECT
+    a.id,
+    a.project_id,
+    -- Without an account of its own, an allocation for a cluster takes its project's first one.
+    COALESCE(
+      accounts.name,
+      CASE WHEN on_cluster.allocation_id IS NOT NULL THEN MIN(accounts.name) OVER (PARTITION BY a.project_id) END,
+      REPLACE('coldfront-N', 'N', CAST(a.project_id AS CHAR(10)))
+    ) AS project,
+    accounts.name IS NOT NULL AS has_account,
+    on_cluster.allocation_id IS NOT NULL OR a.id IN (SELECT allocation_id FROM hours) AS is_compute,
+    s.name AS status,
+    s.name IN ('Active', 'Renewal Requested') AS is_active
+  FROM allocation_allocation a
+  JOIN allocation_allocationstatuschoice s ON s.id = a.status_id
+  LEFT JOIN accounts ON accounts.allocation_id = a.id
+  LEFT JOIN on_cluster ON on_cluster.allocation_id = a.id
 )
 SELECT
-  COALESCE(accounts.name, REPLACE('coldfront-N', 'N', CAST(p.id AS CHAR(10)))) AS project,
+  COALESCE(named.project, REPLACE('coldfront-N', 'N', CAST(p.id AS CHAR(10)))) AS project,
   u.username AS manager,
-  s.name AS status,
+  CASE WHEN s.name = 'Archived' OR named.active > 0 THEN s.name ELSE 'No active allocation' END AS status,
   p.title,
   p.description
 FROM project_project p
 JOIN auth_user u ON u.id = p.pi_id
 JOIN project_projectstatuschoice s ON s.id = p.status_id
-LEFT JOIN accounts ON accounts.project_id = p.id
-ORDER BY p.id, project;
+LEFT JOIN (
+  SELECT project_id, project, COUNT(CASE WHEN is_compute AND is_active THEN 1 END) AS active
+  FROM allocations
+  WHERE is_compute OR has_account
+  GROUP BY project_id, project
+) named ON named.project_id = p.id
+ORDER BY p.id, named.project;

@@ -8,6 +8,7 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/internal/imported"
 	"acquired/cmd/acquired/internal/pool"
 	"acquired/cmd/acquired/internal/portal"
 	"acquired/proto/fault"
@@ -31,7 +32,8 @@ members, and changes or cancels allocations. You can repeat it at any time. Colu
   --allocations  project, amount, end; optionally start, used, resource, pool, asset, description
 
 People are named by login, e-mail address or full name. Rows that have ended are skipped. In a file with
-a status column, so are rows with a status such as expired, and people who are no users here.`,
+a status column, so are rows with a status such as expired, and people who are no users here.
+The output names everybody who gains or loses access through a project.`,
 		Example: "  acquired project import --projects projects.csv --members members.csv --allocations allocations.csv --dry-run",
 		Args:    cli.Arguments(0, 0, "no arguments: name the files with --projects, --members and --allocations"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -84,7 +86,7 @@ func runImport(cmd *cobra.Command, g *cli.Globals, config portal.Config, dryRun 
 		cli.Warn(cmd, warning)
 	}
 	report := importReport{
-		Rows: append([]portal.Outcome{}, plan.Rows...), Differences: plan.Differences(),
+		Rows: append([]portal.Outcome{}, plan.Rows...), Differences: plan.Differences(), Access: plan.Access,
 		Changes: plan.Count("change"), Unchanged: plan.Count("unchanged"), Skipped: plan.Count("skipped"), Errors: plan.Count("error"),
 	}
 	if report.Errors == 0 && !dryRun {
@@ -112,6 +114,8 @@ type importReport struct {
 	Rows      []portal.Outcome `json:"rows" csv:"rows"`
 	// Differences are what --update would also change.
 	Differences []portal.Outcome `json:"differences,omitempty"`
+	// Access has the users who gain or lose access.
+	Access []imported.AccessChange `json:"access,omitempty"`
 }
 
 // Table shows only errors and differences, if there are errors.
@@ -124,6 +128,7 @@ func (r importReport) Table(w io.Writer) {
 	for _, o := range r.Differences {
 		cli.Row(w, o.Place(), "differs", o.Detail)
 	}
+	imported.PrintAccess(w, r.Access)
 	done := "Dry run: would make"
 	if r.Applied {
 		done = "Made"

@@ -1,7 +1,6 @@
 package slurm
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +18,8 @@ import (
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/imported"
 	"acquired/cmd/acquired/internal/portal"
+	"acquired/cmd/acquired/internal/unixname"
+	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -35,15 +36,19 @@ type importer struct {
 	// bound has the project of each account that has one, and boundTo the reverse.
 	bound, boundTo map[string]string
 	// managed has the accounts whose limits are the connector's, and so are no balances.
-	managed map[string]bool
-	// byUnixName has the principals that have a Unix name, by the name in lower case, and unixNames the reverse.
-	byUnixName, unixNames map[string]string
-	// known has the principals that exist, or that a dry run would have created.
+	managed   map[string]bool
+	names     *unixname.Index
+	namesakes accountmap.Namesakes
+	// accessInSlurm is as Slurm has it now, and accessHere as the connector would enforce it after the import.
+	accessInSlurm, accessHere imported.Access
+	// known has the principals that exist.
 	known   map[string]bool
 	leavers imported.Leavers
 
 	DryRun   bool              `json:"dry_run"`
 	Accounts []importedAccount `json:"accounts" csv:"rows"`
+	// Access has the users whose access changes once the projects are enforced.
+	Access []imported.AccessChange `json:"access,omitempty"`
 }
 
 type importedAccount struct {
@@ -67,7 +72,7 @@ type importedAccount struct {
 func newImporter() *importer {
 	return &importer{
 		known: make(map[string]bool), bound: make(map[string]string), boundTo: make(map[string]string),
-		managed: make(map[string]bool), byUnixName: make(map[string]string), unixNames: make(map[string]string), Accounts: []importedAccount{},
+		managed: make(map[string]bool), accessInSlurm: imported.Access{}, accessHere: imported.Access{}, Accounts: []importedAccount{},
 	}
 }
 
@@ -81,7 +86,9 @@ func importCommand(g *cli.Globals) *cobra.Command {
 principal for each Unix name that has none yet. It binds each account to its project, which requires
 Admin on the cluster's resource. An account's own coordinators become the manager and deputies of its new
 project. Coordinators that it inherits from an account above do not.
-Running it again adds what is missing. It removes nothing, and does not change Slurm.
+Running it again adds what is missing, except former members: telling those apart requires Audit on the
+project. It removes nothing, sends no welcome mail, and does not change Slurm. It lists the users who
+would gain or lose access once the projects are enforced.
 
 BALANCE is what an account has left of its GrpTRESMins=billing limit, less the balances below it. With
 --allocations, its project gets that as an allocation, once, at the plan's price and rounded down.
@@ -142,6 +149,7 @@ func (im *importer) Table(w io.Writer) {
 			balance, cli.OrDash(a.Granted), cli.OrDash(cli.Printable(a.Problem)))
 	}
 	im.printAddedMembers(w)
+	imported.PrintAccess(w, im.Access)
 	im.printDifferences(w)
 	if hasBalances && im.grants.resource == "" {
 		fmt.Fprintln(w, "To grant the balances as allocations, add: --allocations RESOURCE --end DATE")
@@ -154,7 +162,7 @@ func (im *importer) Table(w io.Writer) {
 	}
 }
 
-// printAddedMembers names the new members of existing projects, because a manager may have removed them on purpose.
+// printAddedMembers names the new members of existing projects.
 func (im *importer) printAddedMembers(w io.Writer) {
 	for _, a := range im.Accounts {
 		if !a.Created && len(a.addedUsers) > 0 {
@@ -204,7 +212,7 @@ func (im *importer) importAccounts(ctx context.Context, cluster string, accounts
 			im.Accounts = append(im.Accounts, importedAccount{Account: name, Project: owners[0]})
 			continue
 		}
-		paths[name], err = im.projectFor(ctx, name, paths[a.Parent]+"/"+strings.TrimPrefix(name, a.Parent+"."))
+		paths[name], err = im.findProject(ctx, a, paths[a.Parent]+"/"+strings.TrimPrefix(name, a.Parent+"."))
 		if err != nil {
 			return err
 		}
@@ -222,6 +230,7 @@ func (im *importer) importAccounts(ctx context.Context, cluster string, accounts
 		}
 		im.Accounts = append(im.Accounts, result)
 	}
+	im.Access = imported.CompareAccess(im.accessInSlurm, im.accessHere)
 	return nil
 }
 
@@ -248,29 +257,16 @@ func (im *importer) readExisting(ctx context.Context) error {
 	for _, a := range existing.Accounts {
 		im.bound[a.Account], im.boundTo[a.Project], im.managed[a.Account] = a.Project, a.Account, a.Managed
 	}
-	for page, err := range client.Pages(ctx, im.client.Identity.Principals, &pb.PrincipalsRequest{Limit: 1000}) {
-		if err != nil {
-			return err
-		}
-		for _, p := range page.Principals {
-			if p.UnixName != "" {
-				im.byUnixName[strings.ToLower(p.UnixName)], im.unixNames[p.Path] = p.Path, p.UnixName
-			}
-		}
+	if im.names, err = unixname.Read(ctx, im.client, im.users); err != nil {
+		return err
+	}
+	if im.namesakes, err = accountmap.ReadNamesakes(ctx, im.client); err != nil {
+		return err
 	}
 	if im.grants.resource == "" {
 		return nil
 	}
 	return im.grants.readPrice(ctx, im.client)
-}
-
-// principalOf returns the principal of a Slurm user, which need not exist.
-func (im *importer) principalOf(user string) (string, error) {
-	principal := cmp.Or(im.byUnixName[strings.ToLower(user)], im.users+"/"+user)
-	if name := im.unixNames[principal]; name != "" && !strings.EqualFold(name, user) {
-		return "", fault.Conflict.New("%s is the Unix user %s, not %s: give another principal that name with acquired identity set-unix-name", principal, name, user)
-	}
-	return principal, nil
 }
 
 func (im *importer) importAccount(ctx context.Context, result *importedAccount, a connector.Account) error {
@@ -290,9 +286,9 @@ func (im *importer) importAccount(ctx context.Context, result *importedAccount, 
 	if has != "" && has != result.Account {
 		return fault.Conflict.New("the project exists, and has the account %s", has)
 	}
-	members := make(map[string]bool)
+	members := &roster{}
 	if err == nil {
-		members, err = im.readMembers(ctx, result.Project)
+		members, err = im.readRoster(ctx, result.Project)
 	} else {
 		err = im.createProject(ctx, result.Project, a.Coordinators)
 		result.Created = err == nil
@@ -300,24 +296,8 @@ func (im *importer) importAccount(ctx context.Context, result *importedAccount, 
 	if err != nil {
 		return err
 	}
-	var failures []error
-	for _, user := range a.Users {
-		principal, err := im.principalOf(user)
-		switch {
-		case err != nil || members[principal]:
-		case im.leavers.HasLeft(principal, result.Project):
-			fmt.Fprintf(im.warnings, "warning: the Slurm user %s is not added to %s, having left its group in the directory\n", cli.Printable(user), result.Project)
-		case portal.DecidesMembers(node.GetAnnotations()):
-			fmt.Fprintf(im.warnings, "warning: the Slurm user %s is not added to %s, which has its members from a portal's export\n", cli.Printable(user), result.Project)
-		default:
-			if err = im.addMember(ctx, result.Project, principal); err == nil {
-				result.AddedMembers++
-				result.addedUsers = append(result.addedUsers, user)
-			}
-		}
-		failures = append(failures, err)
-	}
-	if result.Balance != nil && im.grants.resource != "" {
+	failures := im.importUsers(ctx, result, a, members)
+	if result.Balance != nil && im.grants.resource != "" && !members.isArchived() {
 		failures = append(failures, im.importBalance(ctx, result))
 	}
 	// Last, because a running connector blocks the users who are no members yet.
@@ -346,6 +326,7 @@ func (im *importer) createProject(ctx context.Context, project string, coordinat
 	if err != nil {
 		return err
 	}
+	im.recordAccess(manager, project)
 	for _, user := range deputies {
 		if err := im.addDeputy(ctx, project, user); err != nil {
 			fmt.Fprintf(im.warnings, "warning: the coordinator %s does not become a deputy of %s: %v\n", cli.Printable(user), project, err)
@@ -386,37 +367,15 @@ func (im *importer) change(ctx context.Context, change *pb.Change) error {
 	return err
 }
 
-func (im *importer) addMember(ctx context.Context, project, principal string) error {
-	if err := im.ensurePrincipal(ctx, principal); err != nil || im.DryRun {
-		return err
-	}
-	return imported.AddMember(ctx, im.client, &pb.AddMemberRequest{Project: project, Principal: principal})
-}
-
 func (im *importer) ensurePrincipal(ctx context.Context, principal string) error {
 	if im.known[principal] {
 		return nil
 	}
-	_, err := im.client.Acl.Describe(ctx, &pb.DescribeRequest{Path: principal})
-	if errors.Is(err, fault.NotFound) {
-		if err = nil; !im.DryRun {
-			err = im.change(ctx, &pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: principal, Parents: true}}})
-		}
+	if im.DryRun {
+		_, err := path.Parse(principal)
+		return err
 	}
+	err := imported.EnsurePrincipal(ctx, im.client, principal)
 	im.known[principal] = err == nil
 	return err
-}
-
-func (im *importer) readMembers(ctx context.Context, project string) (map[string]bool, error) {
-	members := make(map[string]bool)
-	req := &pb.ProjectMembersRequest{Project: project, Limit: 1000}
-	for page, err := range client.Pages(ctx, im.client.Project.Members, req) {
-		if err != nil {
-			return nil, err
-		}
-		for _, m := range page.Members {
-			members[m.Principal] = true
-		}
-	}
-	return members, nil
 }

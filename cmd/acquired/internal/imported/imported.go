@@ -1,5 +1,5 @@
 // Package imported adds the members that importers copy from other systems, without taking them out of a
-// directory's control.
+// directory's control or sending them a welcome. It also reports whose access an import changes.
 package imported
 
 import (
@@ -16,7 +16,7 @@ import (
 
 // CreateProject creates a project whose manager's membership is marked as imported.
 func CreateProject(ctx context.Context, c *client.Client, req *pb.CreateProjectRequest) error {
-	return callMarked(&req.Imported, func() error {
+	return callMarked(&req.Imported, &req.Quiet, func() error {
 		_, err := c.Project.Create(ctx, req)
 		return err
 	})
@@ -24,7 +24,7 @@ func CreateProject(ctx context.Context, c *client.Client, req *pb.CreateProjectR
 
 // AddMember adds a membership that is marked as imported. An existing one stays as it is.
 func AddMember(ctx context.Context, c *client.Client, req *pb.AddMemberRequest) error {
-	return callMarked(&req.Imported, func() error {
+	return callMarked(&req.Imported, &req.Quiet, func() error {
 		_, err := c.Project.AddMember(ctx, req)
 		if errors.Is(err, fault.Exists) {
 			return nil
@@ -33,14 +33,27 @@ func AddMember(ctx context.Context, c *client.Client, req *pb.AddMemberRequest) 
 	})
 }
 
-// callMarked makes a call with the mark, or without it if the cluster is too old to store it.
-func callMarked(mark *bool, call func() error) error {
-	*mark = true
-	if err := call(); !needsUpgrade(err) {
+// callMarked makes a call with both marks, and then without those that the cluster is too old for.
+func callMarked(imported, quiet *bool, call func() error) error {
+	*imported, *quiet = true, true
+	for _, newest := range []*bool{imported, quiet} {
+		if err := call(); !needsUpgrade(err) {
+			return err
+		}
+		*newest = false
+	}
+	return call()
+}
+
+// EnsurePrincipal creates a principal unless it exists.
+func EnsurePrincipal(ctx context.Context, c *client.Client, principal string) error {
+	_, err := c.Acl.Describe(ctx, &pb.DescribeRequest{Path: principal})
+	if !errors.Is(err, fault.NotFound) {
 		return err
 	}
-	*mark = false
-	return call()
+	create := &pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: principal, Parents: true}}}
+	_, err = c.Acl.Change(ctx, &pb.ChangeRequest{Changes: []*pb.Change{create}})
+	return err
 }
 
 // needsUpgrade reports whether a field was refused by a cluster of an older format, or by a node of an older release.

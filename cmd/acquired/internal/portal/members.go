@@ -56,6 +56,11 @@ func (p *planner) planMember(ctx context.Context, r row) (Outcome, error) {
 		}
 		return Outcome{}, err
 	}
+	return p.compareMember(r, of, user, deputy, lastDay), nil
+}
+
+// compareMember compares a valid row with the membership that the project has, if any.
+func (p *planner) compareMember(r row, of *project, user *pb.Person, deputy bool, lastDay time.Time) Outcome {
 	var end int64
 	detail := fmt.Sprintf("add %s to %s", user.Login, of.path)
 	if !lastDay.IsZero() {
@@ -65,27 +70,29 @@ func (p *planner) planMember(ctx context.Context, r row) (Outcome, error) {
 	existing := of.members[user.Path]
 	add := func(ctx context.Context) (err error) {
 		if existing == nil {
-			err = imported.AddMember(ctx, p.client, &pb.AddMemberRequest{Project: of.path, Principal: user.Path, EndUnixNanos: end, Quiet: true})
+			err = imported.AddMember(ctx, p.client, &pb.AddMemberRequest{Project: of.path, Principal: user.Path, EndUnixNanos: end})
 		}
 		return err
 	}
 	switch {
 	case user.Path == of.manager:
-		return Outcome{Result: unchanged, Detail: user.Login + " manages " + of.path}, nil
+		return Outcome{Result: unchanged, Detail: user.Login + " manages " + of.path}
 	case user.Disabled:
-		return Outcome{Result: skipped, Detail: user.Login + " is disabled"}, nil
+		return Outcome{Result: skipped, Detail: user.Login + " is disabled"}
 	case existing == nil && p.leavers.HasLeft(user.Path, of.path):
-		return Outcome{Result: skipped, Detail: user.Login + " has left the directory's group for " + of.path}, nil
+		return Outcome{Result: skipped, Detail: user.Login + " has left the directory's group for " + of.path}
 	case existing == nil && !deputy:
-		return Outcome{Result: toChange, Detail: detail, write: add}, nil
+		of.joining = append(of.joining, user.Path)
+		return Outcome{Result: toChange, Detail: detail, write: add}
 	case deputy && !isDeputy(existing) && (existing == nil || !p.Update):
+		of.joining = append(of.joining, user.Path)
 		return Outcome{Result: toChange, Detail: detail + " as a deputy", write: func(ctx context.Context) error {
 			if err := add(ctx); err != nil { // ChangeMember would add the member too, but with a mail
 				return err
 			}
 			_, err := p.client.Project.ChangeMember(ctx, &pb.ChangeMemberRequest{Project: of.path, Principal: user.Path, Deputy: new(true)})
 			return err
-		}}, nil
+		}}
 	}
 	change := &pb.ChangeMemberRequest{Project: of.path, Principal: user.Path}
 	if r.hasColumn("role") && deputy != isDeputy(existing) {
@@ -96,7 +103,7 @@ func (p *planner) planMember(ctx context.Context, r row) (Outcome, error) {
 	} else if r.hasColumn("end") && end != existing.EndUnixNanos {
 		change.EndUnixNanos = &end
 	}
-	return p.changeMember(user.Login, change), nil
+	return p.changeMember(user.Login, change)
 }
 
 func membership(user, project string) string { return user + " in " + project }
@@ -134,6 +141,9 @@ func (p *planner) planRemovals(projects []*project) {
 			isForeign := !isUser(principal) && principal != PlaceholderManager || of.members[principal].GrantedBy != ""
 			if isListed || isForeign || principal == of.manager {
 				continue
+			}
+			if p.Update {
+				of.leaving = append(of.leaving, principal)
 			}
 			detail := fmt.Sprintf("remove %s from %s: no active row lists this member", path.Base(principal), of.path)
 			p.addUnlisted(p.Members, p.difference(detail, func(ctx context.Context) error {

@@ -16,7 +16,9 @@ import (
 	"acquired/client"
 	"acquired/client/sheet"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/accountmap"
 	"acquired/cmd/acquired/internal/imported"
+	"acquired/cmd/acquired/internal/unixname"
 	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -79,6 +81,8 @@ func (o Outcome) Place() string {
 type Plan struct {
 	Rows     []Outcome
 	Warnings []string
+	// Access has the users who gain or lose access. It is empty if a row has an error.
+	Access []imported.AccessChange
 	// Effects says what ended with the memberships that Apply has changed.
 	Effects []string
 	// unlisted are the unapplied differences that have no row, or whose row is refused because of them.
@@ -125,16 +129,23 @@ func (p *Plan) addEffects(subject string, effects *pb.MembershipEffects) {
 type planner struct {
 	Config
 	Plan
-	client *client.Client
-	now    time.Time
-	fields []*pb.ProjectFieldDefinition
-	people map[string]*pb.PersonMatch
+	client    *client.Client
+	now       time.Time
+	fields    []*pb.ProjectFieldDefinition
+	people    map[string]*pb.PersonMatch
+	names     *unixname.Index
+	accounts  *accountmap.Map
+	namesakes accountmap.Namesakes
+	// foundByAccount has the projects that an export names by their bound accounts.
+	foundByAccount map[string]bool
 	// projects has those that exist or that a row creates, and nil for the missing ones.
 	projects map[string]*project
 	// leftOut has the projects whose rows are skipped, unless another row is not.
 	leftOut map[string]bool
 	// reopened has the projects that the plan unarchives.
 	reopened map[string]bool
+	// archiving has those that it archives.
+	archiving []string
 	// seen has the line of each row's subject, to find duplicates.
 	seen      map[string]int
 	permitted map[[2]string]bool
@@ -152,6 +163,7 @@ func NewPlan(ctx context.Context, c *client.Client, config Config) (*Plan, error
 		Config: config, client: c, now: time.Now(), people: make(map[string]*pb.PersonMatch), projects: make(map[string]*project),
 		seen: make(map[string]int), permitted: make(map[[2]string]bool), pools: make(map[string]*source),
 		leftOut: make(map[string]bool), reopened: make(map[string]bool), everMember: make(map[[2]string]bool),
+		foundByAccount: make(map[string]bool),
 	}
 	defined, err := c.Project.Fields(ctx, &pb.FieldsRequest{})
 	if err != nil {
@@ -178,6 +190,11 @@ func NewPlan(ctx context.Context, c *client.Client, config Config) (*Plan, error
 	})
 	if err := p.planFiles(ctx, projects, members, allocations); err != nil {
 		return nil, err
+	}
+	if p.Count(failed) == 0 {
+		if err := p.compareAccess(ctx); err != nil {
+			return nil, err
+		}
 	}
 	return &p.Plan, nil
 }
@@ -215,6 +232,7 @@ func (p *planner) planFiles(ctx context.Context, projects, members, allocations 
 			}
 		}
 		p.planRemovals(named)
+		p.warnOfManagers(named)
 	}
 	if p.Allocations.Name != "" {
 		if err := p.planRows(ctx, allocations, p.planAllocation); err != nil {
@@ -225,7 +243,7 @@ func (p *planner) planFiles(ctx context.Context, projects, members, allocations 
 			return err
 		}
 	}
-	p.planArchiving(closed)
+	p.planClosing(closed)
 	return p.lookupErr
 }
 
@@ -311,46 +329,6 @@ func (p *planner) planRows(ctx context.Context, rows []row, plan func(context.Co
 		p.Rows = append(p.Rows, o)
 	}
 	return nil
-}
-
-func (p *planner) findPeople(ctx context.Context, rows []row) error {
-	var names []string
-	for _, r := range rows {
-		if name := cmp.Or(r.Cells["manager"], r.Cells["user"]); name != "" && len(name) <= 1024 {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	for chunk := range slices.Chunk(slices.Compact(names), 200) {
-		matches, err := cli.FindPeople(ctx, p.client, chunk)
-		if err != nil {
-			return err
-		}
-		for i, match := range matches {
-			p.people[chunk[i]] = match
-		}
-	}
-	return nil
-}
-
-// hasLeft reports whether an exported row names somebody who is no user here.
-func (p *planner) hasLeft(r row, column string) bool {
-	return r.isExported() && p.people[r.Cells[column]].GetReason() == "unknown"
-}
-
-// personIn returns the user whom a cell names.
-func (p *planner) personIn(r row, column string) (*pb.Person, error) {
-	match := p.people[r.Cells[column]]
-	switch {
-	case match == nil:
-		return nil, fmt.Errorf("%s: expected a login, an e-mail address or a full name", column)
-	case match.Person != nil:
-		return match.Person, nil
-	case len(match.Candidates) > 0:
-		logins := cli.Described(match.Candidates, (*pb.Person).GetLogin)
-		return nil, fmt.Errorf("%s: %s (did you mean %s?)", column, match.Problem, strings.Join(logins, " or "))
-	}
-	return nil, fmt.Errorf("%s: %s", column, match.Problem)
 }
 
 // checkFirst refuses a row whose subject an earlier one had.

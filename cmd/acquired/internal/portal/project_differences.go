@@ -17,7 +17,7 @@ func isUser(principal string) bool { return strings.HasPrefix(principal, "/user/
 
 // isSameProject tells the project of a row from a namesake, which must not get the members and the money.
 func (p *planner) isSameProject(existing *project, manager string) bool {
-	if existing.members[manager] != nil || existing.manager == PlaceholderManager {
+	if existing.members[manager] != nil || existing.manager == PlaceholderManager || p.foundByAccount[existing.path] {
 		return true
 	}
 	// The portal may have a new manager, who then replaces the present one.
@@ -38,6 +38,7 @@ func (p *planner) compareProject(ctx context.Context, existing *project, wanted 
 			return Outcome{}, err
 		}
 		existing.manager = wanted.Manager
+		existing.joining = append(existing.joining, wanted.Manager)
 	} else if existing.members[wanted.Manager] == nil && existing.manager != PlaceholderManager {
 		p.leftOut[wanted.Path] = true // it may be a namesake, so it gets nothing under its present manager
 	}
@@ -77,43 +78,18 @@ func (of *project) fieldValue(name string) string {
 }
 
 func (p *planner) changeProject(detail string, req *pb.ChangeProjectRequest) Outcome {
-	return p.difference(detail, func(ctx context.Context) error {
-		if req.Manager != "" && p.projects[req.Path].members[req.Manager] == nil { // Change would add the member too, but not as imported
-			if err := imported.AddMember(ctx, p.client, &pb.AddMemberRequest{Project: req.Path, Principal: req.Manager}); err != nil {
-				return err
-			}
-		}
-		res, err := p.client.Project.Change(ctx, req)
-		p.addEffects("the former manager of "+req.Path, res.GetEffects())
-		return err
-	})
+	return p.difference(detail, func(ctx context.Context) error { return p.applyChange(ctx, req) })
 }
 
-// closedProjects returns the existing projects that are no longer active in the portal, parents first.
-func (p *planner) closedProjects(ctx context.Context, rows []row) (closed []*project) {
-	for _, r := range rows {
-		name := projectPath(r)
-		if !isInactive(r) || !p.leftOut[name] {
-			continue
-		}
-		// Archiving includes the subprojects.
-		isNeeded := func(other row) bool { return strings.HasPrefix(projectPath(other)+"/", name+"/") && isActive(other) }
-		of := p.changeableProject(ctx, r)
-		if of == nil || slices.Contains(closed, of) || slices.ContainsFunc(rows, isNeeded) {
-			continue
-		}
-		if p.isSameProject(of, p.people[r.Cells["manager"]].GetPerson().GetPath()) {
-			closed = append(closed, of)
+func (p *planner) applyChange(ctx context.Context, req *pb.ChangeProjectRequest) error {
+	if req.Manager != "" && p.projects[req.Path].members[req.Manager] == nil { // Change would add the member too, but not as imported
+		if err := imported.AddMember(ctx, p.client, &pb.AddMemberRequest{Project: req.Path, Principal: req.Manager}); err != nil {
+			return err
 		}
 	}
-	return closed
-}
-
-func (p *planner) planArchiving(closed []*project) {
-	for _, of := range slices.Backward(closed) {
-		req := &pb.ChangeProjectRequest{Path: of.path, Archived: new(true)}
-		p.addUnlisted(p.Projects, p.changeProject("archive "+of.path+": its row is not active", req))
-	}
+	res, err := p.client.Project.Change(ctx, req)
+	p.addEffects("the former manager of "+req.Path, res.GetEffects())
+	return err
 }
 
 // planReopening finds the archived projects whose status in the portal is active. Parents must come first.

@@ -12,7 +12,6 @@ import (
 
 	"acquired/client"
 	"acquired/client/sheet"
-	"acquired/cmd/acquired/internal/accountmap"
 	"acquired/cmd/acquired/internal/award"
 	"acquired/cmd/acquired/internal/imported"
 	pb "acquired/proto/acquired/v1"
@@ -36,6 +35,10 @@ type project struct {
 	isMerged bool
 	// isOrphaned is set if it keeps its manager, because the portal's has left.
 	isOrphaned bool
+	// isNeededBelow is set if it is closed in the portal, but its subprojects must stay open.
+	isNeededBelow bool
+	// joining and leaving are the members that the plan adds and removes.
+	joining, leaving []string
 }
 
 func projectColumn() sheet.Column {
@@ -64,56 +67,6 @@ func fieldColumn(f *pb.ProjectFieldDefinition) string { return "field " + f.Name
 func projectPath(r row) string {
 	name, _ := pathBelow("/project", "project", r.Cells["project"])
 	return name
-}
-
-// resolveAccounts puts the project's path into each row that names a project by its Slurm account. A
-// project of that very name comes first, even if a row has yet to create it.
-func (p *planner) resolveAccounts(ctx context.Context, projects, others []row) error {
-	accounts, err := accountmap.Read(ctx, p.client, accountmap.AllClusters)
-	if err != nil {
-		return err
-	}
-	listed := listedProjects(projects, accounts)
-	for _, r := range slices.Concat(projects, others) {
-		owners := accounts.Projects(accountmap.AllClusters, r.Cells["project"])
-		if len(owners) == 0 || projectPath(r) == "" || listed[projectPath(r)] {
-			continue
-		}
-		namesake, err := p.find(ctx, projectPath(r))
-		if errors.Is(err, fault.Denied) { // planning reports it for the row
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		if namesake != nil {
-			continue
-		}
-		if len(owners) > 1 {
-			return fault.Invalid.New("%s, line %d: the Slurm account %s could be %s: write the project's path",
-				r.file, r.Line, r.Cells["project"], strings.Join(owners, " or "))
-		}
-		r.Cells["project"] = owners[0]
-	}
-	return nil
-}
-
-// listedProjects returns the paths of the rows of --projects that do not stand for a Slurm account. An account
-// that a manager could choose does not count, or they could take the allocations of a project that is about to be created.
-func listedProjects(rows []row, accounts *accountmap.Map) map[string]bool {
-	assigned := make(map[string]bool)
-	for _, a := range accounts.Accounts {
-		if a.BoundBy == "administrator" || a.Account == accountmap.DefaultAccount(a.Project) {
-			assigned[a.Account] = true
-		}
-	}
-	listed := make(map[string]bool)
-	for _, r := range rows {
-		if !assigned[strings.ToLower(r.Cells["project"])] {
-			listed[projectPath(r)] = true
-		}
-	}
-	return listed
 }
 
 // find returns nil if the project neither exists nor is created by a row.
@@ -198,7 +151,7 @@ func (p *planner) planProject(ctx context.Context, r row) (Outcome, error) {
 		return Outcome{}, err
 	}
 	manager, errManager := p.personIn(r, "manager")
-	req := &pb.CreateProjectRequest{Path: name, Manager: manager.GetPath(), Title: r.Cells["title"], Description: r.Cells["description"], Quiet: true}
+	req := &pb.CreateProjectRequest{Path: name, Manager: manager.GetPath(), Title: r.Cells["title"], Description: r.Cells["description"]}
 	if r.isExported() && len(req.Description) > maxProjectDescription {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("%s:%d: the description is not imported, because it has over %d bytes", r.file, r.Line, maxProjectDescription))
 		req.Description = ""

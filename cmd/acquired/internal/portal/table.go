@@ -36,8 +36,11 @@ func isActive(r row) bool {
 	return hasStatus(r, "", "active", "approved", "enrolled", "new", "ok", "paid", "renewalrequested")
 }
 
+// noActiveAllocation is the status that the queries for ColdFront give projects and members without access.
+const noActiveAllocation = "noactiveallocation"
+
 func isInactive(r row) bool {
-	return sheet.IsInactive(r.Cells["status"]) || hasStatus(r, "pending", "pendingadd")
+	return sheet.IsInactive(r.Cells["status"]) || hasStatus(r, "pending", "pendingadd", noActiveAllocation)
 }
 
 func (p *planner) read(file File, columns []sheet.Column) (rows []row, _ error) {

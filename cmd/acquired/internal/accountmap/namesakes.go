@@ -1,0 +1,31 @@
+package accountmap
+
+import (
+	"context"
+	"strings"
+
+	"acquired/client"
+	pb "acquired/proto/acquired/v1"
+)
+
+// Namesakes has projects by the account names that the connector derives from their paths. It ignores
+// annotations, with which a manager could ask for another project's account.
+type Namesakes map[string][]string
+
+// ReadNamesakes reads the projects that the caller may View.
+func ReadNamesakes(ctx context.Context, c *client.Client) (Namesakes, error) {
+	namesakes := make(Namesakes)
+	for page, err := range client.Pages(ctx, c.Project.Projects, &pb.ProjectsRequest{Limit: 1000}) {
+		if err != nil {
+			return nil, err
+		}
+		for _, p := range page.Projects {
+			account := DefaultAccount(p.Path)
+			namesakes[account] = append(namesakes[account], p.Path)
+		}
+	}
+	return namesakes, nil
+}
+
+// Of returns the projects that are named like an account.
+func (n Namesakes) Of(account string) []string { return n[strings.ToLower(account)] }

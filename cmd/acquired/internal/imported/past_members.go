@@ -1,0 +1,53 @@
+package imported
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"path"
+	"time"
+
+	"acquired/client"
+	"acquired/cmd/acquired/internal/accountmap"
+	pb "acquired/proto/acquired/v1"
+)
+
+// PastMembers returns everybody whom the history of permissions shows as a member of a project, by their
+// latest paths. It requires Audit on the project. Below format 4 there is no history.
+func PastMembers(ctx context.Context, c *client.Client, project *pb.ProjectDescription) (members []string, _ error) {
+	status, err := c.History.Status(ctx, &pb.HistoryStatusRequest{})
+	if err != nil && !accountmap.IsBeforeFormat4(err) {
+		return nil, err
+	}
+	if status.GetStartUnixNanos() == 0 {
+		return nil, nil
+	}
+	for _, period := range knownPeriods(status, project.CreatedUnixNanos) {
+		req := &pb.PastMembersRequest{Project: project.Path, Period: period, Limit: 1000}
+		for page, err := range client.Pages(ctx, c.History.Members, req) {
+			if err != nil {
+				return nil, err
+			}
+			for _, held := range page.Roles {
+				if path.Base(held.Grant.GetRole()) == "+member" {
+					members = append(members, cmp.Or(held.Holder.RenamedTo, held.Holder.Principal))
+				}
+			}
+		}
+	}
+	return members, nil
+}
+
+// knownPeriods returns the periods since a time that the history covers. Each restored backup leaves a gap.
+func knownPeriods(status *pb.HistoryStatus, since int64) (periods []*pb.HistoryPeriod) {
+	// The oldest history expires while the import runs.
+	retained := time.Now().UTC().AddDate(0, 0, -int(status.RetentionDays)).Add(time.Hour)
+	from := max(since, status.StartUnixNanos, retained.UnixNano())
+	for _, gap := range status.Gaps {
+		if from < gap.FromUnixNanos {
+			periods = append(periods, &pb.HistoryPeriod{FromUnixNanos: from, UntilUnixNanos: gap.FromUnixNanos})
+		}
+		from = max(from, gap.UntilUnixNanos)
+	}
+	return append(periods, &pb.HistoryPeriod{FromUnixNanos: from, UntilUnixNanos: math.MaxInt64})
+}

@@ -1,0 +1,81 @@
+package portal
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"acquired/client/person"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/unixname"
+	pb "acquired/proto/acquired/v1"
+)
+
+func (p *planner) findPeople(ctx context.Context, rows []row) (err error) {
+	p.names, err = unixname.Read(ctx, p.client, "/user")
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, r := range rows {
+		if name := cmp.Or(r.Cells["manager"], r.Cells["user"]); name != "" && len(name) <= 1024 {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	for chunk := range slices.Chunk(slices.Compact(names), 200) {
+		matches, err := cli.FindPeople(ctx, p.client, chunk)
+		if err != nil {
+			return err
+		}
+		for i, match := range matches {
+			p.people[chunk[i]] = p.applyUnixNames(match)
+		}
+	}
+	return nil
+}
+
+// applyUnixNames chooses among users with the same login as "slurm import" and the connector do.
+func (p *planner) applyUnixNames(match *pb.PersonMatch) *pb.PersonMatch {
+	if user := match.Person; user != nil {
+		unixName := p.names.NameOf(user.Path)
+		if strings.EqualFold(user.Login, match.Name) && !strings.EqualFold(unixName, match.Name) {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("%s is taken to be %s, who is the Unix user %s", match.Name, user.Path, unixName))
+		}
+	}
+	if match.Reason != "ambiguous" {
+		return match
+	}
+	principal, err := p.names.Find(match.Name)
+	if err != nil {
+		return &pb.PersonMatch{Reason: match.Reason, Problem: err.Error()}
+	}
+	for _, candidate := range match.Candidates {
+		if candidate.Path == principal {
+			return &pb.PersonMatch{Person: candidate}
+		}
+	}
+	return match
+}
+
+// hasLeft reports whether an exported row names somebody who is no user here.
+func (p *planner) hasLeft(r row, column string) bool {
+	return r.isExported() && p.people[r.Cells[column]].GetReason() == "unknown"
+}
+
+// personIn returns the user whom a cell names.
+func (p *planner) personIn(r row, column string) (*pb.Person, error) {
+	match := p.people[r.Cells[column]]
+	switch {
+	case match == nil:
+		return nil, fmt.Errorf("%s: expected a login, an e-mail address or a full name", column)
+	case match.Person != nil:
+		return match.Person, nil
+	case len(match.Candidates) > 0:
+		candidates := cli.Described(match.Candidates, person.Describe)
+		return nil, fmt.Errorf("%s: %s (did you mean %s?)", column, match.Problem, strings.Join(candidates, " or "))
+	}
+	return nil, fmt.Errorf("%s: %s", column, match.Problem)
+}
