@@ -2,19 +2,22 @@
 -- As in ColdFront's Slurm plugin, only the active users of active allocations have access.
 -- The three queries share their WITH clause. If your awards are not in Core Usage (Hours), change that name in each.
 WITH slurm_clusters AS (
-  SELECT v.resource_id
+  SELECT v.resource_id, v.value AS name
   FROM resource_resourceattribute v
   JOIN resource_resourceattributetype t ON t.id = v.resource_attribute_type_id
   WHERE t.name = 'slurm_cluster'
 ), on_cluster AS (
   -- The allocations for a Slurm cluster or its partitions. If no resource names a Slurm cluster, the type decides.
-  SELECT DISTINCT ar.allocation_id
+  SELECT DISTINCT ar.allocation_id, LOWER(REPLACE(COALESCE(own.name, above.name, parent.name, r.name), ' ', '-')) AS name
   FROM allocation_allocation_resources ar
   JOIN resource_resource r ON r.id = ar.resource_id
   JOIN resource_resourcetype t ON t.id = r.resource_type_id
-  WHERE r.id IN (SELECT resource_id FROM slurm_clusters)
+  LEFT JOIN resource_resource parent ON parent.id = r.parent_resource_id
+  LEFT JOIN slurm_clusters own ON own.resource_id = r.id
+  LEFT JOIN slurm_clusters above ON above.resource_id = parent.id
+  WHERE own.name IS NOT NULL
     OR t.name IN ('Cluster', 'Cluster Partition')
-    AND (r.parent_resource_id IN (SELECT resource_id FROM slurm_clusters) OR NOT EXISTS (SELECT 1 FROM slurm_clusters))
+    AND (above.name IS NOT NULL OR NOT EXISTS (SELECT 1 FROM slurm_clusters))
 ), accounts AS (
   SELECT v.allocation_id, MIN(LOWER(v.value)) AS name
   FROM allocation_allocationattribute v
@@ -30,20 +33,27 @@ WITH slurm_clusters AS (
   SELECT
     a.id,
     a.project_id,
+    -- Storage, a cloud and the like have users of their own, so each such allocation becomes a project.
     -- Without an account of its own, an allocation for a cluster takes its project's first one.
-    COALESCE(
-      accounts.name,
-      CASE WHEN on_cluster.allocation_id IS NOT NULL THEN MIN(accounts.name) OVER (PARTITION BY a.project_id) END,
-      REPLACE('coldfront-N', 'N', CAST(a.project_id AS CHAR(10)))
-    ) AS project,
-    accounts.name IS NOT NULL AS has_account,
-    on_cluster.allocation_id IS NOT NULL OR a.id IN (SELECT allocation_id FROM hours) AS is_compute,
+    CASE
+      WHEN a.id NOT IN (SELECT allocation_id FROM on_cluster)
+      THEN REPLACE(REPLACE('coldfront-N-M', 'N', CAST(a.project_id AS CHAR(10))), 'M', CAST(a.id AS CHAR(10)))
+      ELSE COALESCE(accounts.name, MIN(accounts.name) OVER (PARTITION BY a.project_id), REPLACE('coldfront-N', 'N', CAST(a.project_id AS CHAR(10))))
+    END AS project,
+    accounts.name AS account,
+    a.id IN (SELECT allocation_id FROM on_cluster) AS is_on_cluster,
     s.name AS status,
-    s.name IN ('Active', 'Renewal Requested') AS is_active
+    s.name IN ('Active', 'Renewal Requested') AS is_active,
+    s.name IN ('Active', 'Renewal Requested', 'Approved', 'Paid') AS is_awarded
   FROM allocation_allocation a
   JOIN allocation_allocationstatuschoice s ON s.id = a.status_id
   LEFT JOIN accounts ON accounts.allocation_id = a.id
-  LEFT JOIN on_cluster ON on_cluster.allocation_id = a.id
+), active_users AS (
+  SELECT au.allocation_id, au.user_id
+  FROM allocation_allocationuser au
+  JOIN allocation_allocationuserstatuschoice s ON s.id = au.status_id
+  JOIN allocations a ON a.id = au.allocation_id
+  WHERE s.name = 'Active' AND a.is_active
 )
 SELECT
   listed.project,
@@ -54,23 +64,21 @@ SELECT
     WHEN NOT u.is_active THEN 'Inactive'
     WHEN listed.has_access = 1 THEN 'Active'
     ELSE 'No active allocation'
-  END AS status
+  END AS status,
+  listed.jobs_on
 FROM (
-  SELECT a.project_id, a.project, c.user_id, MAX(CASE WHEN a.is_compute AND a.is_active THEN c.is_user ELSE 0 END) AS has_access
+  SELECT a.project_id, a.project, c.user_id, COALESCE(on_cluster.name, '') AS jobs_on, MAX(c.is_user) AS has_access
   FROM allocations a
   JOIN (
-    SELECT au.allocation_id, au.user_id, 1 AS is_user
-    FROM allocation_allocationuser au
-    JOIN allocation_allocationuserstatuschoice s ON s.id = au.status_id
-    WHERE s.name = 'Active'
+    SELECT allocation_id, user_id, 1 AS is_user FROM active_users
     UNION ALL
     -- The project's other users are listed too, so that the preview shows who is left out.
     SELECT a.id, m.user_id, 0
     FROM allocation_allocation a
     JOIN project_projectuser m ON m.project_id = a.project_id
   ) c ON c.allocation_id = a.id
-  WHERE a.is_compute OR a.has_account
-  GROUP BY a.project_id, a.project, c.user_id
+  LEFT JOIN on_cluster ON on_cluster.allocation_id = a.id
+  GROUP BY a.project_id, a.project, c.user_id, on_cluster.name
 ) listed
 JOIN project_project p ON p.id = listed.project_id
 JOIN project_projectstatuschoice ps ON ps.id = p.status_id
@@ -78,4 +86,4 @@ JOIN auth_user u ON u.id = listed.user_id
 LEFT JOIN project_projectuser m ON m.project_id = p.id AND m.user_id = u.id
 LEFT JOIN project_projectuserrolechoice r ON r.id = m.role_id
 LEFT JOIN project_projectuserstatuschoice s ON s.id = m.status_id
-ORDER BY p.id, listed.project, u.username;
+ORDER BY p.id, listed.project, u.username, listed.jobs_on;

@@ -2,19 +2,22 @@
 -- Each Slurm account becomes a project. A project without one is named after its id.
 -- The three queries share their WITH clause. If your awards are not in Core Usage (Hours), change that name in each.
 WITH slurm_clusters AS (
-  SELECT v.resource_id
+  SELECT v.resource_id, v.value AS name
   FROM resource_resourceattribute v
   JOIN resource_resourceattributetype t ON t.id = v.resource_attribute_type_id
   WHERE t.name = 'slurm_cluster'
 ), on_cluster AS (
   -- The allocations for a Slurm cluster or its partitions. If no resource names a Slurm cluster, the type decides.
-  SELECT DISTINCT ar.allocation_id
+  SELECT DISTINCT ar.allocation_id, LOWER(REPLACE(COALESCE(own.name, above.name, parent.name, r.name), ' ', '-')) AS name
   FROM allocation_allocation_resources ar
   JOIN resource_resource r ON r.id = ar.resource_id
   JOIN resource_resourcetype t ON t.id = r.resource_type_id
-  WHERE r.id IN (SELECT resource_id FROM slurm_clusters)
+  LEFT JOIN resource_resource parent ON parent.id = r.parent_resource_id
+  LEFT JOIN slurm_clusters own ON own.resource_id = r.id
+  LEFT JOIN slurm_clusters above ON above.resource_id = parent.id
+  WHERE own.name IS NOT NULL
     OR t.name IN ('Cluster', 'Cluster Partition')
-    AND (r.parent_resource_id IN (SELECT resource_id FROM slurm_clusters) OR NOT EXISTS (SELECT 1 FROM slurm_clusters))
+    AND (above.name IS NOT NULL OR NOT EXISTS (SELECT 1 FROM slurm_clusters))
 ), accounts AS (
   SELECT v.allocation_id, MIN(LOWER(v.value)) AS name
   FROM allocation_allocationattribute v
@@ -30,34 +33,57 @@ WITH slurm_clusters AS (
   SELECT
     a.id,
     a.project_id,
+    -- Storage, a cloud and the like have users of their own, so each such allocation becomes a project.
     -- Without an account of its own, an allocation for a cluster takes its project's first one.
-    COALESCE(
-      accounts.name,
-      CASE WHEN on_cluster.allocation_id IS NOT NULL THEN MIN(accounts.name) OVER (PARTITION BY a.project_id) END,
-      REPLACE('coldfront-N', 'N', CAST(a.project_id AS CHAR(10)))
-    ) AS project,
-    accounts.name IS NOT NULL AS has_account,
-    on_cluster.allocation_id IS NOT NULL OR a.id IN (SELECT allocation_id FROM hours) AS is_compute,
+    CASE
+      WHEN a.id NOT IN (SELECT allocation_id FROM on_cluster)
+      THEN REPLACE(REPLACE('coldfront-N-M', 'N', CAST(a.project_id AS CHAR(10))), 'M', CAST(a.id AS CHAR(10)))
+      ELSE COALESCE(accounts.name, MIN(accounts.name) OVER (PARTITION BY a.project_id), REPLACE('coldfront-N', 'N', CAST(a.project_id AS CHAR(10))))
+    END AS project,
+    accounts.name AS account,
+    a.id IN (SELECT allocation_id FROM on_cluster) AS is_on_cluster,
     s.name AS status,
-    s.name IN ('Active', 'Renewal Requested') AS is_active
+    s.name IN ('Active', 'Renewal Requested') AS is_active,
+    s.name IN ('Active', 'Renewal Requested', 'Approved', 'Paid') AS is_awarded
   FROM allocation_allocation a
   JOIN allocation_allocationstatuschoice s ON s.id = a.status_id
   LEFT JOIN accounts ON accounts.allocation_id = a.id
-  LEFT JOIN on_cluster ON on_cluster.allocation_id = a.id
+), active_users AS (
+  SELECT au.allocation_id, au.user_id
+  FROM allocation_allocationuser au
+  JOIN allocation_allocationuserstatuschoice s ON s.id = au.status_id
+  JOIN allocations a ON a.id = au.allocation_id
+  WHERE s.name = 'Active' AND a.is_active
 )
 SELECT
-  COALESCE(named.project, REPLACE('coldfront-N', 'N', CAST(p.id AS CHAR(10)))) AS project,
-  u.username AS manager,
-  CASE WHEN s.name = 'Archived' OR named.active > 0 THEN s.name ELSE 'No active allocation' END AS status,
+  named.project,
+  -- A manager is in the project's Unix group, so a PI manages only storage that they may use.
+  CASE
+    WHEN named.allocation_id IS NULL THEN u.username
+    WHEN s.name <> 'Archived' AND u.is_active AND (named.allocation_id, u.id) IN (SELECT allocation_id, user_id FROM active_users) THEN u.username
+    ELSE '/workload/slurm-import'
+  END AS manager,
+  CASE WHEN s.name = 'Archived' OR named.is_open THEN s.name ELSE 'No active allocation' END AS status,
   p.title,
   p.description
-FROM project_project p
+FROM (
+  SELECT project_id, project, id AS allocation_id, is_awarded AS is_open
+  FROM allocations
+  WHERE NOT is_on_cluster
+  UNION
+  -- An account stays open while it has an award, or its project has one for storage or the like.
+  SELECT a.project_id, a.account, NULL, EXISTS (
+    SELECT 1 FROM allocations b WHERE b.project_id = a.project_id AND b.is_awarded AND (b.project = a.account OR NOT b.is_on_cluster)
+  )
+  FROM allocations a
+  WHERE a.account IS NOT NULL
+  UNION
+  -- This name closes when the project gets an account.
+  SELECT id, REPLACE('coldfront-N', 'N', CAST(id AS CHAR(10))), NULL,
+    id IN (SELECT project_id FROM allocations WHERE is_awarded) AND id NOT IN (SELECT project_id FROM allocations WHERE account IS NOT NULL)
+  FROM project_project
+) named
+JOIN project_project p ON p.id = named.project_id
 JOIN auth_user u ON u.id = p.pi_id
 JOIN project_projectstatuschoice s ON s.id = p.status_id
-LEFT JOIN (
-  SELECT project_id, project, COUNT(CASE WHEN is_compute AND is_active THEN 1 END) AS active
-  FROM allocations
-  WHERE is_compute OR has_account
-  GROUP BY project_id, project
-) named ON named.project_id = p.id
 ORDER BY p.id, named.project;

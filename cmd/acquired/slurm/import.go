@@ -45,6 +45,10 @@ type importer struct {
 	known   map[string]bool
 	leavers imported.Leavers
 
+	associations connector.AssociationIDs
+	// noJobs has the members of each project who are kept off a cluster.
+	noJobs map[string]imported.Lists
+
 	DryRun   bool              `json:"dry_run"`
 	Accounts []importedAccount `json:"accounts" csv:"rows"`
 	// Access has the users whose access changes once the projects are enforced.
@@ -73,6 +77,7 @@ func newImporter() *importer {
 	return &importer{
 		known: make(map[string]bool), bound: make(map[string]string), boundTo: make(map[string]string),
 		managed: make(map[string]bool), accessInSlurm: imported.Access{}, accessHere: imported.Access{}, Accounts: []importedAccount{},
+		noJobs: make(map[string]imported.Lists),
 	}
 }
 
@@ -86,8 +91,8 @@ func importCommand(g *cli.Globals) *cobra.Command {
 principal for each Unix name that has none yet. It binds each account to its project, which requires
 Admin on the cluster's resource. An account's own coordinators become the manager and deputies of its new
 project. Coordinators that it inherits from an account above do not.
-Running it again adds what is missing, except former members: telling those apart requires Audit on the
-project. It removes nothing, sends no welcome mail, and does not change Slurm. It lists the users who
+Running it again adds what is missing, except former members.
+It removes nothing, sends no welcome mail, and does not change Slurm. It lists the users who
 would gain or lose access once the projects are enforced.
 
 BALANCE is what an account has left of its GrpTRESMins=billing limit, less the balances below it. With
@@ -191,6 +196,9 @@ func (im *importer) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if im.associations, err = connector.ReadAssociationIDs(ctx, cluster); err != nil {
+		return err
+	}
 	return im.importAccounts(ctx, cluster, accounts)
 }
 
@@ -209,6 +217,9 @@ func (im *importer) importAccounts(ctx context.Context, cluster string, accounts
 		owners := im.existing.Projects(cluster, name)
 		if len(owners) > 0 && im.bound[name] == "" { // a former account, whose jobs its project still pays for
 			paths[name] = owners[0]
+			for _, user := range a.Users {
+				im.accessInSlurm.Add(user, owners[0])
+			}
 			im.Accounts = append(im.Accounts, importedAccount{Account: name, Project: owners[0]})
 			continue
 		}
@@ -288,7 +299,7 @@ func (im *importer) importAccount(ctx context.Context, result *importedAccount, 
 	}
 	members := &roster{}
 	if err == nil {
-		members, err = im.readRoster(ctx, result.Project)
+		members, err = im.readRoster(ctx, result.Project, node)
 	} else {
 		err = im.createProject(ctx, result.Project, a.Coordinators)
 		result.Created = err == nil
@@ -299,6 +310,9 @@ func (im *importer) importAccount(ctx context.Context, result *importedAccount, 
 	failures := im.importUsers(ctx, result, a, members)
 	if result.Balance != nil && im.grants.resource != "" && !members.isArchived() {
 		failures = append(failures, im.importBalance(ctx, result))
+	}
+	if result.Balance != nil && members.isArchived() {
+		fmt.Fprintf(im.warnings, "warning: the balance of %s is not imported, because %s is archived\n", result.Account, result.Project)
 	}
 	// Last, because a running connector blocks the users who are no members yet.
 	if im.bound[result.Account] == "" && !im.DryRun {

@@ -4,7 +4,9 @@ package slurm
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"maps"
 	"math/rand/v2"
@@ -22,13 +24,15 @@ import (
 	"acquired/cmd/acquired/internal/imported"
 	"acquired/cmd/acquired/internal/portal"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 	"acquired/server/servertest"
 )
 
 // These are the rows of testdata/coldfront.sql.
 var (
 	coldFrontUsers     = []string{"ada", "bo", "cy", "di", "ed"}
-	coldFrontResources = []string{"HPC", "debug", "Scratch", "Tape"}
+	coldFrontResources = []string{"HPC", "debug", "Scratch", "Tape", "GPU", "Cloud"}
+	coldFrontClusters  = map[string]string{"HPC": "test", "debug": "test", "GPU": "second"}
 	coldFrontStatuses  = []string{
 		"Active", "Renewal Requested", "Approved", "Denied", "Expired", "New", "Paid", "Payment Declined",
 		"Payment Pending", "Payment Requested", "Pending", "Revoked", "Unpaid",
@@ -36,60 +40,87 @@ var (
 )
 
 // coldFrontAccounts has the project of each Slurm account. A project's PI is the user with its number.
-var coldFrontAccounts = map[string]int{"science": 0, "optics": 1, "lasers": 1, "tides": 2}
+var coldFrontAccounts = map[string]int{"science": 0, "optics": 1, "lasers": 1, "tides": 2, "": 3}
 
 type coldFrontAllocation struct {
 	account, resource, status string
+	hours, used               int
 	// users has the status of each.
 	users map[string]string
 }
 
-// coldFront is a naive model of a fair-share centre. Every user is in every project.
+// coldFront is a naive model of a centre with two Slurm clusters, storage and a cloud. Every user is in every project.
 type coldFront struct {
 	random      *rand.Rand
 	allocations []*coldFrontAllocation
+	// locked is a user who is not active, and archived the PI of an archived project. Both may be empty.
+	locked, archived string
 }
 
 func (c *coldFront) pick(choices ...string) string { return choices[c.random.IntN(len(choices))] }
 
-func (c *coldFront) addAllocation(account string) {
-	pi := coldFrontUsers[coldFrontAccounts[account]]
-	c.allocations = append(c.allocations, &coldFrontAllocation{
-		account: account, resource: c.pick("HPC", c.pick(coldFrontResources...)), status: "Active", users: map[string]string{pi: "Active"},
-	})
+func (a *coldFrontAllocation) pi() string { return coldFrontUsers[coldFrontAccounts[a.account]] }
+
+// project returns the name that the manual promises.
+func (a *coldFrontAllocation) project(id int) string {
+	lab := fmt.Sprint("coldfront-", coldFrontAccounts[a.account])
+	if coldFrontClusters[a.resource] == "" {
+		return fmt.Sprint(lab, "-", id)
+	}
+	return cmp.Or(a.account, lab)
+}
+
+func (c *coldFront) addAllocation(account, resource string) {
+	a := &coldFrontAllocation{account: account, resource: resource, status: "Active"}
+	a.users = map[string]string{a.pi(): "Active"}
+	if resource != "Scratch" && resource != "Tape" {
+		a.hours = 1000 * c.random.IntN(3)
+	}
+	c.allocations = append(c.allocations, a)
 }
 
 func (c *coldFront) change() {
+	c.locked = c.pick("", c.pick(coldFrontUsers...))
+	c.archived = c.pick("", c.pick(coldFrontUsers...))
 	for _, a := range c.allocations {
 		a.status = c.pick(a.status, "Active", c.pick(coldFrontStatuses...), c.pick(coldFrontStatuses...))
-		if user := c.pick(coldFrontUsers...); user != coldFrontUsers[coldFrontAccounts[a.account]] {
-			a.users[user] = c.pick("Active", "Active", "Active", "Removed", "Error", "PendingEULA")
-		}
+		a.users[c.pick(coldFrontUsers...)] = c.pick("Active", "Active", "Active", "Removed", "Error", "PendingEULA")
+		a.used += c.random.IntN(100)
 	}
 }
 
-// access returns "USER ACCOUNT" for each association that ColdFront gives Slurm.
-func (c *coldFront) access() map[string]bool {
+// access returns "USER PROJECT" for each user of a Slurm cluster or, for "", of storage and the cloud.
+func (c *coldFront) access(cluster string) map[string]bool {
 	access := make(map[string]bool)
-	for _, a := range c.allocations {
-		isActive := a.status == "Active" || a.status == "Renewal Requested"
-		isOnCluster := a.resource == "HPC" || a.resource == "debug"
+	for id, a := range c.allocations {
+		isActive := (a.status == "Active" || a.status == "Renewal Requested") && a.pi() != c.archived
 		for user, status := range a.users {
-			if isActive && isOnCluster && status == "Active" {
-				access[user+" "+a.account] = true
+			if isActive && coldFrontClusters[a.resource] == cluster && status == "Active" && user != c.locked {
+				access[user+" "+a.project(id)] = true
 			}
 		}
 	}
 	return access
 }
 
+func (c *coldFront) balances() map[string]int {
+	left := make(map[string]int)
+	for id, a := range c.allocations {
+		isAwarded := slices.Contains([]string{"Active", "Renewal Requested", "Approved", "Paid"}, a.status)
+		if isAwarded && a.hours > 0 && a.pi() != c.archived {
+			left[a.project(id)] += a.hours - a.used
+		}
+	}
+	return left
+}
+
 // accounts returns what Slurm has. The coordinator of tides is not in ColdFront.
 func (c *coldFront) accounts() []connector.Account {
 	accounts := []connector.Account{
 		{Name: "science", Parent: "root"}, {Name: "tides", Parent: "root", Coordinators: []string{"clerk"}},
-		{Name: "optics", Parent: "science"}, {Name: "lasers", Parent: "science"},
+		{Name: "optics", Parent: "science"}, {Name: "lasers", Parent: "science"}, {Name: "coldfront-3", Parent: "root"},
 	}
-	access := c.access()
+	access := c.access("test")
 	for i := range accounts {
 		accounts[i].Balance = -1
 		for _, user := range coldFrontUsers {
@@ -103,11 +134,17 @@ func (c *coldFront) accounts() []connector.Account {
 
 func (c *coldFront) inserts() string {
 	var sql strings.Builder
+	fmt.Fprintf(&sql, "UPDATE auth_user SET is_active = false WHERE username = '%s';\n", c.locked)
+	fmt.Fprintf(&sql, "UPDATE project_project SET status_id = 2 WHERE id = %d;\n", slices.Index(coldFrontUsers, c.archived))
 	for id, a := range c.allocations {
-		fmt.Fprintf(&sql, "INSERT INTO allocation_allocation VALUES (%d, %d, %[1]d, NULL, NULL);\n", id, coldFrontAccounts[a.account])
+		fmt.Fprintf(&sql, "INSERT INTO allocation_allocation VALUES (%d, %d, %[1]d, '2020-01-01', '2099-12-31');\n", id, coldFrontAccounts[a.account])
 		fmt.Fprintf(&sql, "INSERT INTO allocation_allocationstatuschoice VALUES (%d, '%s');\n", id, a.status)
 		fmt.Fprintf(&sql, "INSERT INTO allocation_allocation_resources VALUES (%d, %d);\n", id, slices.Index(coldFrontResources, a.resource))
 		fmt.Fprintf(&sql, "INSERT INTO allocation_allocationattribute VALUES (%d, %[1]d, 1, '%s');\n", id, a.account)
+		if a.hours > 0 {
+			fmt.Fprintf(&sql, "INSERT INTO allocation_allocationattribute VALUES (100 + %d, %[1]d, 2, '%d');\n", id, a.hours)
+			fmt.Fprintf(&sql, "INSERT INTO allocation_allocationattributeusage VALUES (100 + %d, %d);\n", id, a.used)
+		}
 		for user, status := range a.users {
 			fmt.Fprintf(&sql, "INSERT INTO allocation_allocationuser SELECT %d, %d, id FROM allocation_allocationuserstatuschoice WHERE name = '%s';\n",
 				id, slices.Index(coldFrontUsers, user), status)
@@ -124,11 +161,13 @@ type accessMove struct {
 
 func startAccessMove(t *testing.T) accessMove {
 	m := accessMove{t, servertest.StartCentre(t)}
-	s := setup{
-		Resource: "/resource/hpc", Plan: defaultPlan, Asset: "SU", Price: "1", CoreWeight: 1,
-		Pool: path.Join(poolDirectory, "hpc"), Revenue: "/account/centre/revenue/hpc",
+	for _, name := range []string{"hpc", "gpu", "cloud"} {
+		s := setup{
+			Resource: "/resource/" + name, Plan: defaultPlan, Asset: "SU", Price: "1", CoreWeight: 1,
+			Pool: path.Join(poolDirectory, name), Revenue: "/account/centre/revenue/" + name,
+		}
+		m.check(s.create(t.Context(), m.centre.Operator()))
 	}
-	m.check(s.create(t.Context(), m.centre.Operator()))
 	return m
 }
 
@@ -171,9 +210,10 @@ func (m accessMove) importPortal(source *coldFront, update bool) *portal.Plan {
 	if plan.Count("error") > 0 {
 		m.Fatalf("got errors: %v", plan.Rows)
 	}
-	before := m.access()
+	first, second := m.access("test"), m.access("second")
 	m.check(plan.Apply(m.Context()))
-	m.wantPreview(plan.Access, before)
+	m.wantPreview(plan.Access, "test", first)
+	m.wantPreview(plan.Access, "second", second)
 	return plan
 }
 
@@ -187,6 +227,13 @@ func (m accessMove) newImporter() *importer {
 func (m accessMove) importSlurm(accounts ...connector.Account) *importer {
 	m.Helper()
 	im := m.newImporter()
+	im.associations = connector.AssociationIDs{}
+	for _, a := range accounts {
+		for _, user := range a.Users {
+			id := crc32.ChecksumIEEE([]byte(a.Name + " " + user))
+			im.associations[[2]string{a.Name, user}] = []string{fmt.Sprint(id)}
+		}
+	}
 	m.check(im.importAccounts(m.Context(), "test", accounts))
 	for _, a := range im.Accounts {
 		m.wantEqual("the problem of "+a.Account, a.Problem, "")
@@ -195,8 +242,8 @@ func (m accessMove) importSlurm(accounts ...connector.Account) *importer {
 }
 
 // access is coldFront.access for the roster that the connector reads. No account may have two projects.
-func (m accessMove) access() map[string]bool {
-	req := &pb.RosterRequest{Resource: "/resource/hpc", Plan: defaultPlan, Measure: connector.Measure, Cluster: "test"}
+func (m accessMove) access(cluster string) map[string]bool {
+	req := &pb.RosterRequest{Resource: "/resource/hpc", Plan: defaultPlan, Measure: connector.Measure, Cluster: cluster}
 	roster, err := m.centre.Operator().Usage.Roster(m.Context(), req)
 	m.check(err)
 	access, projects := make(map[string]bool), make(map[string]string)
@@ -213,43 +260,79 @@ func (m accessMove) access() map[string]bool {
 	return access
 }
 
-// wantPreview checks that the changes lead from the earlier access to the present one.
-func (m accessMove) wantPreview(changes []imported.AccessChange, access map[string]bool) {
+// wantSameAs compares the users of both clusters, the Unix groups for other resources, and the balances.
+func (m accessMove) wantSameAs(source *coldFront) {
 	m.Helper()
-	for _, change := range changes {
-		key := func(project string) string { return change.User + " " + path.Base(project) }
-		for _, project := range change.Gains {
-			m.wantEqual("the earlier access of "+key(project), access[key(project)], false)
-			access[key(project)] = true
+	for _, cluster := range []string{"test", "second"} {
+		m.wantEqual("access to "+cluster, m.access(cluster), source.access(cluster))
+	}
+	groups := make(map[string]bool)
+	for id, a := range source.allocations {
+		if coldFrontClusters[a.resource] != "" {
+			continue
 		}
-		for _, project := range change.Loses {
-			m.wantEqual("the earlier access of "+key(project), access[key(project)], true)
-			delete(access, key(project))
+		listed, err := m.centre.Operator().Project.Members(m.Context(), &pb.ProjectMembersRequest{Project: "/project/" + a.project(id)})
+		if !errors.Is(err, fault.NotFound) {
+			m.check(err)
+		}
+		for _, member := range listed.GetMembers() {
+			if member.Principal != portal.PlaceholderManager {
+				groups[path.Base(member.Principal)+" "+a.project(id)] = true
+			}
 		}
 	}
-	m.wantEqual("the previewed access", access, m.access())
+	m.wantEqual("access to storage and the cloud", groups, source.access(""))
+	listed, err := m.centre.Operator().Allocation.List(m.Context(), &pb.ListAllocationsRequest{Current: true, Limit: 1000})
+	m.check(err)
+	balances := make(map[string]int)
+	for _, a := range listed.Allocations {
+		left, err := strconv.Atoi(strings.TrimSuffix(a.Left, ".00"))
+		m.check(err)
+		balances[path.Base(a.Project)] += left
+	}
+	m.wantEqual("balances", balances, source.balances())
+}
+
+// wantPreview checks that the changes lead from the earlier access to the present one.
+func (m accessMove) wantPreview(changes []imported.AccessChange, cluster string, access map[string]bool) {
+	m.Helper()
+	for _, change := range changes {
+		for _, through := range slices.Concat(change.Gains, change.Loses) {
+			project, on, _ := strings.Cut(through, " on ")
+			if on == "" || on == cluster {
+				key := change.User + " " + path.Base(project)
+				m.wantEqual("the earlier access of "+key, access[key], slices.Contains(change.Loses, through))
+				access[key] = !access[key]
+			}
+		}
+	}
+	maps.DeleteFunc(access, func(_ string, has bool) bool { return !has })
+	m.wantEqual("the previewed access", access, m.access(cluster))
 }
 
 func (m accessMove) run(source *coldFront, slurmFirst bool) {
 	for _, account := range slices.Sorted(maps.Keys(coldFrontAccounts)) {
-		source.addAllocation(account)
-		source.addAllocation(account)
+		source.addAllocation(account, source.pick("HPC", source.pick(coldFrontResources...)))
+		source.addAllocation(account, source.pick(coldFrontResources...))
 	}
+	source.addAllocation("optics", "HPC")
+	source.addAllocation("optics", "GPU")
 	source.change()
 	if !slurmFirst {
 		m.importPortal(source, false)
+		m.wantSameAs(source)
 	}
 	for range 6 {
 		stale := source.accounts()
-		m.wantPreview(m.importSlurm(stale...).Access, source.access())
+		m.wantPreview(m.importSlurm(stale...).Access, "test", source.access("test"))
 		source.change()
 		if source.random.IntN(3) == 0 {
 			m.importPortal(source, false)
 		}
 		m.importPortal(source, true)
-		m.wantEqual("access", m.access(), source.access())
+		m.wantSameAs(source)
 		m.importSlurm(stale...)
-		m.wantEqual("access after slurm import", m.access(), source.access())
+		m.wantSameAs(source)
 	}
 	m.wantEqual("changes from the same export", m.importPortal(source, true).Count("change"), 0)
 }
@@ -274,5 +357,21 @@ func TestAccessFollowsColdFront(t *testing.T) {
 			}
 			m.run(&coldFront{random: rand.New(rand.NewPCG(seed, history))}, slurmFirst)
 		})
+	}
+}
+
+func TestColdFrontQueriesShareTheirRules(t *testing.T) {
+	clauses := make(map[string]bool)
+	for _, name := range []string{"projects", "members", "allocations"} {
+		query, err := os.ReadFile(path.Join("../../../docs/examples", "coldfront-"+name+".sql"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, clause, _ := strings.Cut(string(query), "\nWITH ")
+		clause, _, _ = strings.Cut(clause, "\nSELECT")
+		clauses[clause] = true
+	}
+	if len(clauses) != 1 {
+		t.Errorf("got %d different WITH clauses, want 1", len(clauses))
 	}
 }

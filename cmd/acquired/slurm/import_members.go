@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
-	"strings"
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
@@ -19,28 +17,24 @@ import (
 
 // roster is what decides who joins a project. The zero value stands for a new project.
 type roster struct {
-	stored  *pb.ProjectDescription
-	members []string
-	// isFromPortal is set if a portal's export decides the members.
-	isFromPortal bool
+	stored      *pb.ProjectDescription
+	members     []string
+	annotations []*pb.Annotation
+	// associations has those that were imported before.
+	associations imported.Lists
 	// removed has the Unix names of the former members. It is nil until readRemoved.
 	removed map[string]bool
-	// isHistoryDenied is set if the caller may not ask for those.
-	isHistoryDenied bool
 }
 
 func (r *roster) isArchived() bool { return r.stored.GetArchivedUnixNanos() != 0 }
 
-func (im *importer) readRoster(ctx context.Context, project string) (*roster, error) {
-	node, err := im.client.Acl.Describe(ctx, &pb.DescribeRequest{Path: project})
-	if err != nil {
-		return nil, err
-	}
+func (im *importer) readRoster(ctx context.Context, project string, node *pb.DescribeResponse) (*roster, error) {
 	stored, err := im.client.Project.Describe(ctx, &pb.DescribeProjectRequest{Path: project})
 	if err != nil {
 		return nil, err
 	}
-	r := &roster{stored: stored, isFromPortal: portal.DecidesMembers(node.Annotations)}
+	r := &roster{stored: stored, annotations: node.Annotations}
+	im.noJobs[project] = imported.ParseLists(node.Annotations, imported.NoJobsTag)
 	for page, err := range client.Pages(ctx, im.client.Project.Members, &pb.ProjectMembersRequest{Project: project, Limit: 1000}) {
 		if err != nil {
 			return nil, err
@@ -52,14 +46,14 @@ func (im *importer) readRoster(ctx context.Context, project string) (*roster, er
 	return r, nil
 }
 
-// readRemoved asks once for each project, because every question about the past is audited.
+// readRemoved asks once for each project, because every question about the past is audited. It finds the members
+// that no import has recorded, and does without them if the caller lacks Audit.
 func (im *importer) readRemoved(ctx context.Context, r *roster) error {
 	if r.stored == nil || r.removed != nil {
 		return nil
 	}
 	past, err := imported.PastMembers(ctx, im.client, r.stored)
-	r.isHistoryDenied = errors.Is(err, fault.Denied)
-	if err != nil && !r.isHistoryDenied {
+	if err != nil && !errors.Is(err, fault.Denied) {
 		return err
 	}
 	r.removed = make(map[string]bool)
@@ -73,21 +67,12 @@ func (im *importer) readRemoved(ctx context.Context, r *roster) error {
 
 // principalOf returns the principal of a Slurm user, which need not exist.
 func (im *importer) principalOf(user string) (string, error) {
-	principal, err := im.names.Find(user)
-	if err != nil {
-		return "", err
-	}
-	if principal == "" {
-		principal = im.users + "/" + user
-	}
-	if name := im.names.NameOf(principal); !strings.EqualFold(name, user) {
-		return "", fault.Conflict.New("%s is the Unix user %s, not %s: give another principal that name with acquired identity set-unix-name", principal, name, user)
-	}
-	directory := path.Dir(principal)
-	if directory != im.users && strings.HasSuffix(directory, "-guests") && !im.names.HasName(principal) {
-		return "", fault.Conflict.New("%s is a guest, who may have chosen that login: say who the Unix user %s is with acquired identity set-unix-name", principal, user)
-	}
-	return principal, nil
+	return im.names.FindOr(user, im.users+"/"+user)
+}
+
+// isMember reports whether a Slurm user is in a project. A namesake outside the project does not matter.
+func (im *importer) isMember(user string, r *roster) bool {
+	return slices.ContainsFunc(im.names.Candidates(user), func(principal string) bool { return slices.Contains(r.members, principal) })
 }
 
 // importUsers returns an error, or nil, for each user.
@@ -97,16 +82,30 @@ func (im *importer) importUsers(ctx context.Context, result *importedAccount, a 
 			im.recordAccess(principal, result.Project)
 		}
 	}
+	r.associations = imported.ParseLists(r.annotations, imported.AssociationsTag)
 	for _, user := range a.Users {
 		im.accessInSlurm.Add(user, result.Project)
 		failures = append(failures, im.importUser(ctx, result, user, r))
 	}
-	return failures
+	if im.DryRun || r.isArchived() {
+		return failures
+	}
+	err := r.associations.Store(ctx, im.client, result.Project, imported.AssociationsTag)
+	if errors.Is(err, fault.Denied) {
+		fmt.Fprintf(im.warnings, "warning: cannot record the imported users of %s, so a later import may bring removed ones back: %v\n", result.Project, err)
+		return failures
+	}
+	return append(failures, err)
 }
 
 func (im *importer) importUser(ctx context.Context, result *importedAccount, user string, r *roster) error {
+	ids := im.associations.Of(result.Account, user)
+	if im.isMember(user, r) {
+		r.associations.Add(im.cluster, ids...)
+		return nil
+	}
 	principal, err := im.principalOf(user)
-	if err != nil || slices.Contains(r.members, principal) {
+	if err != nil {
 		return err
 	}
 	reason, err := im.whyLeftOut(ctx, result, principal, r)
@@ -120,6 +119,7 @@ func (im *importer) importUser(ctx context.Context, result *importedAccount, use
 	if err := im.addMember(ctx, result.Project, principal); err != nil {
 		return err
 	}
+	r.associations.Add(im.cluster, ids...)
 	result.AddedMembers++
 	result.addedUsers = append(result.addedUsers, user)
 	return nil
@@ -132,19 +132,16 @@ func (im *importer) whyLeftOut(ctx context.Context, result *importedAccount, pri
 		return "which is archived", nil
 	case im.leavers.HasLeft(principal, result.Project):
 		return "having left its group in the directory", nil
-	case r.isFromPortal:
+	case portal.DecidesMembers(r.annotations):
 		return "which has its members from a portal's export", nil
 	}
 	if err := im.readRemoved(ctx, r); err != nil {
 		return "", err
 	}
 	user := im.names.NameOf(principal)
-	if r.removed[user] {
+	wasImported := slices.ContainsFunc(im.associations.Of(result.Account, user), func(id string) bool { return r.associations.Has(im.cluster, id) })
+	if wasImported || r.removed[user] {
 		return "being a former member: to bring them back, use acquired project member add", nil
-	}
-	isRepeated := im.bound[result.Account] != ""
-	if r.isHistoryDenied && isRepeated && len(im.names.Candidates(user)) > 0 {
-		return "because telling new members from removed ones requires Audit on it: import as the operator, or use acquired project member add", nil
 	}
 	return "", nil
 }
@@ -161,7 +158,7 @@ func (im *importer) addMember(ctx context.Context, project, principal string) er
 }
 
 func (im *importer) recordAccess(principal, project string) {
-	if im.names.CanSubmit(principal) {
+	if im.names.CanSubmit(principal) && !im.noJobs[project].Has(im.cluster, principal) {
 		im.accessHere.Add(im.names.NameOf(principal), project)
 	}
 }

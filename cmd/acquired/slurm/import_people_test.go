@@ -45,7 +45,7 @@ func TestImportLeavesRemovedMembersOut(t *testing.T) {
 	m.centre.Make("/user/uni/bo")
 	m.setUnixName("/user/uni/bo", "bo")
 	m.importSlurm(opticsWith("ada", "bo", "cy", "di", "ed"))
-	m.wantEqual("access", m.access(), map[string]bool{"ada optics": true, "di optics": true, "ed optics": true})
+	m.wantEqual("access", m.access("test"), map[string]bool{"ada optics": true, "di optics": true, "ed optics": true})
 }
 
 func TestImportersWelcomeNobody(t *testing.T) {
@@ -74,7 +74,7 @@ func TestImportersAgreeOnNamesakes(t *testing.T) {
 	m.centre.Make("/user/uni/ada", "/user/lab/ada", "/user/uni-guests/bo")
 	im := m.newImporter()
 	m.check(im.importAccounts(t.Context(), "test", []connector.Account{opticsWith("ada", "bo")}))
-	m.wantEqual("access", m.access(), map[string]bool{})
+	m.wantEqual("access", m.access("test"), map[string]bool{})
 	for _, problem := range []string{im.Accounts[0].Problem, m.planProjects("optics,ada,Active").Rows[0].Detail} {
 		if !strings.Contains(problem, "/user/lab/ada or /user/uni/ada") || !strings.Contains(problem, "set-unix-name") {
 			t.Errorf("got %q, want both paths and the remedy", problem)
@@ -91,6 +91,8 @@ func TestImportersAgreeOnProjects(t *testing.T) {
 	m.centre.Make("/user/ada", "/user/bo")
 	m.check(m.planProjects("Science,ada,\nScience/lab,ada,\noptics,bo,").Apply(t.Context()))
 	m.wantEqual("changes for other spellings", m.planProjects("science,ada,Active\nscience.lab,ada,Active").Count("change"), 0)
+	_, err := m.centre.Operator().Project.AddMember(t.Context(), &pb.AddMemberRequest{Project: "/project/optics", Principal: "/user/ada"})
+	m.check(err)
 	im := m.importSlurm(
 		connector.Account{Name: "science", Parent: "root", Balance: -1},
 		connector.Account{Name: "science.lab", Parent: "root", Users: []string{"ada"}, Balance: -1},
@@ -102,4 +104,30 @@ func TestImportersAgreeOnProjects(t *testing.T) {
 	m.check(m.planProjects("optics,ada,Active").Apply(t.Context()))
 	m.wantEqual("the manager of the account's project", m.managerOf("/project/Science/optics"), "/user/ada")
 	m.wantEqual("the manager of its namesake", m.managerOf("/project/optics"), "/user/bo")
+}
+
+func TestImportLeavesDeletedUsersOut(t *testing.T) {
+	m := startAccessMove(t)
+	m.centre.Make("/user/uni/robert")
+	m.setUnixName("/user/uni/robert", "bo")
+	m.importSlurm(opticsWith("ada", "bo"))
+	m.check(m.newImporter().change(t.Context(), &pb.Change{Change: &pb.Change_Remove{Remove: &pb.RemoveNode{Path: "/user/uni/robert"}}}))
+	m.importSlurm(opticsWith("ada", "bo"))
+	m.wantEqual("access", m.access("test"), map[string]bool{"ada optics": true})
+}
+
+func TestImportKeepsTheNamesakeWhoIsAMember(t *testing.T) {
+	m := startAccessMove(t)
+	m.importSlurm(opticsWith("ada"))
+	m.centre.Make("/user/uni/ada")
+	m.wantEqual("added members", m.importSlurm(opticsWith("ada")).Accounts[0].AddedMembers, 0)
+}
+
+func TestImportersTakeExportedLoginsAsUnixNames(t *testing.T) {
+	m := startAccessMove(t)
+	m.centre.Make("/user/uni/jsmith", "/user/uni-guests/bo")
+	m.setUnixName("/user/uni/jsmith", "js2")
+	m.wantEqual("errors", m.planProjects("optics,jsmith,Active\ntides,bo,Active").Count("error"), 2)
+	m.wantEqual("changes without a status", m.planProjects("optics,jsmith,").Count("change"), 1)
+	m.wantEqual("changes by Unix name", m.planProjects("optics,js2,Active").Count("change"), 1)
 }

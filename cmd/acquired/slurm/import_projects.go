@@ -3,12 +3,15 @@ package slurm
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"acquired/cmd/acquired/internal/accountmap"
 	"acquired/cmd/acquired/internal/award"
 	"acquired/cmd/acquired/internal/connector"
+	"acquired/cmd/acquired/internal/portal"
+	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
@@ -27,7 +30,7 @@ func (im *importer) findProject(ctx context.Context, a connector.Account, nested
 			continue
 		}
 		isSame, err := im.isProjectOf(ctx, namesake, a, slices.Contains(spellings, nested))
-		if errors.Is(err, fault.Unavailable) {
+		if err != nil && !errors.Is(err, fault.Denied) && !errors.Is(err, fault.NotFound) {
 			return "", err
 		}
 		if isSame {
@@ -38,24 +41,31 @@ func (im *importer) findProject(ctx context.Context, a connector.Account, nested
 }
 
 // isProjectOf tells an account's project from one that only has its name: it came from the portal or, if
-// the account has no nested project, one of the account's users is in it.
+// the account has no nested project, its manager is a user or coordinator of the account.
 func (im *importer) isProjectOf(ctx context.Context, project string, a connector.Account, hasNested bool) (bool, error) {
 	allocations, err := award.List(ctx, im.client, project)
 	if err != nil {
 		return false, err
 	}
-	r, err := im.readRoster(ctx, project)
+	node, err := im.client.Acl.Describe(ctx, &pb.DescribeRequest{Path: project})
 	if err != nil {
 		return false, err
 	}
-	if r.isFromPortal || slices.ContainsFunc(allocations, award.FromPortal) {
+	if portal.IsFromPortal(node.Annotations) || slices.ContainsFunc(allocations, award.FromPortal) {
 		return true, nil
 	}
 	if hasNested || !strings.HasPrefix(project, im.into+"/") {
 		return false, nil
 	}
-	return slices.ContainsFunc(a.Users, func(user string) bool {
-		principal, err := im.principalOf(user)
-		return err == nil && slices.Contains(r.members, principal)
-	}), nil
+	stored, err := im.client.Project.Describe(ctx, &pb.DescribeProjectRequest{Path: project})
+	if err != nil {
+		return false, err
+	}
+	for _, user := range slices.Concat(a.Coordinators, a.Users) {
+		if principal, err := im.principalOf(user); err == nil && principal == stored.Manager {
+			fmt.Fprintf(im.warnings, "warning: the account %s goes to %s, whose manager is in it: for another project, use acquired slurm bind\n", a.Name, project)
+			return true, nil
+		}
+	}
+	return false, nil
 }

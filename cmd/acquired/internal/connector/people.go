@@ -122,15 +122,17 @@ func (r *round) pinNames(ctx context.Context, roster []*pb.RosterProject) error 
 // findMembers gives each enforced project its Unix users.
 func (r *round) findMembers() {
 	for _, p := range r.layout.projects {
+		// A project whose members are all kept off the cluster needs attention only if it has funds for it.
+		isWithheld := p.Barred != "" && len(p.Members) == 0
+		needsAttention := isWithheld && p.Payer == p.Path || !isWithheld && p.enforced
+		if p.Barred != "" && !p.Archived && needsAttention {
+			r.layout.problem("%s must not use this cluster: %s", p.Path, p.Barred)
+		}
 		if !p.enforced {
 			continue
 		}
 		p.members, p.undecided = make(map[string]member), make(map[string]bool)
-		if p.Archived {
-			continue
-		}
-		if p.Barred != "" {
-			r.layout.problem("%s must not use this cluster: %s", p.Path, p.Barred)
+		if p.Archived || p.Barred != "" {
 			continue
 		}
 		for _, m := range r.membersOf(p.RosterProject) {

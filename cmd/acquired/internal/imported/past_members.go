@@ -1,7 +1,6 @@
 package imported
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"path"
@@ -13,7 +12,7 @@ import (
 )
 
 // PastMembers returns everybody whom the history of permissions shows as a member of a project, by their
-// latest paths. It requires Audit on the project. Below format 4 there is no history.
+// paths then and now. It requires Audit on the project. Below format 4 there is no history.
 func PastMembers(ctx context.Context, c *client.Client, project *pb.ProjectDescription) (members []string, _ error) {
 	status, err := c.History.Status(ctx, &pb.HistoryStatusRequest{})
 	if err != nil && !accountmap.IsBeforeFormat4(err) {
@@ -30,7 +29,10 @@ func PastMembers(ctx context.Context, c *client.Client, project *pb.ProjectDescr
 			}
 			for _, held := range page.Roles {
 				if path.Base(held.Grant.GetRole()) == "+member" {
-					members = append(members, cmp.Or(held.Holder.RenamedTo, held.Holder.Principal))
+					members = append(members, held.Holder.Principal)
+					if held.Holder.RenamedTo != "" {
+						members = append(members, held.Holder.RenamedTo)
+					}
 				}
 			}
 		}

@@ -2,7 +2,6 @@ package portal
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -23,19 +22,33 @@ func (p *planner) compareAccess(ctx context.Context) error {
 		if of == nil {
 			continue
 		}
+		noJobs := of.storedNoJobs()
 		if of.stored != nil && of.stored.ArchivedUnixNanos == 0 {
-			p.recordAccess(before, of, slices.Collect(maps.Keys(of.members)))
+			p.recordAccess(before, of, noJobs, slices.Collect(maps.Keys(of.members)))
 		}
-		p.recordAccess(after, of, p.plannedMembers(ctx, of))
+		if of.noJobs != nil {
+			noJobs = of.noJobs
+		}
+		p.recordAccess(after, of, noJobs, p.plannedMembers(ctx, of))
 	}
 	p.Access = imported.CompareAccess(before, after)
 	return nil
 }
 
-func (p *planner) recordAccess(access imported.Access, of *project, members []string) {
-	for _, principal := range members {
-		if p.names.CanSubmit(principal) {
-			access.Add(p.names.NameOf(principal), of.path)
+func (p *planner) recordAccess(access imported.Access, of *project, noJobs imported.Lists, members []string) {
+	clusters := p.clusters
+	if len(clusters) == 0 {
+		clusters = []string{imported.All}
+	}
+	for _, cluster := range clusters {
+		through := of.path
+		if len(clusters) > 1 {
+			through += " on " + cluster
+		}
+		for _, principal := range members {
+			if p.names.CanSubmit(principal) && !noJobs.Has(cluster, principal) {
+				access.Add(p.names.NameOf(principal), through)
+			}
 		}
 	}
 }
@@ -69,7 +82,7 @@ func (p *planner) findAffectedProjects(ctx context.Context) error {
 		}
 		planned := p.plannedMembers(ctx, of)
 		for principal := range of.members {
-			if p.names.CanSubmit(principal) && !slices.Contains(planned, principal) {
+			if p.names.CanSubmit(principal) && (!slices.Contains(planned, principal) || of.noJobs != nil) {
 				losing[principal] = true
 			}
 		}
@@ -95,15 +108,4 @@ func (p *planner) findAll(ctx context.Context, req *pb.ProjectsRequest) error {
 		}
 	}
 	return nil
-}
-
-// warnOfManagers names the managers to whom the portal gives no access. Here, a manager is always a member.
-func (p *planner) warnOfManagers(projects []*project) {
-	for _, of := range projects {
-		_, isListed := p.seen[membership(of.manager, of.path)]
-		if !isListed && p.everMember[[2]string{of.path, of.manager}] {
-			p.Warnings = append(p.Warnings, fmt.Sprintf("%s has no active row in %s, but has access as the manager of %s: to prevent that, name another manager",
-				path.Base(of.manager), p.Members.Name, of.path))
-		}
-	}
 }

@@ -29,7 +29,8 @@ func (p *planner) closedProjects(ctx context.Context, rows []row) (closed []*pro
 		isBelow := func(other string) bool { return strings.HasPrefix(other, name+"/") }
 		hasSubaccounts := slices.ContainsFunc(p.accounts.Accounts, func(a *pb.SchedulerAccount) bool { return isBelow(a.Project) })
 		of.isNeededBelow = slices.ContainsFunc(active, isBelow) || hasStatus(r, noActiveAllocation) && hasSubaccounts
-		if !of.isNeededBelow || p.Members.Name != "" {
+		of.listedManager = r.Cells["manager"]
+		if !of.isNeededBelow || hasStatus(r, noActiveAllocation) || len(p.clusters) > 0 {
 			closed = append(closed, of)
 		}
 	}
@@ -37,11 +38,14 @@ func (p *planner) closedProjects(ctx context.Context, rows []row) (closed []*pro
 }
 
 // planClosing ends the access through closed projects. Archiving includes the subprojects, so a project that
-// they still need loses its members instead.
+// they still need is kept off the clusters instead.
 func (p *planner) planClosing(closed []*project) {
 	for _, of := range slices.Backward(closed) {
-		if of.isNeededBelow {
+		if len(p.clusters) > 0 && !of.isNeededBelow {
 			p.planEmptying(of)
+		}
+		if of.isNeededBelow {
+			p.planNoJobs(of, imported.Lists{imported.All: {imported.All}})
 			continue
 		}
 		req := &pb.ChangeProjectRequest{Path: of.path, Archived: new(true)}
@@ -52,16 +56,12 @@ func (p *planner) planClosing(closed []*project) {
 	}
 }
 
+// planEmptying removes the members, because an archived project keeps its Unix group, and can be unarchived.
 func (p *planner) planEmptying(of *project) {
-	if of.manager != PlaceholderManager {
+	if of.listedManager == PlaceholderManager && of.manager != PlaceholderManager {
 		of.manager = PlaceholderManager
-		detail := "hand " + of.path + " to " + PlaceholderManager + ": its row is not active, but its subprojects need it"
-		p.addUnlisted(p.Projects, p.difference(detail, func(ctx context.Context) error {
-			if err := imported.EnsurePrincipal(ctx, p.client, PlaceholderManager); err != nil {
-				return err
-			}
-			return p.applyChange(ctx, &pb.ChangeProjectRequest{Path: of.path, Manager: PlaceholderManager})
-		}))
+		req := &pb.ChangeProjectRequest{Path: of.path, Manager: PlaceholderManager}
+		p.addUnlisted(p.Projects, p.changeProject("hand "+of.path+" to "+PlaceholderManager+": its row is not active", req))
 	}
 	p.planRemovals([]*project{of})
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"acquired/client/sheet"
 	"acquired/cmd/acquired/cli"
@@ -21,6 +22,7 @@ func memberColumns() []sheet.Column {
 		projectColumn(),
 		{Name: "user", Headings: []string{"username", "login", "member", "person"}, Required: true},
 		{Name: "role"},
+		{Name: jobsColumn, Headings: []string{"jobson"}},
 		{Name: "end", Headings: []string{"enddate", "until", "lastday", "expires"}},
 	}
 }
@@ -50,7 +52,14 @@ func (p *planner) planMember(ctx context.Context, r row) (Outcome, error) {
 	if err := errors.Join(errProject, errUser, errRole, errEnd); err != nil {
 		return Outcome{}, err
 	}
+	if strings.ContainsFunc(r.Cells[jobsColumn], unicode.IsSpace) {
+		return Outcome{}, fmt.Errorf("%s: expected the name of one Slurm cluster", jobsColumn)
+	}
+	isNewCluster := of.admit(r.Cells[jobsColumn], user.Path)
 	if err := p.checkFirst(r, membership(user.Path, of.path)); err != nil {
+		if isNewCluster {
+			return Outcome{Result: unchanged, Detail: err.Error() + ", for another cluster"}, nil
+		}
 		if of.isMerged {
 			return Outcome{Result: skipped, Detail: err.Error()}, nil
 		}
@@ -164,21 +173,22 @@ func DecidesMembers(annotations []*pb.Annotation) bool {
 	return slices.ContainsFunc(annotations, func(a *pb.Annotation) bool { return a.Tag == membersTag })
 }
 
+// IsFromPortal reports whether "project import" has left an annotation on a project.
+func IsFromPortal(annotations []*pb.Annotation) bool {
+	return DecidesMembers(annotations) || len(imported.ParseLists(annotations, imported.NoJobsTag)) > 0
+}
+
 // planMarks adds membersTag to the projects that lack it, in one step of the plan.
-func (p *planner) planMarks(ctx context.Context, projects []*project) error {
+func (p *planner) planMarks(projects []*project) {
 	var changes []*pb.Change
 	for _, of := range projects {
-		node, err := p.client.Acl.Describe(ctx, &pb.DescribeRequest{Path: of.path})
-		if err != nil && of.stored != nil {
-			return err
-		}
-		if !DecidesMembers(node.GetAnnotations()) {
+		if !DecidesMembers(of.annotations) {
 			mark := &pb.Annotation{Tag: membersTag, Content: &pb.Annotation_Text{Text: "portal"}}
 			changes = append(changes, &pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: of.path, Annotation: mark}}})
 		}
 	}
 	if len(changes) == 0 {
-		return nil
+		return
 	}
 	detail := "mark " + cli.Count(len(changes), "project") + ", so that slurm import adds no members"
 	p.addUnlisted(p.Members, p.difference(detail, func(ctx context.Context) error {
@@ -189,5 +199,4 @@ func (p *planner) planMarks(ctx context.Context, projects []*project) error {
 		}
 		return nil
 	}))
-	return nil
 }

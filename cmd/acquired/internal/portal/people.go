@@ -19,9 +19,11 @@ func (p *planner) findPeople(ctx context.Context, rows []row) (err error) {
 		return err
 	}
 	var names []string
+	isExported := make(map[string]bool)
 	for _, r := range rows {
 		if name := cmp.Or(r.Cells["manager"], r.Cells["user"]); name != "" && len(name) <= 1024 {
 			names = append(names, name)
+			isExported[name] = isExported[name] || r.isExported()
 		}
 	}
 	slices.Sort(names)
@@ -31,18 +33,22 @@ func (p *planner) findPeople(ctx context.Context, rows []row) (err error) {
 			return err
 		}
 		for i, match := range matches {
-			p.people[chunk[i]] = p.applyUnixNames(match)
+			p.people[chunk[i]] = p.applyUnixNames(match, isExported[chunk[i]])
 		}
 	}
+	p.people[PlaceholderManager] = &pb.PersonMatch{Person: &pb.Person{Path: PlaceholderManager, Login: PlaceholderManager}}
 	return nil
 }
 
-// applyUnixNames chooses among users with the same login as "slurm import" and the connector do.
-func (p *planner) applyUnixNames(match *pb.PersonMatch) *pb.PersonMatch {
-	if user := match.Person; user != nil {
-		unixName := p.names.NameOf(user.Path)
-		if strings.EqualFold(user.Login, match.Name) && !strings.EqualFold(unixName, match.Name) {
-			p.Warnings = append(p.Warnings, fmt.Sprintf("%s is taken to be %s, who is the Unix user %s", match.Name, user.Path, unixName))
+// applyUnixNames takes an exported or ambiguous login as "slurm import" and the connector do.
+func (p *planner) applyUnixNames(match *pb.PersonMatch, isExported bool) *pb.PersonMatch {
+	if user := match.Person; isExported && user != nil && strings.EqualFold(user.Login, match.Name) {
+		principal, err := p.names.FindOr(match.Name, user.Path)
+		if err != nil {
+			return &pb.PersonMatch{Problem: err.Error()}
+		}
+		if principal != user.Path {
+			return &pb.PersonMatch{Problem: fmt.Sprintf("the Unix user %s is %s, not %s: write the path", match.Name, principal, user.Path)}
 		}
 	}
 	if match.Reason != "ambiguous" {

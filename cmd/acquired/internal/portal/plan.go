@@ -146,6 +146,8 @@ type planner struct {
 	reopened map[string]bool
 	// archiving has those that it archives.
 	archiving []string
+	// clusters has the Slurm clusters that --members names. It is empty if the file lacks that column.
+	clusters []string
 	// seen has the line of each row's subject, to find duplicates.
 	seen      map[string]int
 	permitted map[[2]string]bool
@@ -206,6 +208,7 @@ func (p *planner) planFiles(ctx context.Context, projects, members, allocations 
 			p.everMember[[2]string{projectPath(r), user.Path}] = true
 		}
 	}
+	p.readClusters(ctx, members)
 	p.planReopening(ctx, projects)
 	if err := p.planRows(ctx, projects, p.planProject); err != nil {
 		return err
@@ -227,12 +230,10 @@ func (p *planner) planFiles(ctx context.Context, projects, members, allocations 
 		}
 		named := p.namedProjects(ctx, slices.Concat(projects, members))
 		if p.Update {
-			if err := p.planMarks(ctx, named); err != nil {
-				return err
-			}
+			p.planMarks(named)
 		}
 		p.planRemovals(named)
-		p.warnOfManagers(named)
+		p.planJobs(named)
 	}
 	if p.Allocations.Name != "" {
 		if err := p.planRows(ctx, allocations, p.planAllocation); err != nil {

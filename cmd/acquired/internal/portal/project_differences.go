@@ -20,6 +20,9 @@ func (p *planner) isSameProject(existing *project, manager string) bool {
 	if existing.members[manager] != nil || existing.manager == PlaceholderManager || p.foundByAccount[existing.path] {
 		return true
 	}
+	if manager == PlaceholderManager && IsFromPortal(existing.annotations) {
+		return true
+	}
 	// The portal may have a new manager, who then replaces the present one.
 	return p.everMember[[2]string{existing.path, existing.manager}] || p.Update && slices.ContainsFunc(existing.allocations, award.FromPortal)
 }
@@ -82,6 +85,9 @@ func (p *planner) changeProject(detail string, req *pb.ChangeProjectRequest) Out
 }
 
 func (p *planner) applyChange(ctx context.Context, req *pb.ChangeProjectRequest) error {
+	if err := p.ensurePlaceholder(ctx, req.Manager); err != nil {
+		return err
+	}
 	if req.Manager != "" && p.projects[req.Path].members[req.Manager] == nil { // Change would add the member too, but not as imported
 		if err := imported.AddMember(ctx, p.client, &pb.AddMemberRequest{Project: req.Path, Principal: req.Manager}); err != nil {
 			return err

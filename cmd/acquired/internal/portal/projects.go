@@ -39,6 +39,11 @@ type project struct {
 	isNeededBelow bool
 	// joining and leaving are the members that the plan adds and removes.
 	joining, leaving []string
+	annotations      []*pb.Annotation
+	// jobsOn has the members whom active rows admit to each Slurm cluster.
+	jobsOn imported.Lists
+	// noJobs has those whom the plan keeps off a cluster. It is nil if the plan does not change that.
+	noJobs imported.Lists
 }
 
 func projectColumn() sheet.Column {
@@ -91,6 +96,11 @@ func (p *planner) find(ctx context.Context, name string) (*project, error) {
 			found.members[m.Principal] = m
 		}
 	}
+	node, err := p.client.Acl.Describe(ctx, &pb.DescribeRequest{Path: name})
+	if err != nil {
+		return nil, err
+	}
+	found.annotations = node.Annotations
 	found.allocations, err = award.List(ctx, p.client, name)
 	if err != nil {
 		return nil, err
@@ -170,8 +180,19 @@ func (p *planner) planProject(ctx context.Context, r row) (Outcome, error) {
 		return Outcome{}, err
 	}
 	return Outcome{Result: toChange, Detail: fmt.Sprintf("create %s, managed by %s", name, manager.Login), write: func(ctx context.Context) error {
+		if err := p.ensurePlaceholder(ctx, req.Manager); err != nil {
+			return err
+		}
 		return imported.CreateProject(ctx, p.client, req)
 	}}, nil
+}
+
+// ensurePlaceholder creates the manager if that is PlaceholderManager.
+func (p *planner) ensurePlaceholder(ctx context.Context, manager string) error {
+	if manager != PlaceholderManager {
+		return nil
+	}
+	return imported.EnsurePrincipal(ctx, p.client, manager)
 }
 
 // planWithoutManager skips a row whose manager has left. If an earlier import has funded the project, its members

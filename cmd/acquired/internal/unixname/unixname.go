@@ -21,13 +21,14 @@ type Index struct {
 	holders map[string]string
 	unnamed map[string][]string
 	names   map[string]string
-	// disabled is filled only by Read.
-	disabled map[string]bool
+	// disabled and directory are set only by Read.
+	directory string
+	disabled  map[string]bool
 }
 
 // Read indexes all principals who have a Unix name, and the others in a directory.
 func Read(ctx context.Context, c *client.Client, directory string) (*Index, error) {
-	index := &Index{disabled: make(map[string]bool)}
+	index := &Index{directory: directory, disabled: make(map[string]bool)}
 	for page, err := range client.Pages(ctx, c.Identity.Principals, &pb.PrincipalsRequest{Limit: 1000}) {
 		if err != nil {
 			return nil, err
@@ -82,15 +83,32 @@ func (x *Index) Candidates(user string) []string {
 	return x.unnamed[user]
 }
 
-// Find returns the principal of a Unix user, or "" if there is none. Several candidates are an error.
+// Find returns the principal of a Unix user, or "" if there is none. Several candidates are an error,
+// and so is a guest without that Unix name.
 func (x *Index) Find(user string) (string, error) {
 	candidates := x.Candidates(user)
 	switch len(candidates) {
 	case 0:
 		return "", nil
 	case 1:
+		directory := path.Dir(candidates[0])
+		if directory != x.directory && strings.HasSuffix(directory, "-guests") && !x.HasName(candidates[0]) {
+			return "", fault.Conflict.New("%s is a guest, who may have chosen that login: say who the Unix user %s is with acquired identity set-unix-name", candidates[0], user)
+		}
 		return candidates[0], nil
 	}
 	return "", fault.Conflict.New("the Unix user %s could be %s: choose one with acquired identity set-unix-name PRINCIPAL %s",
 		user, strings.Join(candidates, " or "), user)
+}
+
+// FindOr is Find with a principal to fall back on, which must not have another Unix name.
+func (x *Index) FindOr(user, fallback string) (string, error) {
+	principal, err := x.Find(user)
+	if err != nil || principal != "" {
+		return principal, err
+	}
+	if name := x.NameOf(fallback); !strings.EqualFold(name, user) {
+		return "", fault.Conflict.New("%s is the Unix user %s, not %s: give another principal that name with acquired identity set-unix-name", fallback, name, user)
+	}
+	return fallback, nil
 }

@@ -91,13 +91,16 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 		if p.Archived { // a connector that does not know Barred still blocks those who are not members
 			p.Members, p.HiddenMembers = nil, 0
 		}
-		if system.CurrentFormat(v) >= 4 {
-			p.Details = funds.MemberDetails(v, n, resource, req, p.Members)
-		}
 		for _, text := range tree.Texts(v, n.Path) {
 			if text.Tag == req.Tag && text.InForce(v.Time) {
 				p.Annotation = text.Text
 			}
+			if text.Tag == noJobsTag && text.InForce(v.Time) {
+				applyNoJobs(p, text.Text, req.Cluster)
+			}
+		}
+		if system.CurrentFormat(v) >= 4 {
+			p.Details = funds.MemberDetails(v, n, resource, req, p.Members)
 		}
 		if valid, ok := funds.FundsOf(v, n.Path, resource.Path, req.Plan, v.Time); ok && reads(valid.Of) {
 			p.Payer = string(valid.Of)

@@ -284,6 +284,8 @@ func describeAccess(v *command.Reading, p *pb.RosterProject, of, resource *tree.
 	if b, ok := Bindings.Get(v, bindingKey{of.Born, strings.ToLower(cluster)}); ok {
 		p.Binding = &pb.AccountBinding{Account: b.Account, Mode: b.Mode}
 	}
-	p.Barred = whyBarred(v, of.Path, resource.Path, v.Time)
+	if reason := whyBarred(v, of.Path, resource.Path, v.Time); reason != "" {
+		p.Barred = reason
+	}
 	p.FundedElsewhere = len(p.Aliases) == 0 && isFundedElsewhere(v, of.Path, resource.Path)
 }
