@@ -207,8 +207,15 @@ func (m accessMove) importPortal(source *coldFront, update bool) *portal.Plan {
 		Projects: m.export(source, "projects"), Members: m.export(source, "members"), Allocations: m.export(source, "allocations"), Update: update,
 	})
 	m.check(err)
+	// Without --update, an award that replaces another stops the import, and is listed as a difference.
+	for _, row := range plan.Rows {
+		isListed := slices.ContainsFunc(plan.Differences(), func(d portal.Outcome) bool { return d.Place() == row.Place() })
+		if row.Result == "error" && (update || !isListed) {
+			m.Fatalf("%s: %s", row.Place(), row.Detail)
+		}
+	}
 	if plan.Count("error") > 0 {
-		m.Fatalf("got errors: %v", plan.Rows)
+		return m.importPortal(source, true)
 	}
 	first, second := m.access("test"), m.access("second")
 	m.check(plan.Apply(m.Context()))
