@@ -1,13 +1,10 @@
 package slurm
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math/big"
 	"path"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,7 +13,6 @@ import (
 	"acquired/cmd/acquired/internal/award"
 	"acquired/cmd/acquired/internal/connector"
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 )
 
 // balanceGrants turns what is left of Slurm's billing limits into allocations.
@@ -123,21 +119,4 @@ func (im *importer) importBalance(ctx context.Context, result *importedAccount) 
 		result.Difference = finding.Detail
 	}
 	return nil
-}
-
-// projectFor returns the path for an account's project, which is normally nested as the account is. A portal's
-// export has no nesting, so "project import" may already have given the account's awards to a project at the top.
-func (im *importer) projectFor(ctx context.Context, account, nested string) (string, error) {
-	flat := "/project/" + account
-	if im.bound[account] != "" || flat == nested || im.boundTo[flat] != "" || !connector.IsValidAccount(account) {
-		return cmp.Or(im.bound[account], nested), nil
-	}
-	allocations, err := award.List(ctx, im.client, flat)
-	if errors.Is(err, fault.Unavailable) {
-		return "", err
-	}
-	if slices.ContainsFunc(allocations, award.FromPortal) {
-		return flat, nil
-	}
-	return nested, nil
 }
