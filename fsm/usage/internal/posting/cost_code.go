@@ -3,15 +3,24 @@ package posting
 import (
 	"slices"
 
+	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
+	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/schema"
 )
 
 // costCodeTag is the annotation by which a finance office knows an account.
 const costCodeTag = "cost-code"
+
+// closingCodeFormat gives a posting without a cost code the one that is in force when its file closes.
+const closingCodeFormat = 6
+
+// maxCodedAtOnce bounds the postings that SupplyCostCodes holds in memory.
+const maxCodedAtOnce = 16
 
 // CostCodeOf returns the cost code of an account, or of the nearest node above it that has one. Of a
 // node's codes, the one that was added last applies.
@@ -29,4 +38,45 @@ func CostCodeOf(r kv.Reader, account project.Paying, now int64) string {
 		}
 	}
 	return ""
+}
+
+// SupplyCostCodes completes some more postings of the file that is closing, and reports whether it has
+// reached the last one. The caller stores the Files.
+func (s *Files) SupplyCostCodes(tx *command.Tx) (done bool) {
+	if tx.Format < closingCodeFormat {
+		return true
+	}
+	var coded []Posting
+	done, looked := true, 0
+	for p := range InFile(tx, s.FirstOpen, s.Closing.uncoded) {
+		if len(coded) == maxCodedAtOnce || looked > 0 && schema.StepDone(tx) {
+			next := p.Key()
+			s.Closing.uncoded, done = Key{project: next.project, hash: next.hash}, false
+			break
+		}
+		looked++
+		if p.supplyCostCode(tx, tx.Time) {
+			coded = append(coded, p)
+		}
+	}
+	for _, p := range coded {
+		Table.Put(tx.Tx, p)
+	}
+	return done
+}
+
+// PreviewCostCode gives a posting of an open file the code that it would get if the file closed now.
+func (p *Posting) PreviewCostCode(v *command.Reading) {
+	files, started := LoadFiles(v)
+	if started && p.FileMonth >= files.FirstOpen && system.CurrentFormat(v) >= closingCodeFormat {
+		p.supplyCostCode(v, v.Time)
+	}
+}
+
+func (p *Posting) supplyCostCode(r kv.Reader, now int64) (changed bool) {
+	if p.Account.Path == "" || p.CostCode != "" || p.closingCode != "" {
+		return false
+	}
+	p.closingCode = CostCodeOf(r, p.Account, now)
+	return p.closingCode != ""
 }

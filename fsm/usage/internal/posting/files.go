@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/path"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -19,6 +20,9 @@ type Files struct {
 	UnpostedBefore command.ID
 	// KeptBefore ends the months whose files a restore has kept. Not even opening postings go into those.
 	KeptBefore int64
+	// Announced is the last project whose statement for the month before FirstOpen was announced. It is
+	// empty unless more are to follow.
+	Announced path.Path
 }
 
 // Closing is the progress of the settlements that precede the closing of a file.
@@ -27,10 +31,16 @@ type Closing struct {
 	// When and Bill are the last entry of the settlement queue that was looked at.
 	When int64
 	Bill schema.BillKey
+	// uncoded is the first posting that SupplyCostCodes has not looked at.
+	uncoded Key
 }
 
 func (s *Files) fields(f kv.Fields) kv.Fields {
-	return f.Int(&s.FirstOpen, &s.KeptBefore, &s.Closing.Began, &s.Closing.When).With(s.Closing.Bill.Fields, s.UnpostedBefore.Fields)
+	f = f.Int(&s.FirstOpen, &s.KeptBefore, &s.Closing.Began, &s.Closing.When).With(s.Closing.Bill.Fields, s.UnpostedBefore.Fields)
+	if f.End(s.Closing.uncoded == Key{} && s.Announced == "") {
+		return f
+	}
+	return f.With(s.Closing.uncoded.Fields).Path(&s.Announced)
 }
 
 var filesTable = kv.NewTable(&schema.Tables, "usage/posting_files", (*Files).fields, func(Files) schema.NodeID { return 0 }, kv.Resident)
@@ -56,4 +66,9 @@ func firstOpenFile(tx *command.Tx) int64 {
 func InFile(r kv.Reader, month int64, from Key) iter.Seq[Posting] {
 	from.fileMonth = month
 	return Table.Between(r, from, Key{fileMonth: month + 1})
+}
+
+// OfProject returns a project's postings in a month's file.
+func OfProject(r kv.Reader, month int64, born uint64) iter.Seq[Posting] {
+	return Table.Between(r, Key{fileMonth: month, project: born}, Key{fileMonth: month, project: born + 1})
 }

@@ -1,6 +1,7 @@
 package posting
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"math/big"
 
@@ -67,6 +68,9 @@ type Posting struct {
 	Scale     uint8
 	// Allocation is set only by a restore, after which the account's allocation may no longer exist.
 	Allocation string
+	// closingCode replaces an empty CostCode once the file closes. It is not part of the key, so a restore
+	// still recognizes the posting in an earlier backup.
+	closingCode string
 }
 
 func (p *Posting) identity(f kv.Fields) kv.Fields {
@@ -75,7 +79,11 @@ func (p *Posting) identity(f kv.Fields) kv.Fields {
 }
 
 func (p *Posting) fields(f kv.Fields) kv.Fields {
-	return schema.BigField(&p.Amount, f.With(p.identity)).Text(&p.Step, &p.Allocation)
+	f = schema.BigField(&p.Amount, f.With(p.identity)).Text(&p.Step, &p.Allocation)
+	if f.End(p.closingCode == "") {
+		return f
+	}
+	return f.Text(&p.closingCode)
 }
 
 // Key is the position of a posting. It has no names, because cursors contain it.
@@ -160,7 +168,7 @@ func (p *Posting) Describe(told *acl.Names) *pb.Recharge {
 		row.FileMonth = schema.MonthName(p.FileMonth)
 	}
 	if row.Account == string(p.Account.Path) {
-		row.CostCode = p.CostCode
+		row.CostCode = cmp.Or(p.CostCode, p.closingCode)
 	}
 	return row
 }

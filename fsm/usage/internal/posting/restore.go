@@ -13,7 +13,7 @@ const restoreReason = "a backup was restored"
 func (s *Files) KeepFiles(tx *command.Tx, r *command.Restore, from, before int64, allocationOf func(*Posting) string) {
 	s.FirstOpen = max(s.FirstOpen, before)
 	s.KeptBefore = max(s.KeptBefore, before)
-	s.Closing = Closing{}
+	s.Closing, s.Announced = Closing{}, ""
 	s.Store(tx)
 	start, end := Key{fileMonth: from}, Key{fileMonth: before}
 	for saved := range Table.Between(r.Backup, start, end) {
@@ -25,13 +25,15 @@ func (s *Files) KeepFiles(tx *command.Tx, r *command.Restore, from, before int64
 	for sent := range Table.Between(r.Cluster, start, end) {
 		saved, _ := Table.Get(r.Backup, sent.Key())
 		difference := schema.Sub(saved.Amount, sent.Amount)
-		if difference.Sign() == 0 {
+		if difference.Sign() == 0 && saved.closingCode == sent.closingCode {
 			continue
 		}
 		sent.Allocation = allocationOf(&sent)
 		Table.Put(tx.Tx, sent)
-		sent.Amount = difference
-		s.postDifference(tx, sent)
+		if difference.Sign() != 0 {
+			sent.Amount = difference
+			s.postDifference(tx, sent)
+		}
 	}
 }
 
