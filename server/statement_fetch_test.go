@@ -93,4 +93,16 @@ func testFetchAddsUp(t *testing.T) {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
+
+	req.FromPostings = true
+	posted, err := c.Usage.Statement(ctx, req)
+	if err != nil || !posted.FromPostings {
+		t.Fatalf("got %v, %v; want a statement from postings", posted, err)
+	}
+	for want, usage := range map[*pb.UsageStatementResponse]pb.UsageClient{posted: c.Usage, want: withoutRanges{c.Usage}} {
+		got, err := statement.FetchPosted(ctx, usage, top, first, last)
+		if diff := cmp.Diff(want, got, protocmp.Transform()); err != nil || diff != "" {
+			t.Errorf("FetchPosted: %v (-want +got):\n%s", err, diff)
+		}
+	}
 }

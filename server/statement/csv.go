@@ -1,4 +1,4 @@
-// Package statement writes project statements as rows, for spreadsheets and cost tools.
+// Package statement writes project statements as summaries for people, and as rows for spreadsheets and cost tools.
 package statement
 
 import (

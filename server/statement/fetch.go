@@ -71,18 +71,46 @@ func FetchCharges(ctx context.Context, usage pb.UsageClient, project string, fir
 	return fetch(ctx, usage, project, first, last, true)
 }
 
+// FetchPosted is Fetch for [Summarize]: payments and corrections come from the monthly files. If the
+// cluster is too old for that, the result is that of Fetch.
+func FetchPosted(ctx context.Context, usage pb.UsageClient, project string, first, last time.Time) (*pb.UsageStatementResponse, error) {
+	req := &pb.UsageStatementRequest{Project: project, FromPostings: true}
+	if !first.IsZero() {
+		req.MonthUnixNanos = first.UnixNano()
+	}
+	if !last.IsZero() {
+		if err := checkRange(startOfMonth(cmp.Or(first, time.Now())), startOfMonth(last)); err != nil {
+			return nil, err
+		}
+		req.LastMonthUnixNanos = last.UnixNano()
+	}
+	whole, err := merge(pagesOf(ctx, usage, req))
+	if needsNewerFormat(err) || errors.Is(err, fault.Exhausted) || errors.Is(err, fault.Invalid) || err == nil && !whole.FromPostings {
+		return Fetch(ctx, usage, project, first, last)
+	}
+	return whole, err
+}
+
+func checkRange(first, last time.Time) error {
+	switch {
+	case last.Before(first):
+		return fault.Invalid.New("the last month, %s, is before the first, %s", last.Format(monthLayout), first.Format(monthLayout))
+	case !last.Before(first.AddDate(0, maxMonths, 0)):
+		return fault.Invalid.New("a statement covers at most %d months", maxMonths)
+	}
+	return nil
+}
+
 func fetch(ctx context.Context, usage pb.UsageClient, project string, first, last time.Time, withoutPayments bool) (*pb.UsageStatementResponse, error) {
 	if last.IsZero() {
 		return merge(Pages(ctx, usage, project, first, withoutPayments))
 	}
 	first, last = startOfMonth(cmp.Or(first, time.Now())), startOfMonth(last)
-	switch {
-	case last.Before(first):
-		return nil, fault.Invalid.New("the last month, %s, is before the first, %s", last.Format(monthLayout), first.Format(monthLayout))
-	case last.Equal(first):
+	if err := checkRange(first, last); err != nil {
+		return nil, err
+	}
+	if last.Equal(first) {
 		return merge(Pages(ctx, usage, project, first, withoutPayments))
-	case !last.Before(first.AddDate(0, maxMonths, 0)):
-		return nil, fault.Invalid.New("a statement covers at most %d months", maxMonths)
 	}
 	req := &pb.UsageStatementRequest{Project: project, MonthUnixNanos: first.UnixNano(), LastMonthUnixNanos: last.UnixNano(), WithoutPayments: withoutPayments}
 	whole, err := merge(pagesOf(ctx, usage, req))

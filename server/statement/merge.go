@@ -9,16 +9,20 @@ import (
 	"strings"
 
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // lineKinds is the order of a statement's lines.
-var lineKinds = []string{"usage", "jobs", "claims", "storage", "correction", "write-off", "payment", "refund", "uncharged"}
+var lineKinds = []string{"usage", "jobs", "claims", "storage", "correction", "write-off", "payment", "refund", "uncharged", "adjustment"}
 
 func merge(pages iter.Seq2[*pb.UsageStatementResponse, error]) (*pb.UsageStatementResponse, error) {
 	var sum merger
 	for page, err := range pages {
 		if err != nil {
 			return nil, err
+		}
+		if sum.whole != nil && sum.whole.FromPostings != page.FromPostings {
+			return nil, fault.Conflict.New("the pages of the statement do not match, because the cluster is being upgraded: try again")
 		}
 		sum.add(page)
 	}
@@ -35,7 +39,7 @@ type merger struct {
 
 func (m *merger) add(part *pb.UsageStatementResponse) {
 	if m.whole == nil {
-		m.whole = &pb.UsageStatementResponse{Project: part.Project, Month: part.Month, LastMonth: part.LastMonth}
+		m.whole = &pb.UsageStatementResponse{Project: part.Project, Month: part.Month, LastMonth: part.LastMonth, FromPostings: part.FromPostings}
 		m.assets = make(map[string]*pb.UsageAssetStatement)
 		m.described = make(map[string]bool)
 	}
@@ -60,6 +64,10 @@ func (m *merger) add(part *pb.UsageStatementResponse) {
 		sum.Payments = addAmounts(sum.Payments, a.Payments)
 		sum.ClosingBalance = addAmounts(sum.ClosingBalance, a.ClosingBalance)
 		sum.Uncharged = addAmounts(sum.Uncharged, a.Uncharged)
+		if part.FromPostings {
+			sum.Overdue = addAmounts(sum.Overdue, a.Overdue)
+			sum.RefundDue = addAmounts(sum.RefundDue, a.RefundDue)
+		}
 		sum.ByResource = append(sum.ByResource, a.ByResource...)
 		sum.ByPerson = append(sum.ByPerson, a.ByPerson...)
 		sum.Lines = append(sum.Lines, a.Lines...)
@@ -72,7 +80,7 @@ func (m *merger) result() *pb.UsageStatementResponse {
 		a := m.assets[code]
 		a.ByResource, a.ByPerson = addSubtotals(a.ByResource), addSubtotals(a.ByPerson)
 		slices.SortStableFunc(a.Lines, compareLines)
-		if len(a.Lines) > 0 || !isZero(a.OpeningBalance) {
+		if len(a.Lines) > 0 || !isZero(a.OpeningBalance) || m.whole.FromPostings {
 			m.whole.Assets = append(m.whole.Assets, a)
 		}
 	}

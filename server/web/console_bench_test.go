@@ -140,7 +140,7 @@ func BenchmarkPages(b *testing.B) {
 		{"own-projects", manager, "/projects/", "p0000"},
 		{"projects-filtered", admin, "/projects/?q=p1999", "/projects/p1999"},
 		{"project", manager, "/projects/p0000", "Charges by month"},
-		{"statement", manager, "/statements/p0000", "Closing balance"},
+		{"statement", manager, "/statements/p0000", "As of today"},
 		{"allocations", admin, "/allocations/?sort=end", "ending soon"},
 		{"own-allocations", manager, "/allocations/", "p0000"},
 		{"allocations-csv", admin, "/allocations/?format=csv", "/project/p1999"},

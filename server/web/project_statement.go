@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"net/url"
-	"path"
 	"strings"
 	"time"
 
@@ -16,7 +15,7 @@ import (
 
 const (
 	monthLayout = "2006-01"
-	// maxStatementRows is how many lines of each asset the page shows. The download has all.
+	// maxStatementRows is how many rows of each table the page shows.
 	maxStatementRows = 15_000
 	// statementDownloadTimeout is for collecting the pages of a statement, and again for sending it.
 	statementDownloadTimeout = 5 * time.Minute
@@ -30,19 +29,23 @@ type statementPage struct {
 	// Previous, Next and CSV are addresses. A range has only CSV, and the current month no Next.
 	Previous, Next, CSV string
 	// File is the address of the monthly file for the finance office. A range has none.
-	File string
-	// Omitted counts the lines that only the download has.
+	File      string
+	Summaries []statement.Summary
+	// Omitted counts the rows that only the downloads have.
 	Omitted int
 	Title   string
 	users   map[string]string
 }
 
-// Detail says what a line is for.
-func (statementPage) Detail(l *pb.UsageStatementLine) string {
-	if l.Account != "" && isAllocationAccount(l.Account) {
-		return l.Day + ", " + strings.Replace(path.Base(l.Account), "-", " ", 1)
+func (p *statementPage) summarize() {
+	p.Summaries = statement.Summarize(p.UsageStatementResponse)
+	for _, summary := range p.Summaries {
+		for i, table := range summary.Tables {
+			shown := min(len(table.Rows), maxStatementRows)
+			p.Omitted += len(table.Rows) - shown
+			summary.Tables[i].Rows = table.Rows[:shown]
+		}
 	}
-	return statement.Detail(l)
 }
 
 // User returns the path of the user whom a subtotal names.
@@ -77,7 +80,7 @@ func projectStatement(v *visit) error {
 	if query.Get("format") == "csv" {
 		return downloadProjectStatement(v, project, first, last)
 	}
-	res, err := statement.Fetch(v.Context(), v.usage, project, first, last)
+	res, err := statement.FetchPosted(v.Context(), v.usage, project, first, last)
 	if err != nil {
 		return err
 	}
@@ -87,10 +90,8 @@ func projectStatement(v *visit) error {
 		for _, one := range a.ByPerson {
 			logins = append(logins, one.Name)
 		}
-		shown := min(len(a.Lines), maxStatementRows)
-		page.Omitted += len(a.Lines) - shown
-		a.Lines = a.Lines[:shown]
 	}
+	page.summarize()
 	page.Title, page.users = v.titleOf(res.Project), v.usersByLogin(logins)
 	command := "acquired usage statement " + res.Project + " --month " + res.Month
 	if res.LastMonth != "" {

@@ -4942,7 +4942,8 @@ class NotifyService(Service):
 
         username: For SMTP authentication, which requires TLS.
 
-        events: The event types to send, such as "request.waiting", or "request" for a group. Empty is all.
+        events: The event types to send, such as "request.waiting", or "request" for a group. Empty is all
+        except "statement.ready".
         """
         return self._call(m.PutMailServerResponse, "notify/put-mail-server", {
             "address": address or None,
@@ -4973,7 +4974,8 @@ class NotifyService(Service):
 
         ca: PEM certificates to trust instead of the system's.
 
-        events: The event types to send, such as "request.waiting", or "request" for a group. Empty is all.
+        events: The event types to send, such as "request.waiting", or "request" for a group. Empty is all
+        except "statement.ready".
 
         new_secret: Replaces the secret of an existing webhook.
         """
@@ -7991,6 +7993,7 @@ class UsageService(Service):
         paged: bool = False,
         cursor: str = "",
         without_payments: bool = False,
+        from_postings: bool = False,
         timeout: t.Optional[float] = None,
     ) -> m.UsageStatementResponse:
         """Statement returns a project's charges, payments and balance for a month, jobs and claims included.
@@ -8008,6 +8011,10 @@ class UsageService(Service):
         cursor: The cursor of the previous page.
 
         without_payments: Leaves out payments and refunds, and with them the balances.
+
+        from_postings: Takes payments, corrections and write-offs from the postings of the months' files,
+        instead of counting them by date. The statement then has no balances. It cannot be combined with
+        without_payments.
         """
         return self._call(m.UsageStatementResponse, "usage/statement", {
             "project": project or None,
@@ -8016,6 +8023,7 @@ class UsageService(Service):
             "paged": paged or None,
             "cursor": cursor or None,
             "without_payments": without_payments or None,
+            "from_postings": from_postings or None,
         }, timeout)
 
     def iter_statement(
@@ -8026,6 +8034,7 @@ class UsageService(Service):
         last_month_unix_nanos: int = 0,
         paged: bool = False,
         without_payments: bool = False,
+        from_postings: bool = False,
         timeout: t.Optional[float] = None,
     ) -> t.Iterator[m.UsageAssetStatement]:
         """Yields the assets of all pages of statement().
@@ -8040,6 +8049,10 @@ class UsageService(Service):
         of the pages add up to those of the statement.
 
         without_payments: Leaves out payments and refunds, and with them the balances.
+
+        from_postings: Takes payments, corrections and write-offs from the postings of the months' files,
+        instead of counting them by date. The statement then has no balances. It cannot be combined with
+        without_payments.
         """
         return self._pages(m.UsageAssetStatement, "assets", "usage/statement", {
             "project": project or None,
@@ -8047,6 +8060,7 @@ class UsageService(Service):
             "last_month_unix_nanos": last_month_unix_nanos or None,
             "paged": paged or None,
             "without_payments": without_payments or None,
+            "from_postings": from_postings or None,
         }, timeout)
 
     def records(

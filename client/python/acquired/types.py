@@ -5536,7 +5536,9 @@ class PutMailServerRequest:
     """For SMTP authentication, which requires TLS."""
     password: builtins.bytes = dc.field(default=b"", repr=False)
     events: t.List[str] = dc.field(default_factory=builtins.list)
-    """The event types to send, such as "request.waiting", or "request" for a group. Empty is all."""
+    """The event types to send, such as "request.waiting", or "request" for a group. Empty is all except
+    "statement.ready".
+    """
 
 
 @dc.dataclass
@@ -5553,7 +5555,9 @@ class PutWebhookRequest:
     ca: builtins.bytes = b""
     """PEM certificates to trust instead of the system's."""
     events: t.List[str] = dc.field(default_factory=builtins.list)
-    """The event types to send, such as "request.waiting", or "request" for a group. Empty is all."""
+    """The event types to send, such as "request.waiting", or "request" for a group. Empty is all except
+    "statement.ready".
+    """
     new_secret: bool = False
     """Replaces the secret of an existing webhook."""
 
@@ -5609,7 +5613,7 @@ class NotificationDestination:
     from_: str = ""
     """The sender of mail."""
     events: t.List[str] = dc.field(default_factory=builtins.list)
-    """Empty is all."""
+    """Empty is all except "statement.ready"."""
     pending: int = 0
     """Messages that wait to be sent."""
     failed: int = 0
@@ -9377,6 +9381,11 @@ class UsageStatementRequest:
     """The cursor of the previous page."""
     without_payments: bool = False
     """Leaves out payments and refunds, and with them the balances."""
+    from_postings: bool = False
+    """Takes payments, corrections and write-offs from the postings of the months' files, instead of
+    counting them by date. The statement then has no balances. It cannot be combined with
+    without_payments.
+    """
 
 
 @dc.dataclass
@@ -9398,6 +9407,8 @@ class UsageStatementResponse:
     """The project and the subprojects on this page, if they have a department, an award number or other
     fields. The values are today's.
     """
+    from_postings: bool = False
+    """The request's from_postings was honoured. It is not while the cluster has no complete monthly files."""
 
 
 @dc.dataclass
@@ -9420,6 +9431,11 @@ class UsageAssetStatement:
     by_person: t.List[UsageSubtotal] = dc.field(default_factory=builtins.list)
     """A name that has changed hands is replaced by the present name of the person whose usage it is."""
     lines: t.List[UsageStatementLine] = dc.field(default_factory=builtins.list)
+    overdue: str = ""
+    """Only with from_postings, and as of today: what is due of the bills up to the last month that the
+    project's funds cannot pay in full, and the refunds that those bills have yet to pay out.
+    """
+    refund_due: t.Optional[Decimal] = None
 
 
 @dc.dataclass
@@ -9432,7 +9448,9 @@ class UsageSubtotal:
 class UsageStatementLine:
     kind: str = ""
     """"usage", "jobs", "claims" and "storage" are charges. The others are "correction", "write-off",
-    "payment", "refund" and "uncharged". A credit is a correction with a reason.
+    "payment", "refund" and "uncharged". A credit is a correction with a reason. With from_postings there
+    is also "adjustment": a correction that is in no total, because the charges include it or because it
+    only changed who paid.
     """
     project: str = ""
     resource: str = ""
@@ -9456,6 +9474,11 @@ class UsageStatementLine:
     """The class of customer, unless it is the standard one."""
     price_version: int = 0
     """The version of the plan that introduced the metric's price. Only with without_payments."""
+    cost_code: str = ""
+    """Only with from_postings: the account's cost code, and the id of the allocation that owns it."""
+    allocation: str = ""
+    jobs: t.List[str] = dc.field(default_factory=builtins.list)
+    """Only with from_postings: up to 10 jobs or records that were corrected, followed by "and others"."""
 
 
 @dc.dataclass

@@ -20,11 +20,14 @@ import (
 func statementCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "statement PROJECT",
-		Short:       "Show a project's charges, payments and balance for one or more months",
+		Short:       "Show a project's usage, payments and corrections for one or more months",
 		Annotations: help.Everyday(),
-		Long: `statement shows the opening balance, the charges by resource and by person (jobs included),
-corrections, payments and the closing balance of a project and its subprojects. The balance is what
-the project owes. It requires Read on the project. The console has the same as a printable page.`,
+		Long: `statement shows what a project and its subprojects used, what each grant or allocation paid, each
+correction with its jobs and reason, and whether anything is owed. It requires Read on the project.
+The console has the same as a printable page.
+
+With -o csv, json or yaml it lists every line instead, with payments by their date and the opening
+and closing balance.`,
 		Example: `  acquired usage statement /project/physics --month 2027-01 -o csv
   acquired usage statement /project/physics --month 2026-07 --to 2027-06`,
 		Args: cli.Arguments(1, 1, "PROJECT"),
@@ -42,7 +45,11 @@ the project owes. It requires Read on the project. The console has the same as a
 			return err
 		}
 		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-			s, err := statement.Fetch(ctx, c.Usage, project, *first, *last)
+			fetch := statement.Fetch
+			if g.Output == cli.FormatTable {
+				fetch = statement.FetchPosted
+			}
+			s, err := fetch(ctx, c.Usage, project, *first, *last)
 			if err != nil {
 				return nil, cli.HintVisible(err)
 			}
@@ -94,33 +101,7 @@ func (s shownStatement) Table(w io.Writer) {
 	if len(s.statement.Assets) == 0 {
 		fmt.Fprintln(w, "no charges, payments or balance")
 	}
-	for _, a := range s.statement.Assets {
-		fmt.Fprintln(w)
-		for _, total := range [...][2]string{
-			{"opening balance", a.OpeningBalance}, {"+ charges", a.Charges}, {"+ corrections", a.Corrections},
-			{"- written off", a.WrittenOff}, {"- payments", a.Payments}, {"closing balance", a.ClosingBalance},
-		} {
-			cli.Row(w, total[0], total[1]+" "+a.Asset)
-		}
-		if strings.Trim(a.Uncharged, "0.") != "" {
-			cli.Row(w, "not charged (no payer)", a.Uncharged+" "+a.Asset)
-		}
-		printSubtotals(w, "RESOURCE", a.ByResource)
-		printSubtotals(w, "PERSON", a.ByPerson)
-		if len(a.Lines) > 0 {
-			cli.Row(w, "\nKIND", "PROJECT", "RESOURCE", "PERIOD", "AMOUNT", "DETAIL")
-		}
-		for _, l := range a.Lines {
-			cli.Row(w, l.Kind, l.Project, l.Resource, l.Period, l.Amount, cli.OrDash(cli.Printable(statement.Detail(l))))
-		}
-	}
-}
-
-func printSubtotals(w io.Writer, heading string, all []*pb.UsageSubtotal) {
-	if len(all) > 0 {
-		cli.Row(w, "\n"+heading, "CHARGES")
-	}
-	for _, one := range all {
-		cli.Row(w, cmp.Or(cli.Printable(one.Name), "(no person)"), one.Amount)
+	for _, summary := range statement.Summarize(s.statement) {
+		fmt.Fprintf(w, "\n%s\n", summary)
 	}
 }

@@ -36,8 +36,11 @@ type UsageStatementRequest struct {
 	Cursor string `protobuf:"bytes,5,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// Leaves out payments and refunds, and with them the balances.
 	WithoutPayments bool `protobuf:"varint,6,opt,name=without_payments,json=withoutPayments,proto3" json:"without_payments,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Takes payments, corrections and write-offs from the postings of the months' files, instead of
+	// counting them by date. The statement then has no balances. It cannot be combined with without_payments.
+	FromPostings  bool `protobuf:"varint,7,opt,name=from_postings,json=fromPostings,proto3" json:"from_postings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UsageStatementRequest) Reset() {
@@ -112,6 +115,13 @@ func (x *UsageStatementRequest) GetWithoutPayments() bool {
 	return false
 }
 
+func (x *UsageStatementRequest) GetFromPostings() bool {
+	if x != nil {
+		return x.FromPostings
+	}
+	return false
+}
+
 type UsageStatementResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
@@ -129,7 +139,9 @@ type UsageStatementResponse struct {
 	Cursor string `protobuf:"bytes,6,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// The project and the subprojects on this page, if they have a department, an award number or other
 	// fields. The values are today's.
-	Projects      []*ProjectDetails `protobuf:"bytes,7,rep,name=projects,proto3" json:"projects,omitempty"`
+	Projects []*ProjectDetails `protobuf:"bytes,7,rep,name=projects,proto3" json:"projects,omitempty"`
+	// The request's from_postings was honoured. It is not while the cluster has no complete monthly files.
+	FromPostings  bool `protobuf:"varint,8,opt,name=from_postings,json=fromPostings,proto3" json:"from_postings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -220,6 +232,13 @@ func (x *UsageStatementResponse) GetProjects() []*ProjectDetails {
 	return nil
 }
 
+func (x *UsageStatementResponse) GetFromPostings() bool {
+	if x != nil {
+		return x.FromPostings
+	}
+	return false
+}
+
 // UsageAssetStatement is the part of a statement in one asset. A balance is what the project owes:
 // closing_balance = opening_balance + charges + corrections - written_off - payments.
 type UsageAssetStatement struct {
@@ -237,8 +256,12 @@ type UsageAssetStatement struct {
 	// Each of these adds up to charges. The empty name has what belongs to no person.
 	ByResource []*UsageSubtotal `protobuf:"bytes,9,rep,name=by_resource,json=byResource,proto3" json:"by_resource,omitempty"`
 	// A name that has changed hands is replaced by the present name of the person whose usage it is.
-	ByPerson      []*UsageSubtotal      `protobuf:"bytes,10,rep,name=by_person,json=byPerson,proto3" json:"by_person,omitempty"`
-	Lines         []*UsageStatementLine `protobuf:"bytes,11,rep,name=lines,proto3" json:"lines,omitempty"`
+	ByPerson []*UsageSubtotal      `protobuf:"bytes,10,rep,name=by_person,json=byPerson,proto3" json:"by_person,omitempty"`
+	Lines    []*UsageStatementLine `protobuf:"bytes,11,rep,name=lines,proto3" json:"lines,omitempty"`
+	// Only with from_postings, and as of today: what is due of the bills up to the last month that the
+	// project's funds cannot pay in full, and the refunds that those bills have yet to pay out.
+	Overdue       string `protobuf:"bytes,12,opt,name=overdue,proto3" json:"overdue,omitempty"`
+	RefundDue     string `protobuf:"bytes,13,opt,name=refund_due,json=refundDue,proto3" json:"refund_due,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -350,6 +373,20 @@ func (x *UsageAssetStatement) GetLines() []*UsageStatementLine {
 	return nil
 }
 
+func (x *UsageAssetStatement) GetOverdue() string {
+	if x != nil {
+		return x.Overdue
+	}
+	return ""
+}
+
+func (x *UsageAssetStatement) GetRefundDue() string {
+	if x != nil {
+		return x.RefundDue
+	}
+	return ""
+}
+
 type UsageSubtotal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -405,7 +442,8 @@ func (x *UsageSubtotal) GetAmount() string {
 type UsageStatementLine struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// "usage", "jobs", "claims" and "storage" are charges. The others are "correction", "write-off", "payment", "refund"
-	// and "uncharged". A credit is a correction with a reason.
+	// and "uncharged". A credit is a correction with a reason. With from_postings there is also "adjustment": a
+	// correction that is in no total, because the charges include it or because it only changed who paid.
 	Kind     string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Project  string `protobuf:"bytes,2,opt,name=project,proto3" json:"project,omitempty"`
 	Resource string `protobuf:"bytes,3,opt,name=resource,proto3" json:"resource,omitempty"`
@@ -428,7 +466,12 @@ type UsageStatementLine struct {
 	// The class of customer, unless it is the standard one.
 	Class string `protobuf:"bytes,15,opt,name=class,proto3" json:"class,omitempty"`
 	// The version of the plan that introduced the metric's price. Only with without_payments.
-	PriceVersion  uint32 `protobuf:"varint,16,opt,name=price_version,json=priceVersion,proto3" json:"price_version,omitempty"`
+	PriceVersion uint32 `protobuf:"varint,16,opt,name=price_version,json=priceVersion,proto3" json:"price_version,omitempty"`
+	// Only with from_postings: the account's cost code, and the id of the allocation that owns it.
+	CostCode   string `protobuf:"bytes,17,opt,name=cost_code,json=costCode,proto3" json:"cost_code,omitempty"`
+	Allocation string `protobuf:"bytes,18,opt,name=allocation,proto3" json:"allocation,omitempty"`
+	// Only with from_postings: up to 10 jobs or records that were corrected, followed by "and others".
+	Jobs          []string `protobuf:"bytes,19,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -575,18 +618,40 @@ func (x *UsageStatementLine) GetPriceVersion() uint32 {
 	return 0
 }
 
+func (x *UsageStatementLine) GetCostCode() string {
+	if x != nil {
+		return x.CostCode
+	}
+	return ""
+}
+
+func (x *UsageStatementLine) GetAllocation() string {
+	if x != nil {
+		return x.Allocation
+	}
+	return ""
+}
+
+func (x *UsageStatementLine) GetJobs() []string {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
 var File_acquired_v1_usage_statement_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_statement_proto_rawDesc = "" +
 	"\n" +
-	"!acquired/v1/usage_statement.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\x1facquired/v1/project_field.proto\"\xe7\x01\n" +
+	"!acquired/v1/usage_statement.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\x1a\x1facquired/v1/project_field.proto\"\x8c\x02\n" +
 	"\x15UsageStatementRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12(\n" +
 	"\x10month_unix_nanos\x18\x02 \x01(\x03R\x0emonthUnixNanos\x121\n" +
 	"\x15last_month_unix_nanos\x18\x03 \x01(\x03R\x12lastMonthUnixNanos\x12\x14\n" +
 	"\x05paged\x18\x04 \x01(\bR\x05paged\x12\x16\n" +
 	"\x06cursor\x18\x05 \x01(\tR\x06cursor\x12)\n" +
-	"\x10without_payments\x18\x06 \x01(\bR\x0fwithoutPayments\"\xcc\x02\n" +
+	"\x10without_payments\x18\x06 \x01(\bR\x0fwithoutPayments\x12#\n" +
+	"\rfrom_postings\x18\a \x01(\bR\ffromPostings\"\xf7\x02\n" +
 	"\x16UsageStatementResponse\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x14\n" +
 	"\x05month\x18\x02 \x01(\tR\x05month\x12 \n" +
@@ -598,7 +663,8 @@ const file_acquired_v1_usage_statement_proto_rawDesc = "" +
 	"\n" +
 	"last_month\x18\x05 \x01(\tB\x04\x80\xa6&\x01R\tlastMonth\x12\x1c\n" +
 	"\x06cursor\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\x06cursor\x12=\n" +
-	"\bprojects\x18\a \x03(\v2\x1b.acquired.v1.ProjectDetailsB\x04\x80\xa6&\x01R\bprojects\"\xc1\x03\n" +
+	"\bprojects\x18\a \x03(\v2\x1b.acquired.v1.ProjectDetailsB\x04\x80\xa6&\x01R\bprojects\x12)\n" +
+	"\rfrom_postings\x18\b \x01(\bB\x04\x80\xa6&\x01R\ffromPostings\"\x86\x04\n" +
 	"\x13UsageAssetStatement\x12\x14\n" +
 	"\x05asset\x18\x01 \x01(\tR\x05asset\x12'\n" +
 	"\x0fopening_balance\x18\x02 \x01(\tR\x0eopeningBalance\x12\x18\n" +
@@ -613,10 +679,13 @@ const file_acquired_v1_usage_statement_proto_rawDesc = "" +
 	"byResource\x127\n" +
 	"\tby_person\x18\n" +
 	" \x03(\v2\x1a.acquired.v1.UsageSubtotalR\bbyPerson\x125\n" +
-	"\x05lines\x18\v \x03(\v2\x1f.acquired.v1.UsageStatementLineR\x05lines\";\n" +
+	"\x05lines\x18\v \x03(\v2\x1f.acquired.v1.UsageStatementLineR\x05lines\x12\x1e\n" +
+	"\aoverdue\x18\f \x01(\tB\x04\x80\xa6&\x01R\aoverdue\x12#\n" +
+	"\n" +
+	"refund_due\x18\r \x01(\tB\x04\x80\xa6&\x01R\trefundDue\";\n" +
 	"\rUsageSubtotal\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
-	"\x06amount\x18\x02 \x01(\tR\x06amount\"\xd9\x03\n" +
+	"\x06amount\x18\x02 \x01(\tR\x06amount\"\xbc\x04\n" +
 	"\x12UsageStatementLine\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\aproject\x18\x02 \x01(\tR\aproject\x12\x1a\n" +
@@ -634,7 +703,12 @@ const file_acquired_v1_usage_statement_proto_rawDesc = "" +
 	"\aaccount\x18\r \x01(\tB\x04\x80\xa6&\x01R\aaccount\x12\x1c\n" +
 	"\x06reason\x18\x0e \x01(\tB\x04\x80\xa6&\x01R\x06reason\x12\x1a\n" +
 	"\x05class\x18\x0f \x01(\tB\x04\x80\xa6&\x01R\x05class\x12)\n" +
-	"\rprice_version\x18\x10 \x01(\rB\x04\x80\xa6&\x01R\fpriceVersionB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
+	"\rprice_version\x18\x10 \x01(\rB\x04\x80\xa6&\x01R\fpriceVersion\x12!\n" +
+	"\tcost_code\x18\x11 \x01(\tB\x04\x80\xa6&\x01R\bcostCode\x12$\n" +
+	"\n" +
+	"allocation\x18\x12 \x01(\tB\x04\x80\xa6&\x01R\n" +
+	"allocation\x12\x18\n" +
+	"\x04jobs\x18\x13 \x03(\tB\x04\x80\xa6&\x01R\x04jobsB'Z%acquired/proto/acquired/v1;acquiredv1b\x06proto3"
 
 var (
 	file_acquired_v1_usage_statement_proto_rawDescOnce sync.Once

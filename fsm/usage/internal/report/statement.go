@@ -29,6 +29,9 @@ const maxStatementLines = 15_000
 
 // maySeeStatement leaves the check to the body, because a removed project still has statements.
 func maySeeStatement(_ kv.Reader, req *pb.UsageStatementRequest) ([]command.Need, error) {
+	if req.FromPostings && req.WithoutPayments {
+		return nil, fault.Invalid.New("a statement from postings always has payments: set from_postings or without_payments, not both")
+	}
 	_, badCursor := schema.DecodeCursor(req.Cursor, (*projectCursor).fields)
 	needs, err := mayReadSome(req.Project, "")
 	return needs, cmp.Or(schema.CheckMonth(req.MonthUnixNanos), schema.CheckMonth(req.LastMonthUnixNanos), err, badCursor)
@@ -45,6 +48,7 @@ type statement struct {
 	// It covers the months from month on and before end.
 	month, end      int64
 	withoutPayments bool
+	fromPostings    bool
 	assets          map[string]*assetStatement
 	codes           []string
 	// known reports that the caller may read the project, or a removed one that has bills or expenses.
@@ -59,6 +63,7 @@ func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageSt
 	s := &statement{
 		v: v, told: acl.NamesFor(v, &v.Caller, v.Time), reads: acl.HistoryFor(v), assets: make(map[string]*assetStatement),
 		withoutPayments: req.WithoutPayments, known: req.Cursor != "", sums: newSumReader(v),
+		fromPostings: req.FromPostings && HasAllPostings(v),
 	}
 	if err := s.setMonths(req); err != nil {
 		return nil, err
@@ -73,6 +78,9 @@ func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageSt
 	res := &pb.UsageStatementResponse{Project: string(top), Month: schema.MonthName(s.month), Provisional: last >= schema.FirstOpenMonth(v, v.Time)}
 	if last != s.month {
 		res.LastMonth = schema.MonthName(last)
+	}
+	if s.fromPostings {
+		res.FromPostings, res.Provisional = true, last >= FirstProvisionalFile(v)
 	}
 	after, _ := schema.DecodeCursor(req.Cursor, (*projectCursor).fields)
 	projects := 0
@@ -98,18 +106,28 @@ func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageSt
 	if !s.known {
 		return nil, command.NotFound(top)
 	}
-	res.Incomplete = s.incomplete
+	res.Incomplete, res.Assets = s.incomplete, s.describeAssets()
+	return res, nil
+}
+
+func (s *statement) describeAssets() (all []*pb.UsageAssetStatement) {
 	slices.Sort(s.codes)
 	for _, code := range s.codes {
-		if a := s.assets[code]; len(a.lines.Keys) > 0 || a.opening.Sign() != 0 {
-			shown := a.describe(code)
-			if s.withoutPayments {
-				shown.OpeningBalance, shown.Payments, shown.ClosingBalance = "", "", ""
-			}
-			res.Assets = append(res.Assets, shown)
+		a := s.assets[code]
+		if a.isEmpty() {
+			continue
 		}
+		shown := a.describe(code)
+		if s.withoutPayments {
+			shown.OpeningBalance, shown.Payments, shown.ClosingBalance = "", "", ""
+		}
+		if s.fromPostings {
+			shown.OpeningBalance, shown.ClosingBalance = "", ""
+			shown.Overdue, shown.RefundDue = a.format(&a.overdue), a.format(&a.refundDue)
+		}
+		all = append(all, shown)
 	}
-	return res, nil
+	return all
 }
 
 func (s *statement) setMonths(req *pb.UsageStatementRequest) error {
@@ -156,11 +174,15 @@ func (s *statement) hasFigures(of tree.Ref) bool {
 	alone.assets, alone.codes = make(map[string]*assetStatement), nil
 	alone.addFigures(of)
 	return slices.ContainsFunc(alone.codes, func(code string) bool {
-		return len(alone.assets[code].lines.Keys) > 0 || alone.assets[code].opening.Sign() != 0
+		return !alone.assets[code].isEmpty()
 	})
 }
 
 func (s *statement) addFigures(of tree.Ref) {
+	if s.fromPostings {
+		s.addFromPostings(of)
+		return
+	}
 	charged := make(map[schema.BillKey][]billRow)
 	for b := range bill.Table.Between(s.v, schema.FirstBillKey(of.Born, 0), schema.FirstBillKey(of.Born, s.end)) {
 		if b.Key.Month >= s.end {
@@ -178,7 +200,7 @@ func (s *statement) addFigures(of tree.Ref) {
 			switch {
 			case row.Asset == "": // the plan has no prices
 			case b.Key.Month >= s.month:
-				s.addBill(b.Key, row)
+				s.listBill(b.Key, row, s.asset(row.Asset).add)
 				if !row.Uncharged {
 					charged[b.Key] = append(charged[b.Key], row)
 				}
@@ -207,8 +229,9 @@ func (s *statement) broughtForward(month int64, row billRow) *big.Int {
 	return bill.TotalOf(corrections)
 }
 
-func (s *statement) addBill(key schema.BillKey, b billRow) {
-	a, rest := s.asset(b.Asset), schema.ParseMinorUnits(b.Amount)
+// listBill calls add for each line of a bill.
+func (s *statement) listBill(key schema.BillKey, b billRow, add func(statementLine, *big.Int)) {
+	rest := schema.ParseMinorUnits(b.Amount)
 	line := func(kind string) statementLine {
 		if b.Uncharged {
 			kind = kindUncharged
@@ -229,11 +252,11 @@ func (s *statement) addBill(key schema.BillKey, b billRow) {
 		if s.withoutPayments {
 			l.priceVersion = plan.VersionByID(s.v, plan.ID{Resource: key.Resource, Name: key.Plan, Version: b.items[i].Revision}).VersionNumber()
 		}
-		a.add(l, schema.ParseMinorUnits(of.Amount))
+		add(l, schema.ParseMinorUnits(of.Amount))
 		rest.Sub(rest, schema.ParseMinorUnits(of.Amount))
 	}
 	if rest.Sign() != 0 { // before format 3, a bill is never negative
-		a.add(line(kindCorrection), rest)
+		add(line(kindCorrection), rest)
 	}
 }
 
@@ -283,24 +306,30 @@ func (s *statement) addAt(at int64, asset string, l statementLine, amount *big.I
 func (s *statement) addExpenses(of tree.Ref, month int64) {
 	for e := range ledger.ExpensesOf(s.v, of, month) {
 		s.known = true
-		charge := statementLine{
-			kind:     e.Kind,
-			project:  string(e.Project.Path),
-			resource: s.told.Of(e.Resource),
-			plan:     e.Plan,
-			period:   schema.MonthName(month),
-		}
-		payment, amount := charge, e.Amount.Big()
-		payment.kind, payment.day, payment.account = kindPayment, schema.DayName(e.Day), s.told.Of(e.Account)
-		if e.Person.Path != "" {
-			charge.person = s.nameOfBuyer(e.Person)
-		}
-		if e.Refund {
-			charge.kind, charge.reason, payment.kind, amount = kindCorrection, cmp.Or(e.Reason, "refund for "+e.Kind), kindRefund, schema.Sub(nil, amount)
-		}
+		charge, amount := s.lineOfExpense(&e, month)
 		s.asset(e.Asset).add(charge, amount)
-		if !s.withoutPayments {
-			s.asset(e.Asset).add(payment, schema.Sub(nil, amount))
+		if s.withoutPayments {
+			continue
 		}
+		payment := charge
+		payment.person, payment.reason = "", ""
+		payment.kind, payment.day, payment.account = kindPayment, schema.DayName(e.Day), s.told.Of(e.Account)
+		if e.Refund {
+			payment.kind = kindRefund
+		}
+		s.asset(e.Asset).add(payment, schema.Sub(nil, amount))
 	}
+}
+
+// lineOfExpense returns a charge or, for a refund, a correction.
+func (s *statement) lineOfExpense(e *ledger.Expense, month int64) (statementLine, *big.Int) {
+	l := statementLine{kind: e.Kind, project: string(e.Project.Path), resource: s.told.Of(e.Resource), plan: e.Plan, period: schema.MonthName(month)}
+	if e.Person.Path != "" {
+		l.person = s.nameOfBuyer(e.Person)
+	}
+	if !e.Refund {
+		return l, e.Amount.Big()
+	}
+	l.kind, l.reason = kindCorrection, cmp.Or(e.Reason, "refund for "+e.Kind)
+	return l, schema.Sub(nil, e.Amount.Big())
 }

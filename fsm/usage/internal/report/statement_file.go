@@ -45,6 +45,15 @@ func AllocationOf(r kv.Reader, p *posting.Posting) string {
 	return p.Allocation
 }
 
+// describePosting returns a row of a file, for a caller who may Read its project.
+func describePosting(v *command.Reading, told *acl.Names, p posting.Posting) *pb.Recharge {
+	p.PreviewCostCode(v)
+	row := p.Describe(told)
+	row.Allocation = AllocationOf(v, &p)
+	row.Project = string(p.Project.Path) // a namesake that is hidden does not hide a removed project
+	return row
+}
+
 // listFile returns a page of a month's postings for a project and its subprojects, or for all if it is empty.
 func listFile(v *command.Reading, req *pb.RechargesRequest, project path.Path, month int64) (*pb.RechargesResponse, error) {
 	if system.CurrentFormat(v) < posting.Format {
@@ -66,9 +75,7 @@ func listFile(v *command.Reading, req *pb.RechargesRequest, project path.Path, m
 		if !inScope || p.Project.Path != "" && !reads.Reads(p.Project) {
 			continue
 		}
-		row := p.Describe(told)
-		row.Allocation = AllocationOf(v, &p)
-		row.Project = string(p.Project.Path) // a namesake that is hidden does not hide a removed project
+		row := describePosting(v, told, p)
 		if matchesFilter(req, row) {
 			res.Rows = append(res.Rows, row)
 			size += proto.Size(row)

@@ -20,18 +20,21 @@ const (
 	kindPayment    = "payment"
 	kindRefund     = "refund"
 	kindUncharged  = "uncharged"
+	kindAdjustment = "adjustment"
 )
 
 // lineKinds is the order of a statement.
-var lineKinds = []string{kindUsage, kindJobs, kindClaims, kindStorage, kindCorrection, kindWriteOff, kindPayment, kindRefund, kindUncharged}
+var lineKinds = []string{kindUsage, kindJobs, kindClaims, kindStorage, kindCorrection, kindWriteOff, kindPayment, kindRefund, kindUncharged, kindAdjustment}
 
 // statementLine is a line without its amount. The amounts of equal lines are added up.
 type statementLine struct {
 	kind, project, resource, plan, period string
 	metric, quantity, unit, price         string
 	person, day, account, reason          string
-	class                                 string
+	class, costCode, allocation           string
 	priceVersion                          uint32
+	// jobs is a pointer so that lines stay comparable. It may be nil.
+	jobs *[]string
 	// billed, the month of its bill, and position keep equal lines apart.
 	billed   int64
 	position int
@@ -46,9 +49,13 @@ func (l statementLine) compare(other statementLine) int {
 // assetStatement is the part of a statement in one asset.
 type assetStatement struct {
 	scale                        uint8
-	opening                      big.Int
+	opening, overdue, refundDue  big.Int
 	lines                        schema.Tally[statementLine]
 	byKind, byResource, byPerson schema.Tally[string]
+}
+
+func (a *assetStatement) isEmpty() bool {
+	return len(a.lines.Keys) == 0 && a.opening.Sign() == 0 && a.overdue.Sign() == 0 && a.refundDue.Sign() == 0
 }
 
 func (a *assetStatement) format(n *big.Int) string { return schema.FormatSigned(n, a.scale) }
@@ -73,11 +80,15 @@ func (a *assetStatement) describe(code string) *pb.UsageAssetStatement {
 	}
 	slices.SortStableFunc(a.lines.Keys, statementLine.compare)
 	for _, l := range a.lines.Keys {
-		shown.Lines = append(shown.Lines, &pb.UsageStatementLine{
+		line := &pb.UsageStatementLine{
 			Kind: l.kind, Project: l.project, Resource: l.resource, Plan: l.plan, Period: l.period, Amount: a.format(a.lines.Sums[l]),
 			Metric: l.metric, Quantity: l.quantity, Unit: l.unit, Price: l.price, Person: l.person, Day: l.day, Account: l.account, Reason: l.reason,
-			Class: l.class, PriceVersion: l.priceVersion,
-		})
+			Class: l.class, PriceVersion: l.priceVersion, CostCode: l.costCode, Allocation: l.allocation,
+		}
+		if l.jobs != nil {
+			line.Jobs = *l.jobs
+		}
+		shown.Lines = append(shown.Lines, line)
 	}
 	return shown
 }

@@ -1,0 +1,28 @@
+package drive_test
+
+import (
+	"testing"
+
+	"acquired/fsm/drive"
+	"acquired/fsm/fsmtest"
+	"acquired/fsm/system"
+	"acquired/fsm/usage"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+)
+
+func TestPrepaidStorageIsChargedAndPaidOnTheSameStatement(t *testing.T) {
+	w := newWorld(t)
+	w.openBooks("200.00")
+	start := w.Position().Time
+	fsmtest.Must(w.Operator, drive.Create, &pb.CreateDriveRequest{Path: archive, Settings: w.prepaid(45, "/account/physics")})
+	for range 100 {
+		w.Wait(day / 2)
+		fsmtest.Must(w.Cluster, system.Tick, &statev1.TickRequest{})
+	}
+	for _, month := range []int64{start, start + 31*day} {
+		req := &pb.UsageStatementRequest{Project: "/project/physics", MonthUnixNanos: month, FromPostings: true}
+		s := must(fsmtest.Ask(w.mia, usage.Statement, req)).Assets[0]
+		equal(t, "payments", s.Payments, s.Charges)
+	}
+}
