@@ -16,7 +16,7 @@ func TestPrepaidStorageIsChargedAndPaidOnTheSameStatement(t *testing.T) {
 	w.openBooks("200.00")
 	start := w.Position().Time
 	fsmtest.Must(w.Operator, drive.Create, &pb.CreateDriveRequest{Path: archive, Settings: w.prepaid(45, "/account/physics")})
-	for range 100 {
+	for range 140 { // until both months have closed
 		w.Wait(day / 2)
 		fsmtest.Must(w.Cluster, system.Tick, &statev1.TickRequest{})
 	}

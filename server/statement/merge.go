@@ -67,6 +67,7 @@ func (m *merger) add(part *pb.UsageStatementResponse) {
 		if part.FromPostings {
 			sum.Overdue = addAmounts(sum.Overdue, a.Overdue)
 			sum.RefundDue = addAmounts(sum.RefundDue, a.RefundDue)
+			sum.OpeningBalance, sum.ClosingBalance = "", ""
 		}
 		sum.ByResource = append(sum.ByResource, a.ByResource...)
 		sum.ByPerson = append(sum.ByPerson, a.ByPerson...)
