@@ -13,6 +13,7 @@ import (
 	"acquired/cmd/acquired/internal/connector"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/lazyregexp"
+	"acquired/fsm/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/pricing"
 	"acquired/server/provision"
@@ -44,8 +45,7 @@ func initCommand(g *cli.Globals) *cobra.Command {
 		Long: `init creates what is missing of: the resource, the asset (with 2 decimals), an account "pool" from
 which to grant allocations, an account "revenue" that jobs pay, and a plan. The plan has one price for
 an hour of one core. Slurm's TRESBillingWeights determine what memory, GPUs and other partitions cost.
-In the console, allocations from the pool pay only for this resource. To make that the default of
-"allocation grant" too, run "ledger account set POOL --metadata pool-resources=RESOURCE".
+Allocations from a pool that init has created pay only for this resource, unless the grant names others.
 
 Run it again with another --price to change the price: at once if nothing has used it, or else from
 the next day on.`,
@@ -98,7 +98,8 @@ func (s *setup) create(ctx context.Context, c *client.Client) error {
 	}
 	resource := provision.Resource{
 		Path: s.Resource, Plan: s.Plan, Asset: s.Asset, Pool: s.Pool, Revenue: s.Revenue, ReplaceUnused: true,
-		Metrics: provision.SlurmMetrics(&pb.UsagePrice{Asset: s.Asset, Amount: s.Price}, s.CoreWeight),
+		PoolMetadata: []*pb.Metadatum{{Key: ledger.PoolResourcesKey, Value: s.Resource}},
+		Metrics:      provision.SlurmMetrics(&pb.UsagePrice{Asset: s.Asset, Amount: s.Price}, s.CoreWeight),
 	}
 	plan := pricing.Plan{UsagePlan: &pb.UsagePlan{Metrics: resource.Metrics}}
 	s.example = plan.Example(plan.Metrics[0], s.Asset)
