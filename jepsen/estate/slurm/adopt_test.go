@@ -87,6 +87,7 @@ func adoptAndRelease(t *testing.T, _ *estate.Server) {
 		c.killedAt(c.random.IntN(2), c.runLine("--once"))
 		c.settle()
 		c.checkSettings()
+		c.checkDefaults()
 	}
 	c.do("identity disable " + c.principals["man"])
 	c.settle()
@@ -124,6 +125,9 @@ func (c *centre) change(step int) (command string) {
 	kind := c.random.IntN(10)
 	if step == 1 || step == 4 { // in every history, the user with the most settings leaves and returns
 		account, user, kind = "physics", "man", 0
+	}
+	if step == 2 { // and somebody leaves their default account
+		account, user, kind = "chem", "games", 0
 	}
 	project, principal, pair := c.projects[account], c.principals[user], account+" "+user
 	switch {
@@ -229,6 +233,24 @@ func (c *centre) checkSettings() {
 	for pair, isMember := range c.members {
 		if account, user, _ := strings.Cut(pair, " "); isMember && !c.disabled[user] && !c.observed[account] {
 			wantEqual(c.t, pair+" is in Slurm", present[pair], true)
+		}
+	}
+}
+
+// checkDefaults checks that everybody who can submit to some account can submit to their default one.
+func (c *centre) checkDefaults() {
+	c.t.Helper()
+	open := make(map[string][]string)
+	for key, settings := range c.settings() {
+		names := strings.Split(key, " ")
+		if account, user := names[0], names[1]; user != "" && !strings.HasPrefix(settings, "0|") {
+			open[user] = append(open[user], account)
+		}
+	}
+	for line := range strings.Lines(c.sacctmgr("show users format=User,DefaultAccount")) {
+		user, account, _ := strings.Cut(strings.TrimSpace(line), "|")
+		if len(open[user]) > 0 && !slices.Contains(open[user], account) {
+			c.t.Fatalf("the default account of %s: got %s, want one of %v", user, account, open[user])
 		}
 	}
 }
