@@ -21,10 +21,12 @@ var release = cli.Verb{
 	Use:      "release RESOURCE [PROJECT]",
 	Short:    "Put back Slurm's settings, and release the money that is reserved",
 	Everyday: true,
-	Long: `release retires a connector that you have stopped. It puts back the limits that the connector found,
-unblocks the users that it blocked, and returns the reserved money to the projects. Accounts and users that
-it added stay. Run it where the connector ran, with Admin and Meter on the resource; elsewhere it only
-releases the money, and says so. If it is interrupted, run it again.
+	Long: `release retires a connector that you have stopped. It first charges the jobs that have ended, and warns of
+those that still run. Then it puts back the limits and default accounts that the connector found, unblocks
+the users that it blocked, and returns the reserved money to the projects. Accounts and users that it added stay.
+
+Run it where the connector ran, with Admin and Meter on the resource and Read on the projects; elsewhere it
+only releases the money, and says so. If it is interrupted, run it again.
 
 With a project, it only releases that project's money, which a running connector reserves again. To stop
 enforcing one project, use "slurm enforce --off".`,
@@ -68,12 +70,14 @@ func putSettingsBack(cmd *cobra.Command, g *cli.Globals, resource string, forget
 		return err
 	}
 	defer c.Close()
-	err = connector.Release(cmd.Context(), c, resource, forget, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)))
+	config := connector.Config{Resource: resource, Top: defaultTop, Users: defaultUsers}
+	err = connector.Release(cmd.Context(), c, config, forget, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)))
 	switch {
 	case accountmap.IsBeforeFormat4(err):
-		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the cluster is not upgraded, so it has saved no settings: clear the connector's limits in Slurm by hand")
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the cluster is not upgraded, so it has saved no settings: clear the connector's limits in Slurm by hand, "+
+			"and charge the last jobs with acquired slurm run --observe --once")
 	case !forget && (errors.Is(err, connector.ErrNotHere) || errors.Is(err, fault.Denied)):
-		fmt.Fprintf(cmd.ErrOrStderr(), "warning: Slurm's settings are not put back: %v\n", err)
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: Slurm's settings are not put back, and its last jobs are not charged: %v\n", err)
 	default:
 		return err
 	}

@@ -32,7 +32,7 @@ func TestConnector(t *testing.T) {
 		"16 projects change": projectsChange, "17 backup restored": backupRestored, "18 adopt and release": adoptAndRelease,
 		"19 many leave": manyLeave, "20 names": names, "21 site settings": siteSettings, "22 member cap": memberCap,
 		"23 fair share": fairShare, "24 members only": membersOnly, "25 Slurm 26.05": slurm2605, "26 faculty balance": facultyBalance,
-		"27 member dropped by a restore": memberDropped, "28 low disk": lowDisk,
+		"27 member dropped by a restore": memberDropped, "28 low disk": lowDisk, "29 changing labs": changingLabs, "30 last jobs": lastJobs,
 	} {
 		cases.Go(func() { t.Run(name, func(t *testing.T) { test(t, shared) }) })
 	}

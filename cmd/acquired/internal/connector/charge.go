@@ -170,6 +170,10 @@ func (r *round) recordOf(row []string) *pb.UsageRecord {
 		key := associationKey{run.Account, run.User, run.Partition}
 		r.refunds[key] = add(r.refunds[key], max(0, unused))
 	}
+	if run.NoBilling && r.releasing { // recording it as free would keep --missing-billing cpus from charging it
+		r.skippedNoBilling = true
+		return nil
+	}
 	record := run.Record(unknownAccounts, r.Resource, r.Plan, factor)
 	record.SlurmTask = run.Task
 	if p := r.layout.chargedFor(run.Account); p != nil {

@@ -61,7 +61,7 @@ type round struct {
 	*connector
 	*database
 	*snapshot
-	// dryRun changes nothing, in Slurm or in the cluster. releasing only puts settings back.
+	// dryRun changes nothing, in Slurm or in the cluster. releasing only charges jobs or puts settings back.
 	dryRun, releasing bool
 	// blocksOnly stores nothing in the cluster but the lease and the saved settings.
 	blocksOnly bool
@@ -88,6 +88,8 @@ type round struct {
 	// refunds has gate.refund for the association of each job.
 	refunds map[associationKey]int64
 	charged int
+	// skippedNoBilling reports whether a release has left out a job for which Slurm records no billing.
+	skippedNoBilling bool
 	// added reports whether the round has added accounts or users.
 	added bool
 }
@@ -238,7 +240,7 @@ func (r *round) layOut(ctx context.Context, roster *pb.RosterResponse, config sl
 	if r.mode == modeMembers && !config.enforces("limits") {
 		r.layout.problem(limitsNotEnforced)
 	}
-	if !r.dryRun && !r.blocksOnly {
+	if !r.dryRun && !r.blocksOnly && !r.releasing {
 		if err := r.storeNames(ctx, roster.Projects); err != nil {
 			return err
 		}
@@ -359,6 +361,9 @@ func (r *round) allow(ctx context.Context, req *pb.AllowRequest) (*pb.AllowRespo
 	}
 	if r.firstPage.ModeAccepted {
 		req.Mode = r.mode
+	}
+	if r.releasing { // it lacks the connector's flags, so a later connector must read the same jobs again
+		req.Position, req.Mode = nil, ""
 	}
 	sent := time.Now()
 	if r.database != nil && sent.Sub(r.renewed) > lease {

@@ -245,7 +245,7 @@ func (l *layout) chargedFor(account string) *project {
 		return p
 	}
 	for _, name := range l.accounts.lineage(account) {
-		if p := cmp.Or(l.owners[name], l.former[name]); p != nil && (l.belowTop(name) || p.hasEnforcingMode()) {
+		if p := cmp.Or(l.owners[name], l.former[name]); p != nil && (l.belowTop(name) || p.hasEnforcingMode() || l.saved.isManaged(name)) {
 			return p
 		}
 	}

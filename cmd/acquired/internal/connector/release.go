@@ -17,10 +17,11 @@ import (
 // ErrNotHere means that saved settings cannot be put back from this host.
 var ErrNotHere = errors.New("this host does not have Slurm's commands")
 
-// Release puts back all that connectors have changed in Slurm for a resource, except that the accounts
-// and users that they added stay. It frees the resource for another cluster.
-// With forget, it drops the saved settings instead.
-func Release(ctx context.Context, cluster *client.Client, resource string, forget bool, log *slog.Logger) error {
+// Release charges the jobs that have ended, and puts back all that connectors have changed in Slurm for a
+// resource, except that the accounts and users that they added stay. It frees the resource for another cluster.
+// With forget, it does not contact Slurm, and drops the saved settings.
+func Release(ctx context.Context, cluster *client.Client, config Config, forget bool, log *slog.Logger) error {
+	resource := config.Resource
 	saved, err := readSaved(ctx, cluster, &pb.SavedAssociationsRequest{Resource: resource})
 	if err != nil || saved.cluster == "" {
 		return err
@@ -28,13 +29,20 @@ func Release(ctx context.Context, cluster *client.Client, resource string, forge
 	if _, err := exec.LookPath("sacctmgr"); err != nil && !forget && len(saved.originals) > 0 {
 		return ErrNotHere
 	}
-	c, err := newConnector(Config{Resource: resource, Plan: saved.plan}, cluster, log)
+	config.Plan = saved.plan
+	c, err := newConnector(config, cluster, log)
 	if err != nil {
 		return err
 	}
 	r := c.newRound()
 	r.releasing, r.firstPage = true, &pb.RosterResponse{}
 	if err := r.takeOver(ctx, saved.connector); err != nil {
+		return err
+	}
+	if !forget {
+		c.chargeLastJobs(ctx)
+	}
+	if err := r.renewLease(ctx); err != nil {
 		return err
 	}
 	if r.saved, err = readSaved(ctx, cluster, &pb.SavedAssociationsRequest{Resource: resource}); err != nil {
