@@ -17,7 +17,7 @@ import (
 // getsProofs reports whether a query returns consecutive lines in full, which its caller can verify.
 func getsProofs(v *command.Reading, req *pb.AuditRequest) bool {
 	isFiltered := !req.All || req.Account != "" || req.Principal != "" || req.NewestFirst || req.UntilUnixNanos != 0
-	return req.Erasures || req.WithChain && !isFiltered && acl.IsAuditor(v)
+	return req.Erasures || req.WithChain && !isFiltered && !isSearch(req) && acl.IsAuditor(v)
 }
 
 // provenPage is auditPage with a proof for each line.

@@ -59,6 +59,9 @@ func checkAudit(req *pb.AuditRequest) error {
 	if from, until := req.FromUnixNanos, req.UntilUnixNanos; from < 0 || until < 0 || until != 0 && until <= from {
 		return fault.Invalid.New("from %d until %d: it is a time since 1970 and one after it", from, until)
 	}
+	if len(req.Text) > maxSearchText {
+		return fault.Invalid.New("the text to search for has %d bytes: at most %d are allowed", len(req.Text), maxSearchText)
+	}
 	if req.Follow && (req.NewestFirst || req.UntilUnixNanos != 0) {
 		return fault.Invalid.New("follow cannot be combined with newest_first or an end time")
 	}
@@ -158,7 +161,8 @@ func listAudit(v *command.Reading, req *pb.AuditRequest) (*pb.AuditResponse, err
 func auditPage(v *command.Reading, req *pb.AuditRequest, position command.ID) *pb.AuditResponse {
 	limit, _ := command.Lines(req.Limit)
 	principal := searchedNode(v, auditedPrincipal(req))
-	res, shown := &pb.AuditResponse{}, auditSeenBy(v, req)
+	res, shown := &pb.AuditResponse{Searched: isSearch(req)}, auditSeenBy(v, req)
+	search := newAuditSearch(req)
 	if req.WithChain {
 		res.Chain = &pb.AuditChain{Auditor: shown.auditor}
 	}
@@ -167,17 +171,20 @@ func auditPage(v *command.Reading, req *pb.AuditRequest, position command.ID) *p
 		switch {
 		case req.UntilUnixNanos != 0 && l.Time >= req.UntilUnixNanos, req.NewestFirst && l.Time < req.FromUnixNanos:
 			return res
-		case len(res.Lines) == limit, shown.looks >= maxAuditLooks, size >= maxAnswerBytes:
+		case len(res.Lines) == limit, search.isExhausted(shown.looks), size >= maxAnswerBytes:
 			res.Cursor = position.String()
 			return res
 		}
 		shown.looks++
 		previous := position
 		position = l.ID
+		if !search.examine(&l) {
+			continue
+		}
 		if req.Principal != "" && !shown.isBy(&l, principal) || ofRights(&l) && !req.All || !shown.isAsked(&l) {
 			continue
 		}
-		if described := shown.show(&l); described != nil {
+		if described := shown.show(&l); described != nil && search.matches(described) {
 			if size += proto.Size(described); size > maxAnswerBytes && len(res.Lines) > 0 {
 				res.Cursor = previous.String()
 				return res

@@ -17,8 +17,12 @@ type auditPage struct {
 	Gaps struct{ ArchivedUntil, DroppedFrom, DroppedUntil int64 }
 }
 
-// maxAuditFetches keeps a search fast.
-const maxAuditFetches = 3
+const (
+	// maxAuditFetches keeps a search fast once it has something to show.
+	maxAuditFetches = 3
+	// maxEmptyAuditFetches is how many more calls a search makes to find its first line.
+	maxEmptyAuditFetches = 30
+)
 
 func audit(v *visit) (err error) {
 	query := v.URL.Query()
@@ -29,7 +33,9 @@ func audit(v *visit) (err error) {
 	if page.Principal, err = v.findPerson(query.Get("principal")); err != nil {
 		return err
 	}
-	req := &pb.AuditRequest{All: true, Principal: page.Principal, Account: page.Path, NewestFirst: !page.OldestFirst}
+	req := &pb.AuditRequest{
+		All: true, Principal: page.Principal, Account: page.Path, NewestFirst: !page.OldestFirst, Text: page.Text, Refused: page.OnlyRefused,
+	}
 	if req.FromUnixNanos, err = parseDate(page.From, 0); err != nil {
 		return err
 	}
@@ -44,17 +50,29 @@ func audit(v *visit) (err error) {
 		return res.GetLines(), res.GetCursor(), err
 	}
 	v.lookUp([]string{page.Principal})
-	onePerson := v.known[page.Principal] != nil && !page.WithNamesakes
-	if page.Text != "" || page.OnlyRefused || onePerson {
+	if v.known[page.Principal] != nil && !page.WithNamesakes {
 		fetch = filtered(fetch, maxItems, func(l *pb.AuditLine) bool {
-			if onePerson && l.PrincipalNow != "" && l.PrincipalNow != page.Principal {
-				return false
-			}
-			return (!page.OnlyRefused || l.Refusal != "") && matches(page.Text, l.Command, l.What, l.Details, l.Message)
+			return l.PrincipalNow == "" || l.PrincipalNow == page.Principal
 		})
+	}
+	if page.Text != "" || page.OnlyRefused {
+		fetch = skipToFirstLine(fetch)
 	}
 	if page.Lines, err = scanList(v, "cursor", rows, maxAuditFetches, fetch); err != nil {
 		return err
 	}
 	return v.show("audit", "Audit log", "", page)
+}
+
+// skipToFirstLine passes over the empty pages with which a search begins.
+func skipToFirstLine(fetch fetchFunc[*pb.AuditLine]) fetchFunc[*pb.AuditLine] {
+	skipsLeft := maxEmptyAuditFetches
+	return func(cursor string, limit uint32) ([]*pb.AuditLine, string, error) {
+		lines, next, err := fetch(cursor, limit)
+		for ; err == nil && len(lines) == 0 && next != "" && skipsLeft > 0; skipsLeft-- {
+			lines, next, err = fetch(next, limit)
+		}
+		skipsLeft = 0
+		return lines, next, err
+	}
 }

@@ -4764,6 +4764,8 @@ class LedgerService(Service):
         follow: bool = False,
         with_chain: bool = False,
         erasures: bool = False,
+        text: str = "",
+        refused: bool = False,
         timeout: t.Optional[float] = None,
     ) -> m.AuditResponse:
         """Audit returns the audit log, including refused commands. Requires Read on the account, by default
@@ -4789,6 +4791,11 @@ class LedgerService(Service):
 
         erasures: Return only the lines that record erasures, with their proofs. They have no personal data,
         and require Read on /account. It excludes all other fields but cursor and limit.
+
+        text: Only lines that have this text in their command, what, details or message, in any letter case.
+        At most 1024 bytes. A page can be empty and still have a cursor.
+
+        refused: Only refused commands.
         """
         return self._call(m.AuditResponse, "ledger/audit", {
             "account": account or None,
@@ -4802,6 +4809,8 @@ class LedgerService(Service):
             "follow": follow or None,
             "with_chain": with_chain or None,
             "erasures": erasures or None,
+            "text": text or None,
+            "refused": refused or None,
         }, timeout)
 
     def iter_audit(
@@ -4817,6 +4826,8 @@ class LedgerService(Service):
         follow: bool = False,
         with_chain: bool = False,
         erasures: bool = False,
+        text: str = "",
+        refused: bool = False,
         timeout: t.Optional[float] = None,
     ) -> t.Iterator[m.AuditLine]:
         """Yields the lines of all pages of audit().
@@ -4841,6 +4852,11 @@ class LedgerService(Service):
 
         erasures: Return only the lines that record erasures, with their proofs. They have no personal data,
         and require Read on /account. It excludes all other fields but cursor and limit.
+
+        text: Only lines that have this text in their command, what, details or message, in any letter case.
+        At most 1024 bytes. A page can be empty and still have a cursor.
+
+        refused: Only refused commands.
         """
         return self._pages(m.AuditLine, "lines", "ledger/audit", {
             "account": account or None,
@@ -4853,6 +4869,8 @@ class LedgerService(Service):
             "follow": follow or None,
             "with_chain": with_chain or None,
             "erasures": erasures or None,
+            "text": text or None,
+            "refused": refused or None,
         }, timeout)
 
     def export_audit(

@@ -4879,6 +4879,12 @@ class AuditRequest:
     """Return only the lines that record erasures, with their proofs. They have no personal data, and
     require Read on /account. It excludes all other fields but cursor and limit.
     """
+    text: str = ""
+    """Only lines that have this text in their command, what, details or message, in any letter case. At
+    most 1024 bytes. A page can be empty and still have a cursor.
+    """
+    refused: bool = False
+    """Only refused commands."""
 
 
 @dc.dataclass
@@ -4896,6 +4902,10 @@ class AuditResponse:
     dropped_until_unix_nanos: int = 0
     chain: t.Optional[AuditChain] = None
     """Set if the request has with_chain or erasures."""
+    searched: bool = False
+    """Set if the request has text or refused. A node of an older release ignores those, and leaves this
+    out.
+    """
 
 
 @dc.dataclass

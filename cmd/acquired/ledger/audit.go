@@ -11,6 +11,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/fsm/audit"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 func printAudit(w io.Writer, answer *pb.AuditResponse) {
@@ -82,7 +83,11 @@ which audit verify checks offline.`,
 		Example: `  acquired audit --path /role/admin --newest-first --limit 20
   acquired audit --principal /user/alice --from -7d -o json
   acquired audit -f --cursor-file audit.cursor`,
-		Flags: map[string]string{"path=account": "only lines that concern this path, also under its former names (default: all)"},
+		Flags: map[string]string{
+			"path=account": "only lines that concern this path, also under its former names (default: all)",
+			"text":         "only lines that contain this text, in any letter case",
+			"refused":      "only refused commands",
+		},
 	})
 	cmd.Flags().BoolVarP(&request.Follow, "follow", "f", false, "print JSON lines, and wait for new ones")
 	cmd.Flags().String("cursor-file", "", "with --follow, keep the position in this file, and continue from it if it exists")
@@ -102,7 +107,7 @@ func checkFollow(cmd *cobra.Command, follow bool) error {
 	if !follow && cmd.Flags().Changed("cursor-file") {
 		return cli.Usage("--cursor-file requires --follow")
 	}
-	for _, flag := range []string{"newest-first", "until", "limit", "wide"} {
+	for _, flag := range []string{"newest-first", "until", "limit", "wide", "text", "refused"} {
 		if follow && cmd.Flags().Changed(flag) {
 			return cli.Usage("--follow cannot be combined with --%s", flag)
 		}
@@ -155,6 +160,9 @@ func auditCommand(g *cli.Globals, request *pb.AuditRequest, v cli.Verb) *cobra.C
 		}
 		if answer := answer.(*pb.AuditResponse); answer.DroppedUntilUnixNanos != 0 {
 			warnDropped(cmd, answer)
+		}
+		if (request.Text != "" || request.Refused) && !answer.(*pb.AuditResponse).Searched {
+			return fault.Conflict.New("the node runs an older release, which ignores --text and --refused: upgrade it")
 		}
 		return nil
 	}

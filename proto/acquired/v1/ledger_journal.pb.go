@@ -554,7 +554,12 @@ type AuditRequest struct {
 	WithChain bool `protobuf:"varint,10,opt,name=with_chain,json=withChain,proto3" json:"with_chain,omitempty"`
 	// Return only the lines that record erasures, with their proofs. They have no personal data, and
 	// require Read on /account. It excludes all other fields but cursor and limit.
-	Erasures      bool `protobuf:"varint,11,opt,name=erasures,proto3" json:"erasures,omitempty"`
+	Erasures bool `protobuf:"varint,11,opt,name=erasures,proto3" json:"erasures,omitempty"`
+	// Only lines that have this text in their command, what, details or message, in any letter case. At
+	// most 1024 bytes. A page can be empty and still have a cursor.
+	Text string `protobuf:"bytes,12,opt,name=text,proto3" json:"text,omitempty"`
+	// Only refused commands.
+	Refused       bool `protobuf:"varint,13,opt,name=refused,proto3" json:"refused,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -666,6 +671,20 @@ func (x *AuditRequest) GetErasures() bool {
 	return false
 }
 
+func (x *AuditRequest) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *AuditRequest) GetRefused() bool {
+	if x != nil {
+		return x.Refused
+	}
+	return false
+}
+
 type AuditResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Lines  []*AuditLine           `protobuf:"bytes,1,rep,name=lines,proto3" json:"lines,omitempty"`
@@ -679,7 +698,9 @@ type AuditResponse struct {
 	DroppedFromUnixNanos  int64 `protobuf:"varint,5,opt,name=dropped_from_unix_nanos,json=droppedFromUnixNanos,proto3" json:"dropped_from_unix_nanos,omitempty"`
 	DroppedUntilUnixNanos int64 `protobuf:"varint,6,opt,name=dropped_until_unix_nanos,json=droppedUntilUnixNanos,proto3" json:"dropped_until_unix_nanos,omitempty"`
 	// Set if the request has with_chain or erasures.
-	Chain         *AuditChain `protobuf:"bytes,7,opt,name=chain,proto3" json:"chain,omitempty"`
+	Chain *AuditChain `protobuf:"bytes,7,opt,name=chain,proto3" json:"chain,omitempty"`
+	// Set if the request has text or refused. A node of an older release ignores those, and leaves this out.
+	Searched      bool `protobuf:"varint,8,opt,name=searched,proto3" json:"searched,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -761,6 +782,13 @@ func (x *AuditResponse) GetChain() *AuditChain {
 		return x.Chain
 	}
 	return nil
+}
+
+func (x *AuditResponse) GetSearched() bool {
+	if x != nil {
+		return x.Searched
+	}
+	return false
 }
 
 // AuditChain lets an auditor check that a page continues the one before.
@@ -2483,7 +2511,7 @@ const file_acquired_v1_ledger_journal_proto_rawDesc = "" +
 	"\n" +
 	"debit_gone\x18\x10 \x01(\bR\tdebitGone\x12\x1f\n" +
 	"\vcredit_gone\x18\x11 \x01(\bR\n" +
-	"creditGone\"\xce\x02\n" +
+	"creditGone\"\xfc\x02\n" +
 	"\fAuditRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12&\n" +
@@ -2497,7 +2525,9 @@ const file_acquired_v1_ledger_journal_proto_rawDesc = "" +
 	"\n" +
 	"with_chain\x18\n" +
 	" \x01(\bR\twithChain\x12\x1a\n" +
-	"\berasures\x18\v \x01(\bR\berasures\"\xec\x02\n" +
+	"\berasures\x18\v \x01(\bR\berasures\x12\x12\n" +
+	"\x04text\x18\f \x01(\tR\x04text\x12\x18\n" +
+	"\arefused\x18\r \x01(\bR\arefused\"\x8e\x03\n" +
 	"\rAuditResponse\x12,\n" +
 	"\x05lines\x18\x01 \x03(\v2\x16.acquired.v1.AuditLineR\x05lines\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12?\n" +
@@ -2505,7 +2535,8 @@ const file_acquired_v1_ledger_journal_proto_rawDesc = "" +
 	"\rresume_cursor\x18\x04 \x01(\tB\x04\x80\xa6&\x01R\fresumeCursor\x12;\n" +
 	"\x17dropped_from_unix_nanos\x18\x05 \x01(\x03B\x04\x80\xa6&\x01R\x14droppedFromUnixNanos\x12=\n" +
 	"\x18dropped_until_unix_nanos\x18\x06 \x01(\x03B\x04\x80\xa6&\x01R\x15droppedUntilUnixNanos\x12-\n" +
-	"\x05chain\x18\a \x01(\v2\x17.acquired.v1.AuditChainR\x05chain\"\x87\x01\n" +
+	"\x05chain\x18\a \x01(\v2\x17.acquired.v1.AuditChainR\x05chain\x12 \n" +
+	"\bsearched\x18\b \x01(\bB\x04\x80\xa6&\x01R\bsearched\"\x87\x01\n" +
 	"\n" +
 	"AuditChain\x12\x18\n" +
 	"\aauditor\x18\x01 \x01(\bR\aauditor\x12.\n" +

@@ -1,0 +1,102 @@
+package ledger
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"acquired/fsm/audit"
+	pb "acquired/proto/acquired/v1"
+)
+
+const (
+	maxSearchText = 1024
+	// maxSearchCost is how many bytes of text one answer searches. Other work is converted to bytes.
+	maxSearchCost = 64 << 20
+	costOfLine    = 256
+	costOfLook    = 1024
+)
+
+// auditSearch selects lines by their text, or the refused ones. It rejects most lines as they are stored,
+// which is much cheaper than working out what the caller may see of them.
+type auditSearch struct {
+	req *pb.AuditRequest
+	// wanted is the text in lower case, and lowered a buffer for the texts that it is compared with.
+	wanted, lowered []byte
+	cost            int
+}
+
+func isSearch(req *pb.AuditRequest) bool { return req.Text != "" || req.Refused }
+
+func newAuditSearch(req *pb.AuditRequest) *auditSearch {
+	return &auditSearch{req: req, wanted: appendLower(nil, req.Text)}
+}
+
+// isExhausted reports whether the page must end. A search does not go by the looks that it has taken,
+// because its cursor would then reveal whether a hidden line has the text.
+func (s *auditSearch) isExhausted(looks int) bool {
+	if !isSearch(s.req) {
+		return looks >= maxAuditLooks
+	}
+	return s.cost >= maxSearchCost
+}
+
+// examine counts the cost of a stored line, and reports whether it can match.
+func (s *auditSearch) examine(l *audit.Line) bool {
+	s.cost += searchCost(l)
+	if s.req.Refused && l.Kind == "" {
+		return false
+	}
+	if len(s.wanted) == 0 || refersToJournal(l) {
+		return true
+	}
+	details := l.Details
+	if len(l.Changes) > 0 {
+		var changes []*pb.AuditChange
+		for i := range l.Changes {
+			changes = append(changes, l.Changes[i].Message(func(text string) string { return text }))
+		}
+		details = detailsWithChanges(details, changes)
+	}
+	return s.isInAny(l.Command, l.What, details, l.Message)
+}
+
+// searchCost estimates the work of searching and showing a line.
+func searchCost(l *audit.Line) int {
+	looks := len(l.Accounts) + len(l.Changes)
+	if refersToJournal(l) || !l.IsSalted() { // otherwise the text grows with the entries
+		looks += int(l.Entries)
+	}
+	if strings.HasPrefix(l.Command, "request.") {
+		looks += looksOfRequest
+	}
+	return costOfLine + looks*costOfLook + len(l.What) + len(l.Details) + len(l.Message)
+}
+
+// matches reports whether the text is in the part of a line that the caller sees.
+func (s *auditSearch) matches(l *pb.AuditLine) bool {
+	return len(s.wanted) == 0 || s.isInAny(l.Command, l.What, l.Details, l.Message)
+}
+
+func (s *auditSearch) isInAny(texts ...string) bool {
+	return slices.ContainsFunc(texts, func(text string) bool {
+		s.lowered = appendLower(s.lowered[:0], text)
+		return bytes.Contains(s.lowered, s.wanted)
+	})
+}
+
+// appendLower appends strings.ToLower(text), without an allocation for ASCII.
+func appendLower(b []byte, text string) []byte {
+	start := len(b)
+	b = append(b, text...)
+	for i, c := range b[start:] {
+		if c >= utf8.RuneSelf {
+			return append(b[:start], strings.ToLower(text)...)
+		}
+		if c-'A' <= 'Z'-'A' {
+			b[start+i] = c + 'a' - 'A'
+		}
+	}
+	return b
+}
