@@ -50,6 +50,7 @@ const (
 	samePeriod
 	sameTerms
 	sameText
+	sameTermsAndText
 	identical
 )
 
@@ -79,6 +80,8 @@ func (w *Award) likenessTo(a *pb.ProjectAllocation, now time.Time) likeness {
 		switch {
 		case hasTerms && note.Text == w.Text && slices.Equal(a.Resources, w.Resources):
 			return identical
+		case hasTerms && note.Text == w.Text: // the allocation has the resources of its pool
+			return sameTermsAndText
 		case w.Text != "" && note.Text == w.Text && w.overlaps(a):
 			return sameText
 		case hasTerms:
