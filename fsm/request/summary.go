@@ -228,6 +228,12 @@ func phraseFor(m proto.Message) string {
 			return "transfer {amount} from {debit} to {shares}"
 		}
 	case *pb.CreditRequest:
+		if m.Undo && m.Amount == "" {
+			return "take back all credits of {project} for {resource} in one period"
+		}
+		if m.Undo {
+			return "take back {amount} of the credits of {project} for {resource}"
+		}
 		if m.Amount == "" && m.DayUnixNanos != 0 {
 			return "credit {project} with all of a day's charges for {resource}"
 		}

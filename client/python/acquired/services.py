@@ -7444,6 +7444,7 @@ class UsageService(Service):
         reason: str = "",
         refund_to: str = "",
         day_unix_nanos: int = 0,
+        undo: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CreditResponse:
@@ -7465,6 +7466,10 @@ class UsageService(Service):
 
         day_unix_nanos: If set, limits the credit to usage that ended on this day (UTC), and makes the day's
         month the default month. Jobs on acquired's own queues and prepaid storage cannot be credited by day.
+
+        undo: Takes back the amount, latest credit first, and charges it again. An empty amount is all. With
+        a day it applies to the credits for that day and its Slurm jobs, and otherwise to those for the
+        month. The response has only postings. Requires format 6.
         """
         return self._call(m.CreditResponse, "usage/credit", {
             "project": project or None,
@@ -7476,6 +7481,7 @@ class UsageService(Service):
             "reason": reason or None,
             "refund_to": refund_to or None,
             "day_unix_nanos": day_unix_nanos or None,
+            "undo": undo or None,
         }, timeout, idempotency_key)
 
     def pay_debts(

@@ -8223,6 +8223,11 @@ class CreditRequest:
     """If set, limits the credit to usage that ended on this day (UTC), and makes the day's month the
     default month. Jobs on acquired's own queues and prepaid storage cannot be credited by day.
     """
+    undo: bool = False
+    """Takes back the amount, latest credit first, and charges it again. An empty amount is all. With a day
+    it applies to the credits for that day and its Slurm jobs, and otherwise to those for the month. The
+    response has only postings. Requires format 6.
+    """
 
 
 @dc.dataclass

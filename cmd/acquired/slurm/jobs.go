@@ -70,6 +70,7 @@ You see the jobs of the projects that you may Read.`,
 		Example: "  acquired slurm refund 4711 --reason 'the file system hung'\n" +
 			"  acquired slurm refund --partition gpu --from 2027-01-20T08:00:00Z --until 2027-01-20T11:00:00Z --reason 'a power cut'",
 		Flags: withSelector(map[string]string{
+			"amount":    "refund only this much of one job; a later refund returns the rest",
 			"reason":    "why, for the job list, the monthly file and the audit log",
 			"refund-to": billchange.RefundToHelp,
 		}),

@@ -42,7 +42,11 @@ type CreditRequest struct {
 	RefundTo string `protobuf:"bytes,8,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
 	// If set, limits the credit to usage that ended on this day (UTC), and makes the day's month the
 	// default month. Jobs on acquired's own queues and prepaid storage cannot be credited by day.
-	DayUnixNanos  int64 `protobuf:"varint,9,opt,name=day_unix_nanos,json=dayUnixNanos,proto3" json:"day_unix_nanos,omitempty"`
+	DayUnixNanos int64 `protobuf:"varint,9,opt,name=day_unix_nanos,json=dayUnixNanos,proto3" json:"day_unix_nanos,omitempty"`
+	// Takes back the amount, latest credit first, and charges it again. An empty amount is all. With a
+	// day it applies to the credits for that day and its Slurm jobs, and otherwise to those for the
+	// month. The response has only postings. Requires format 6.
+	Undo          bool `protobuf:"varint,10,opt,name=undo,proto3" json:"undo,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -138,6 +142,13 @@ func (x *CreditRequest) GetDayUnixNanos() int64 {
 		return x.DayUnixNanos
 	}
 	return 0
+}
+
+func (x *CreditRequest) GetUndo() bool {
+	if x != nil {
+		return x.Undo
+	}
+	return false
 }
 
 type CreditResponse struct {
@@ -1754,7 +1765,7 @@ var File_acquired_v1_usage_funds_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"\n" +
-	"\x1dacquired/v1/usage_funds.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"\x8c\x02\n" +
+	"\x1dacquired/v1/usage_funds.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"\xa0\x02\n" +
 	"\rCreditRequest\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
@@ -1764,7 +1775,9 @@ const file_acquired_v1_usage_funds_proto_rawDesc = "" +
 	"\x05asset\x18\x06 \x01(\tR\x05asset\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12\x1b\n" +
 	"\trefund_to\x18\b \x01(\tR\brefundTo\x12$\n" +
-	"\x0eday_unix_nanos\x18\t \x01(\x03R\fdayUnixNanos\"\xca\x01\n" +
+	"\x0eday_unix_nanos\x18\t \x01(\x03R\fdayUnixNanos\x12\x12\n" +
+	"\x04undo\x18\n" +
+	" \x01(\bR\x04undo\"\xca\x01\n" +
 	"\x0eCreditResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12/\n" +
 	"\acredits\x18\x02 \x03(\v2\x15.acquired.v1.CreditedR\acredits\x127\n" +

@@ -17,11 +17,12 @@ import (
 	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
-// Credit gives back some or all of what a project was charged for a resource in a month.
+// Credit gives back some or all of what a project was charged for a resource in a month, or takes a credit back.
 var Credit = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.credit", mayCredit, credit), noteCredit))
 
 func mayCredit(_ kv.Reader, req *pb.CreditRequest) ([]command.Need, error) {
@@ -31,6 +32,9 @@ func mayCredit(_ kv.Reader, req *pb.CreditRequest) ([]command.Need, error) {
 	}
 	if req.DayUnixNanos < 0 {
 		return nil, fault.Invalid.New("the day is before 1970")
+	}
+	if req.Undo && req.RefundTo != "" {
+		return nil, fault.Invalid.New("taking back a credit refunds nothing: leave out --refund-to")
 	}
 	if req.Amount != "" {
 		if err := money.Check(req.Amount); err != nil {
@@ -42,7 +46,11 @@ func mayCredit(_ kv.Reader, req *pb.CreditRequest) ([]command.Need, error) {
 
 func noteCredit(req *pb.CreditRequest) *command.Note {
 	period := creditedPeriod(req, schema.DescribeMonth(req.MonthUnixNanos))
-	what := "credit " + req.Project + " for " + req.Resource + " " + period + ": " + req.Reason
+	verb := "credit "
+	if req.Undo {
+		verb = "undo the credit of "
+	}
+	what := verb + req.Project + " for " + req.Resource + " " + period + ": " + req.Reason
 	return schema.NoteAbout(what, req.Resource, req.Project)
 }
 
@@ -63,10 +71,7 @@ type crediting struct {
 	rows     []bill.Bill
 	captures []funds.Capture
 	given    schema.Tally[fundedBy]
-	// day is a time in the only day that is credited, or 0.
-	day int64
-	// unrefunded has the payments that the credit has replaced, less the refunds.
-	unrefunded schema.Tally[billAsset]
+	credit   funds.Credit
 }
 
 func credit(tx *command.Tx, req *pb.CreditRequest) (*pb.CreditResponse, error) {
@@ -75,13 +80,19 @@ func credit(tx *command.Tx, req *pb.CreditRequest) (*pb.CreditResponse, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &crediting{tx: tx, cause: cause, month: month, day: req.DayUnixNanos}
+	c := &crediting{tx: tx, cause: cause, month: month}
+	c.credit = funds.Credit{Plan: req.Plan, Day: funds.CreditedDay(req.DayUnixNanos), Moves: req.Amount != ""}
+	if tx.Format >= item.CorrectionFormat {
+		c.credit.ID = tx.NewID()
+	}
 	if err := c.findCharges(req); err != nil {
 		return nil, err
 	}
 	give := c.giveOnItems
 	if tx.Format < item.Format {
 		give = c.giveFormat4
+	} else if req.Undo {
+		give = c.undo
 	}
 	if err := give(req); err != nil {
 		return nil, err
@@ -104,16 +115,9 @@ func (c *crediting) findCharges(req *pb.CreditRequest) error {
 	}
 	for _, born := range bill.ProjectsAt(c.tx, req.Project) {
 		c.rows = append(c.rows, bill.InMonth(c.tx, born, resource.Born, req.Plan, c.month)...)
-		if c.day != 0 { // captures are not divided by day
-			continue
-		}
-		for one := range funds.CapturesIn(c.tx, born, c.month) {
-			if one.Resource == resource.Born && (req.Plan == "" || req.Plan == one.Purpose.Plan) {
-				c.captures = append(c.captures, one)
-			}
-		}
+		c.captures = append(c.captures, c.credit.CapturesFor(c.tx, born, resource.Born, c.month)...)
 	}
-	slices.SortStableFunc(c.captures, func(a, b funds.Capture) int { return cmp.Compare(a.LastPaid, b.LastPaid) })
+	funds.SortCaptures(c.captures)
 	return nil
 }
 
@@ -128,7 +132,7 @@ func (c *crediting) amountsFor(req *pb.CreditRequest, all []bill.Debt) ([]bill.D
 	case len(all) == 0 && req.Asset != "":
 		return nil, fault.NotFound.New("%s has no charges in %s for %s %s that can be credited",
 			req.Project, fault.Quote(req.Asset), req.Resource, period)
-	case len(all) == 0 && c.day != 0:
+	case len(all) == 0 && c.credit.Day != 0:
 		return nil, fault.NotFound.New("%s has no usage of %s that ended %s and can be credited by day: "+
 			"leave out --day or, if the usage was reported late, add the --month in which it was billed", req.Project, req.Resource, period)
 	case len(all) == 0:
@@ -138,12 +142,10 @@ func (c *crediting) amountsFor(req *pb.CreditRequest, all []bill.Debt) ([]bill.D
 	case len(all) > 1:
 		return nil, fault.Invalid.New("%s was charged in %s and in %s: name the asset of the amount", req.Project, all[0].Asset, all[1].Asset)
 	}
-	amount, err := money.Parse(req.Amount, all[0].Scale)
+	amount, err := settle.ParseCredit(req.Amount, all[0].Scale)
 	switch {
 	case err != nil:
 		return nil, err
-	case amount.IsZero():
-		return nil, fault.Invalid.New("the amount must be more than 0")
 	case amount.Big().Cmp(all[0].Amount) > 0:
 		return nil, fault.Insufficient.New("cannot credit %s %s: only %s of what %s was charged for %s %s is paid or due",
 			amount.Format(all[0].Scale), all[0].Asset, all[0].String(), req.Project, req.Resource, period)
@@ -154,20 +156,12 @@ func (c *crediting) amountsFor(req *pb.CreditRequest, all []bill.Debt) ([]bill.D
 
 // giveRest refunds the latest payments of jobs and storage with what the bills have left of a credit.
 func (c *crediting) giveRest(d bill.Debt, rest *big.Int) error {
-	for i := range slices.Backward(c.captures) {
-		one := &c.captures[i]
-		amount := schema.Min(rest, one.Paid().Big())
-		if one.Asset != d.Asset || amount.Sign() == 0 {
-			continue
-		}
-		credits, err := one.Refund(c.tx, money.FromBig(amount), c.cause)
-		if err != nil {
-			return err
-		}
-		for _, given := range credits {
-			c.note(path.Path(given.Account), d.Asset, schema.ParseMinorUnits(given.Amount))
-		}
-		rest = schema.Sub(rest, amount)
+	refunds, err := c.credit.Refund(c.tx, c.captures, d.Asset, rest, c.cause)
+	if err != nil {
+		return err
+	}
+	for _, given := range refunds {
+		c.note(path.Path(given.Account), d.Asset, schema.ParseMinorUnits(given.Amount))
 	}
 	c.tx.Note(&command.Note{What: d.String()})
 	return nil

@@ -92,6 +92,7 @@ func changeWriteOff(tx *command.Tx, row *bill.Bill, req *pb.WriteOffRequest, cau
 		changed = b.UndoWriteOff(req.Reason)
 		b.Explain(item.Explanation{Reason: req.Reason, Charges: len(changed) > 0})
 	} else {
+		b.SeparateRounding(tx)
 		changed = b.WriteOff(req.Reason)
 	}
 	_ = settle.Items(tx, b, cause)

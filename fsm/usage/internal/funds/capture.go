@@ -2,6 +2,7 @@ package funds
 
 import (
 	"iter"
+	"math/big"
 	"slices"
 	"strconv"
 
@@ -29,8 +30,10 @@ type Capture struct {
 	Scale    uint8
 	Payments []CapturedPayment
 	LastPaid int64
-	// Refunds numbers the ledger steps of its refunds.
+	// Refunds numbers the ledger steps of its refunds, and of the credits that were undone.
 	Refunds uint64
+	// Credits is empty before format 6.
+	Credits []CapturedCredit
 }
 
 func (c *Capture) fields(f kv.Fields) kv.Fields {
@@ -38,7 +41,11 @@ func (c *Capture) fields(f kv.Fields) kv.Fields {
 	f = f.Text(&c.Key.name).Int(&c.Key.month)
 	f = f.Text(&p.Kind).With(p.Project.Fields, p.Person.Fields).Path(&p.Resource).Text(&p.Plan)
 	f = f.Uint(&c.Resource).With(c.Payee.Fields).Text(&c.Asset).Uint8(&c.Scale).Int(&c.LastPaid).Uint(&c.Refunds)
-	return kv.List(f, &c.Payments, 2*MaxAllocations, (*CapturedPayment).fields)
+	f = kv.List(f, &c.Payments, 2*MaxAllocations, (*CapturedPayment).fields)
+	if f.End(len(c.Credits) == 0) {
+		return f
+	}
+	return kv.List(f, &c.Credits, MaxCredits, (*CapturedCredit).fields)
 }
 
 // CapturedPayment is what one account paid, less refunds.
@@ -137,15 +144,20 @@ func (c *Capture) Paid() (sum money.Amount) {
 	return sum
 }
 
-// Refund returns an amount, which is at most what was paid, to the accounts in proportion to their
-// payments. If it returns an error, the command must be refused.
-func (c *Capture) Refund(tx *command.Tx, amount money.Amount, cause *posting.Cause) (credits []*pb.Credited, err error) {
-	c.Payments = slices.Clone(c.Payments)
+// apportion divides an amount in proportion to the payments.
+func (c *Capture) apportion(amount *big.Int) schema.Amounts {
 	var weights schema.Amounts
 	for _, p := range c.Payments {
 		weights = append(weights, p.Amount.Big())
 	}
-	for i, share := range weights.Apportion(amount.Big()) {
+	return weights.Apportion(amount)
+}
+
+// Refund returns an amount, which is at most what was paid, to the accounts in proportion to their
+// payments. If it returns an error, the command must be refused.
+func (c *Capture) Refund(tx *command.Tx, amount money.Amount, cause *posting.Cause) (credits []*pb.Credited, err error) {
+	c.Payments = slices.Clone(c.Payments)
+	for i, share := range c.apportion(amount.Big()) {
 		p, part := &c.Payments[i], money.FromBig(share)
 		if part.IsZero() {
 			continue
@@ -189,8 +201,10 @@ func (c *Capture) payBack(tx *command.Tx, cause *posting.Cause, p *CapturedPayme
 	return to, nil
 }
 
-func (c *Capture) describeRefund() string {
-	text := "Refund of " + c.Purpose.Kind + " in " + schema.MonthName(c.Key.month)
+func (c *Capture) describeRefund() string { return "Refund of " + c.describe() }
+
+func (c *Capture) describe() string {
+	text := c.Purpose.Kind + " in " + schema.MonthName(c.Key.month)
 	if c.Purpose.Project.Path != "" {
 		text += " for " + string(c.Purpose.Project.Path)
 	}

@@ -41,6 +41,8 @@ type Bill struct {
 	released fill.Balances
 	// waivers are the changes of credits and write-offs that Settle has yet to record.
 	waivers schema.Tally[waiver]
+	// spareCredits no longer fit the bill, and are for all plans.
+	spareCredits []displacedCredit
 	// cachedTimeline is read when it is first needed.
 	cachedTimeline *funds.Timeline
 }
@@ -104,7 +106,7 @@ func (b *Bill) Store(tx *command.Tx) {
 			continue
 		}
 		row = new(*it)
-		row.Cost, row.Eligible, row.rests = nil, nil, nil
+		row.Cost, row.Eligible, row.rests, row.starts = nil, nil, nil, nil
 		items.Put(tx.Tx, *row)
 		b.stored[it.Key] = row
 	}

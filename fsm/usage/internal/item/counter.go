@@ -103,6 +103,7 @@ func (c *Counter) Remove(r *bill.Record, version *plan.Version) {
 		}
 	}
 	if exists {
+		it.voidCredits(r.Key.ID)
 		c.put(it)
 	}
 }

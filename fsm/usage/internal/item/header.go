@@ -49,6 +49,9 @@ type Header struct {
 	// Cuts are the times at which the funds changed, as known at the conversion. They divide converted days,
 	// because format 4 applied backdated funds record by record.
 	Cuts []int64
+
+	// isCorrected says that the items of each grant are rounded by themselves.
+	isCorrected bool
 }
 
 func (h *Header) fields(f kv.Fields) kv.Fields {
@@ -59,7 +62,11 @@ func (h *Header) fields(f kv.Fields) kv.Fields {
 	f = kv.List(f, &h.Stretches, schema.MaxStored, (*Stretch).fields).Int(&h.Sealed, &h.Known)
 	f = kv.List(f.Bool(&h.IsClosed), &h.ClosedCharges, schema.MaxStored, chargeFields)
 	f = kv.List(f, &h.Cuts, schema.MaxStored, func(at *int64, f kv.Fields) kv.Fields { return f.Int(at) })
-	return f.Text(&h.WhyWrittenOff).With(h.explanation.fields).Bool(&h.IsDividing).With(h.DividedUntil.Fields)
+	f = f.Text(&h.WhyWrittenOff).With(h.explanation.fields).Bool(&h.IsDividing).With(h.DividedUntil.Fields)
+	if f.End(!h.isCorrected) {
+		return f
+	}
+	return f.Bool(&h.isCorrected)
 }
 
 func chargeFields(c *bill.Charge, f kv.Fields) kv.Fields {
@@ -164,8 +171,9 @@ func (h Header) WasCharged() bool {
 // IsFree reports whether the bill has usage, and none of it was ever charged.
 func (h Header) IsFree() bool { return len(h.Funds) > 0 && !h.WasCharged() }
 
-// OnlyTariff returns the tariff of a bill, if all its usage is certain to be charged in the same one.
+// OnlyTariff returns the tariff of a bill, if all its usage is certain to be charged in the same one, and
+// each line is rounded once.
 func (h *Header) OnlyTariff() (only plan.Tariff, ok bool) {
 	shared, _ := h.sharedTariff()
-	return shared.Tariff, shared.Asset != ""
+	return shared.Tariff, shared.Asset != "" && h.isRoundedOnce()
 }

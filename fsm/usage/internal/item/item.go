@@ -38,9 +38,22 @@ type Item struct {
 	fill.Item
 	// rests are set by Load, and priced with the Quantities: see assignRests.
 	rests Quantities
+	// starts has the running totals from which Price has rounded its lines, and cuts those that are fixed.
+	starts, cuts Quantities
+	// credits is replaced on every change, because rows share it.
+	credits []CreditPart
 }
 
 func (it *Item) fields(f kv.Fields) kv.Fields {
+	f = it.sumFields(f)
+	if f.End(len(it.cuts) == 0 && len(it.credits) == 0) {
+		return f
+	}
+	return kv.List(f.With(it.cuts.fields), &it.credits, schema.MaxStored, (*CreditPart).fields)
+}
+
+// sumFields are those that the totals of a bill store too.
+func (it *Item) sumFields(f kv.Fields) kv.Fields {
 	f = f.With(it.Key.Bill.Fields, it.Key.fieldsInBill).Uint32(&it.Funds).Int(&it.Time.First, &it.Time.Last)
 	f = f.With(it.Quantities.fields, it.levels.fields)
 	for _, n := range [...]**big.Int{&it.Carried, &it.SettledCost, &it.Credited, &it.WrittenOff} {
@@ -154,6 +167,7 @@ func (it *Item) hasPaymentsOf(other *Item) bool {
 func (it *Item) isStoredAs(row *Item) bool {
 	return it.Funds == row.Funds && it.Time == row.Time && slices.Equal(it.recordIDs, row.recordIDs) &&
 		slices.Equal(it.Quantities, row.Quantities) && slices.Equal(it.levels, row.levels) &&
+		slices.Equal(it.cuts, row.cuts) && slices.Equal(it.credits, row.credits) &&
 		isEqual(it.Carried, row.Carried) && isEqual(it.SettledCost, row.SettledCost) &&
 		isEqual(it.Credited, row.Credited) && isEqual(it.WrittenOff, row.WrittenOff) && it.hasPaymentsOf(row)
 }

@@ -24,6 +24,7 @@ func (b *Bill) Price() {
 	slices.SortFunc(b.Items, compareItems)
 	for _, it := range b.Items {
 		it.Cost = schema.Sub(nil, it.Carried)
+		it.starts = nil
 	}
 	b.Charges = nil
 	for i := range b.Lines {
@@ -32,7 +33,9 @@ func (b *Bill) Price() {
 	for _, asset := range b.Assets() {
 		inAsset := b.ItemsIn(asset)
 		offsetNegativeCosts(inAsset)
-		b.keepClosedItems(inAsset)
+		for _, together := range b.roundedTogether(inAsset) {
+			b.keepClosedItems(together)
+		}
 	}
 }
 
@@ -42,17 +45,12 @@ type runningCharge struct {
 	price, divisor *big.Int
 }
 
-// priceLine rounds a line down once in each tariff: an item costs what it adds to the rounded total.
+// priceLine gives each item what it adds to a running total that is rounded down. There is one total for each
+// tariff or, in a corrected bill, for each grant.
 func (b *Bill) priceLine(line *bill.LineUsage) {
 	var charges []runningCharge
-	for _, it := range b.Items {
-		quantity := it.Quantities.Of(line.ID())
-		if rest := it.rests.Of(line.ID()); rest != nil {
-			quantity = schema.Add(quantity, rest)
-		}
-		if quantity == nil {
-			continue
-		}
+	totals := make(runningTotals)
+	for it, quantity := range b.quantitiesOf(line.ID()) {
 		own := b.FundsOf(it)
 		tariff, isFree := own.Tariff, !own.IsCharged()
 		if isFree {
@@ -63,7 +61,16 @@ func (b *Bill) priceLine(line *bill.LineUsage) {
 			i = len(charges)
 			charges = append(charges, newCharge(line, tariff, isFree))
 		}
-		charges[i].add(it, quantity)
+		c := &charges[i]
+		start := c.Quantity
+		c.Quantity = schema.Add(start, quantity)
+		end := c.Quantity
+		if b.isCorrected && !isFree {
+			start = totals.startOf(it, line.ID())
+			end = schema.Add(start, quantity)
+			totals[it.Funds] = end
+		}
+		c.add(it, start, end)
 	}
 	for _, c := range charges {
 		b.Charges = append(b.Charges, c.Charge)
@@ -79,14 +86,15 @@ func newCharge(line *bill.LineUsage, tariff plan.Tariff, isFree bool) runningCha
 	return c
 }
 
-func (c *runningCharge) add(it *Item, quantity *big.Int) {
-	c.Quantity.Add(c.Quantity, quantity)
-	total := schema.MulDiv(c.Quantity, c.price, c.divisor)
+// add charges an item for raising a running total from one quantity to another.
+func (c *runningCharge) add(it *Item, from, to *big.Int) {
+	amount := schema.MulDiv(to, c.price, c.divisor)
+	amount.Sub(amount, schema.MulDiv(from, c.price, c.divisor))
+	c.Amount.Add(c.Amount, amount)
 	if !c.Uncharged {
-		it.Cost.Add(it.Cost, total)
-		it.Cost.Sub(it.Cost, c.Amount)
+		it.Cost.Add(it.Cost, amount)
+		it.starts = append(it.starts, bill.LineQuantity{LineID: c.LineID, Quantity: from})
 	}
-	c.Amount = total
 }
 
 // neighbours returns the items before the ith, latest first, and then those after it. Those of its own

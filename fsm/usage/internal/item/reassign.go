@@ -94,6 +94,7 @@ func (b *Bill) Reassign(tx *command.Tx, cause *posting.Cause) error {
 		}
 		b.setFunds(it, valid)
 	}
+	b.cutLines()
 	b.Price()
 	b.Trim()
 	for _, it := range b.Items {
@@ -134,7 +135,7 @@ func (b *Bill) leaveAsset(it *Item) bool {
 		key := Key{Bill: b.Key, Part: NoPart, Kind: Undivided, Serial: uint32(len(b.Items))}
 		b.Add(Item{Key: key, Funds: it.Funds, Time: it.Time, Carried: it.Carried})
 	}
-	b.setWaiver(it, bill.Credited, nil, reasonReduced)
+	b.reduceCredits(it, schema.OrZero(it.Credited))
 	b.setWaiver(it, bill.WrittenOff, nil, reasonReduced)
 	b.releasePayments(it, func(fill.Payment) bool { return true })
 	it.Carried, it.SettledCost = nil, nil

@@ -63,23 +63,43 @@ func (b *Bill) forFill() fill.Bill {
 	return in
 }
 
-// accept takes over a result of package fill.
-func (b *Bill) accept(result fill.Bill) {
+// accept takes over a result of package fill, and returns the credits that have to move.
+func (b *Bill) accept(result fill.Bill) (displaced []displacedCredit) {
 	for i, it := range b.Items {
 		covers := result.Items[i].Covers
-		b.setWaiver(it, bill.Credited, covers.Credited, reasonReduced)
+		if !isEqual(it.Credited, covers.Credited) {
+			displaced = append(displaced, b.reduceCredits(it, schema.Sub(it.Credited, covers.Credited))...)
+		}
 		b.setWaiver(it, bill.WrittenOff, covers.WrittenOff, reasonReduced)
 		it.Covers = covers
 	}
 	b.released = result.Released
+	return displaced
 }
 
 // Trim releases what covers more than the items cost. It moves no money.
 func (b *Bill) Trim() {
+	b.removeVoidCredits()
 	if slices.ContainsFunc(b.Items, func(it *Item) bool { return it.HasFallen() || it.Due().Sign() < 0 }) {
-		b.FindEligible()
-		b.accept(fill.Trim(b.forFill()))
+		b.trimItems()
 	}
+}
+
+// trimItems moves a credit that no longer fits its item to where it would have gone at the lower cost.
+func (b *Bill) trimItems() {
+	b.FindEligible()
+	displaced := b.accept(fill.Trim(b.forFill()))
+	if len(displaced) == 0 {
+		return
+	}
+	for _, d := range displaced {
+		kv.MeterOf(b.r).Charge(len(b.Items))
+		d.Amount = b.moveCredit(d, b)
+		if d.Amount.Sign() > 0 && d.Plan == "" {
+			b.spareCredits = append(b.spareCredits, d)
+		}
+	}
+	b.accept(fill.Trim(b.forFill()))
 }
 
 // Settle collects what is due and refunds what was paid too much, as far as the accounts allow. It stores
@@ -92,8 +112,8 @@ func (b *Bill) Settle(tx *command.Tx, cause *posting.Cause) error {
 }
 
 func (b *Bill) beginSettlement(tx *command.Tx, cause *posting.Cause) *settlement {
-	b.FindEligible()
-	b.accept(fill.Trim(b.forFill()))
+	b.removeVoidCredits()
+	b.trimItems()
 	s := &settlement{Bill: b, tx: tx, cause: cause, accounts: b.findAccounts()}
 	s.money = s.findMoney()
 	s.captured = fill.Zeros(len(s.money.Holds))
@@ -164,6 +184,9 @@ func (s *settlement) fillAndCollect() fill.Bill {
 	for {
 		kv.MeterOf(s.tx).Charge(workOfItem * len(s.Items))
 		result, left := s.fill()
+		if s.tx.Format >= CorrectionFormat {
+			result, left = fill.EvenShares(result, s.money, left)
+		}
 		if s.collectAll(left.Free, result.Released) && s.captureAll(left.Holds) {
 			return result
 		}
@@ -242,6 +265,7 @@ func (b *Bill) paymentChanges() (changes []paymentChange) {
 
 // PayByHand is Settle with one more source, which pays whatever the funds leave due in its asset.
 func (b *Bill) PayByHand(tx *command.Tx, cause *posting.Cause, from fill.Source) error {
+	b.SeparateRounding(tx)
 	from.Kind = fill.ByHand
 	source := b.AddSource(from)
 	s := b.beginSettlement(tx, cause)

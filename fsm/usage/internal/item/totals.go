@@ -24,7 +24,7 @@ type totals struct {
 
 func (t *totals) fields(f kv.Fields) kv.Fields {
 	f = kv.List(f.With(t.key.Fields), &t.charges, schema.MaxStored, chargeFields)
-	return kv.List(f, &t.sums, schema.MaxStored, (*Item).fields)
+	return kv.List(f, &t.sums, schema.MaxStored, (*Item).sumFields)
 }
 
 var allTotals = kv.NewTable(&schema.Tables, "usage/item_totals", (*totals).fields, func(t totals) schema.BillKey { return t.key }, 0).Filtered()
@@ -63,7 +63,7 @@ func LoadTotals(r kv.Reader, row *bill.Bill, versions plan.Versions, now int64) 
 		return b
 	}
 	isAccruing := len(h.Stretches) > 0 && h.Stretches[0].Part == NoPart
-	if !isAccruing || len(t.sums) != 1 || h.HasFreeFunds() {
+	if !isAccruing || len(t.sums) != 1 || h.HasFreeFunds() || !h.isRoundedOnce() {
 		return nil
 	}
 	return New(r, row, versions, now, h).accrueAfter(t)

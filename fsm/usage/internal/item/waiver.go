@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// Credits and write-offs belong to their items, and never move to other usage. The methods here require a
+// Write-offs belong to their items, and never move to other usage. The methods here require a
 // trimmed bill, and must be followed by Settle.
 
 // waiver is a kind of change to credits or write-offs.
@@ -50,9 +50,4 @@ func (b *Bill) UndoWriteOff(reason string) []bill.Debt {
 	b.WhyWrittenOff = ""
 	b.Price()
 	return restored
-}
-
-// Credit covers an amount more of an item. Beyond what is due, it replaces payments.
-func (b *Bill) Credit(it *Item, amount *big.Int, reason string) {
-	b.setWaiver(it, bill.Credited, schema.Add(it.Credited, amount), reason)
 }

@@ -79,11 +79,12 @@ func (it Item) Refunded(r kv.Reader) money.Amount { return wholeUnits(it.refunds
 // Refundable returns how much can still be refunded, in minor units. The costs of the item and of
 // its group are in parts.
 func (it Item) Refundable(r kv.Reader, cost, groupCost money.Amount) money.Amount {
-	left, costs := paidFor(r, it.Purchase), [...]money.Amount{cost, groupCost}
+	captures := funds.CapturesOf(r, it.Purchase)
+	left, costs := money.Max, [...]money.Amount{cost, groupCost}
 	for i, row := range it.refunds(r) {
 		left = schema.MinAmount(left, schema.SubOrZero(wholeUnits(costs[i]), wholeUnits(row.total)))
 	}
-	return left
+	return limitRefund(r, captures, left)
 }
 
 // Refund returns an amount, which must be Refundable, to the accounts that paid. If it returns an
@@ -111,21 +112,31 @@ func (it Item) refundVoided(tx *command.Tx, cost money.Amount, cause *posting.Ca
 		refundedItems.Put(tx.Tx, row)
 	}
 	amount := schema.SubOrZero(wholeUnits(after), wholeUnits(before))
-	return refundPurchase(tx, it.Purchase, schema.MinAmount(amount, paidFor(tx, it.Purchase)), cause)
+	amount = limitRefund(tx, funds.CapturesOf(tx, it.Purchase), amount)
+	return refundPurchase(tx, it.Purchase, amount, cause)
 }
 
-// paidFor returns what a purchase paid, less refunds and credits.
-func paidFor(r kv.Reader, purchase string) (sum money.Amount) {
-	for _, c := range funds.CapturesOf(r, purchase) {
-		sum = schema.AddAmounts(sum, c.Paid())
+// limitRefund returns how much of an amount the captures of a purchase can refund: what they have paid, and
+// the credits that can move to other purchases.
+func limitRefund(r kv.Reader, captures []funds.Capture, amount money.Amount) money.Amount {
+	var most money.Amount
+	for _, c := range captures {
+		most = schema.AddAmounts(most, c.Paid())
 	}
-	return sum
+	for _, c := range captures {
+		if most.Cmp(amount) < 0 { // it reads the whole month
+			most = schema.AddAmounts(most, c.MovableCredit(r))
+		}
+	}
+	return schema.MinAmount(amount, most)
 }
 
 // refundPurchase refunds the latest captures first.
 func refundPurchase(tx *command.Tx, name string, amount money.Amount, cause *posting.Cause) (credits []*pb.Credited, err error) {
 	refundForCap(tx, name, amount)
-	for _, c := range slices.Backward(funds.CapturesOf(tx, name)) {
+	captures := funds.CapturesOf(tx, name)
+	for i := range slices.Backward(captures) {
+		c := &captures[i]
 		part := schema.MinAmount(amount, c.Paid())
 		if part.IsZero() {
 			continue
@@ -135,6 +146,13 @@ func refundPurchase(tx *command.Tx, name string, amount money.Amount, cause *pos
 			return nil, err
 		}
 		credits, amount = append(credits, more...), schema.SubOrZero(amount, part)
+	}
+	for _, c := range slices.Backward(captures) {
+		more, rest, err := c.MoveCredits(tx, amount, cause)
+		if err != nil {
+			return nil, err
+		}
+		credits, amount = append(credits, more...), rest
 	}
 	return credits, nil
 }

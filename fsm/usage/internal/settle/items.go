@@ -42,5 +42,5 @@ func settleBill(tx *command.Tx, b *item.Bill, cause *posting.Cause) (refusal err
 	if len(b.Debts()) == 0 {
 		deleteSaleDebt(tx, b.Key)
 	}
-	return refusal
+	return cmp.Or(refusal, passSpareCredits(tx, b, cause))
 }

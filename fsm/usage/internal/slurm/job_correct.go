@@ -62,6 +62,9 @@ func mayRefundSlurmJobs(r kv.Reader, req *pb.RefundSlurmJobsRequest) ([]command.
 	if err := cmp.Or(checkSlurmJobs(req), schema.CheckLabel("reason", req.Reason, 1)); err != nil {
 		return nil, err
 	}
+	if req.Amount != "" && len(req.Jobs) != 1 {
+		return nil, fault.Invalid.New("an amount refunds part of one job: name exactly one")
+	}
 	return adminOfSlurm(r, req)
 }
 
@@ -123,6 +126,9 @@ func refundSlurmJobs(tx *command.Tx, req *pb.RefundSlurmJobsRequest) (*pb.Correc
 	if err != nil {
 		return nil, err
 	}
+	if req.Amount != "" {
+		return refundPart(tx, req, runs, next != "")
+	}
 	res := &pb.CorrectSlurmJobsResponse{Index: tx.Index, NextStep: next}
 	charged := selectRuns(tx, res, runs, func(r *bill.Record) bool {
 		// A run that was corrected after its refund must not block a repeat for all the others.
@@ -160,14 +166,33 @@ func moveSlurmJobs(tx *command.Tx, req *pb.MoveSlurmJobsRequest) (*pb.CorrectSlu
 	}
 	res, batch := &pb.CorrectSlurmJobsResponse{Index: tx.Index, NextStep: next}, meter.NewCorrection(tx, cause)
 	moving := selectRuns(tx, res, runs, func(r *bill.Record) bool { return r.Void.When == 0 && r.Project != to.Born })
+	refunds := findPartialRefunds(tx, moving)
+	if err := moveRuns(tx, batch, moving, to); err != nil {
+		return nil, err
+	}
+	res.Changes = batch.BookCorrections()
+	for _, refund := range refunds {
+		if err := refund.follow(tx, cause); err != nil {
+			return nil, err
+		}
+	}
+	if err := batch.SettleChanged(); err != nil {
+		return nil, err
+	}
+	res.Postings = cause.Describe(tx)
+	meter.NoteBillChanges(tx, res.Changes)
+	return res, nil
+}
+
+func moveRuns(tx *command.Tx, batch *meter.Batch, moving []bill.Record, to *tree.Node) error {
 	for i := range moving {
 		if err := batch.CheckMovable(&moving[i], to); err != nil {
-			return nil, err
+			return err
 		}
 		batch.KeepConsumer(&moving[i])
 	}
 	if err := batch.Remove(moving); err != nil {
-		return nil, err
+		return err
 	}
 	for _, r := range moving {
 		// The record keeps its id and the hash of what was sent, so the connector's copy stays a duplicate.
@@ -175,16 +200,7 @@ func moveSlurmJobs(tx *command.Tx, req *pb.MoveSlurmJobsRequest) (*pb.CorrectSlu
 		r.Slurm.Moved, r.Origin, r.Month = true, bill.ImportOrigin{}, batch.MonthAfterMove(&s, &r)
 		batch.CountAgain(s, r)
 	}
-	if err := batch.Recount(batch.Stale); err != nil {
-		return nil, err
-	}
-	res.Changes = batch.BookCorrections()
-	if err := batch.SettleChanged(); err != nil {
-		return nil, err
-	}
-	res.Postings = cause.Describe(tx)
-	meter.NoteBillChanges(tx, res.Changes)
-	return res, nil
+	return batch.Recount(batch.Stale)
 }
 
 // selectRuns returns the runs that are to change, and names all in the response and the audit log.

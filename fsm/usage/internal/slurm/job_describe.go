@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/daily"
 	"acquired/fsm/usage/internal/funds"
@@ -34,7 +35,7 @@ func (l *jobListing) describeEnded(r *bill.Record, s *bill.Series) *pb.SlurmJob 
 	shown.Gpus = averagePerSecond(r, version, "gpu")
 	cost := new(big.Int)
 	if snapshot := l.fundsOf(r, s); snapshot.IsCharged() {
-		cost = l.costOf(r, versions, snapshot.Tariff)
+		cost = costOf(l.v, r, versions, snapshot.Tariff)
 		shown.Cost, shown.Asset = schema.FormatSigned(cost, snapshot.Scale), snapshot.Asset
 	}
 	switch {
@@ -74,12 +75,12 @@ func (l *jobListing) fundsOf(r *bill.Record, s *bill.Series) *funds.Snapshot {
 }
 
 // costOf returns the price of a record's sums in minor units. Its bill rounds once for all records.
-func (l *jobListing) costOf(r *bill.Record, versions plan.Versions, in plan.Tariff) *big.Int {
+func costOf(state kv.Reader, r *bill.Record, versions plan.Versions, in plan.Tariff) *big.Int {
 	month, _ := calendar.Month(r.Key.End)
 	cost := new(big.Int)
 	for i, m := range versions[r.Version-1].Metrics {
 		if m.Function == plan.Sum {
-			version, priced := bill.PricedMetric(l.v, versions, r.Project, m.Name, m.Revision, month)
+			version, priced := bill.PricedMetric(state, versions, r.Project, m.Name, m.Revision, month)
 			cost.Add(cost, (&bill.LineUsage{Plan: version, Metric: priced}).CostOf(r.Quantities[i], in))
 		}
 	}

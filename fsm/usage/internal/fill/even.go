@@ -1,0 +1,91 @@
+package fill
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// EvenShares gives each account its share of all that its payer has on a filled bill, so that the odd minor
+// units do not depend on the order of corrections. It moves them only among the accounts that are charged or
+// refunded anyway. before and left are the money that Fill was given and has returned.
+func EvenShares(b Bill, before, left Money) (Bill, Money) {
+	if !slices.ContainsFunc(b.Sources, func(s Source) bool { return len(s.Shares) > 0 }) {
+		return b, left
+	}
+	d := newDraft(b)
+	d.Free, d.Owed = left.Free.CopyFor(b.Sources), left.Owed
+	for source := range b.Sources {
+		for again := len(b.Sources[source].Shares) > 0; again; {
+			again = d.moveOddUnit(source, before.Free)
+		}
+	}
+	left.Free = d.Free
+	return d.Bill, left
+}
+
+// moveOddUnit moves a minor unit of the latest item from the account that is furthest above its share to the one
+// that is furthest below. It reports whether it could.
+func (d *draft) moveOddUnit(source int, freeBefore Balances) bool {
+	over, under, excess := d.furthestFromShares(source)
+	var latest *Item
+	// Rounding explains a unit for each item, and two for the total. A larger difference has another cause,
+	// such as a share that was written off.
+	tolerance := int64(2)
+	for i := range d.Items {
+		it := &d.Items[i]
+		if k := it.indexOf(source); k >= 0 {
+			tolerance++
+			if it.Payments[k].Paid[over].Sign() > 0 {
+				latest = it
+			}
+		}
+	}
+	accounts := d.Sources[source].Accounts
+	isRounding := excess.Sign() > 0 && excess.Cmp(big.NewInt(tolerance)) <= 0
+	if !isRounding || latest == nil || !d.exchangeUnit(accounts[over], accounts[under], freeBefore) {
+		return false
+	}
+	p := d.paymentBy(latest, source)
+	p.Paid[over] = schema.Sub(p.Paid[over], big.NewInt(1))
+	p.Paid[under] = schema.Add(p.Paid[under], big.NewInt(1))
+	d.setPayment(latest, p)
+	return true
+}
+
+// furthestFromShares returns the positions of two accounts, and how far the first is above its share.
+func (d *draft) furthestFromShares(source int) (over, under int, excess *big.Int) {
+	assigned := d.assigned[source]
+	var excesses []*big.Int
+	for j, fair := range schema.WeightsOf(d.Sources[source].Shares).Apportion(assigned.Sum()) {
+		excesses = append(excesses, schema.Sub(assigned[j], fair))
+		if excesses[j].Cmp(excesses[over]) > 0 {
+			over = j
+		}
+		if excesses[j].Cmp(excesses[under]) < 0 {
+			under = j
+		}
+	}
+	return over, under, excesses[over]
+}
+
+// exchangeUnit releases a minor unit for one account and takes one from another, if money moves for both anyway.
+func (d *draft) exchangeUnit(over, under project.Paying, freeBefore Balances) bool {
+	isRefunded := func(a project.Paying) bool { return d.Released.Of(a).Cmp(d.Owed.Of(a)) > 0 }
+	isCharged := func(a project.Paying) bool { return d.Free.Of(a).Cmp(freeBefore.Of(a)) < 0 }
+	unit := big.NewInt(1)
+	switch {
+	case !isRefunded(over) && !isCharged(over):
+		return false
+	case isRefunded(under):
+		d.Released.withdraw(under, unit)
+	case isCharged(under) && d.Free.Of(under).Sign() > 0:
+		d.Free.withdraw(under, unit)
+	default:
+		return false
+	}
+	d.Released[over] = schema.Add(d.Released[over], unit)
+	return true
+}

@@ -1,0 +1,118 @@
+package item
+
+import (
+	"cmp"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Crediting gives one credit to the items of trimmed bills, which must be settled afterwards.
+type Crediting struct {
+	funds.Credit
+	Reason string
+	// Only is the item of the credited record, or nil.
+	Only *Item
+	// Covered lists the debts that were cancelled and the payments that were replaced, in order.
+	Covered []CoveredAmount
+}
+
+// CoveredAmount is an amount of an item that no longer has to be paid. It can be 0.
+type CoveredAmount struct {
+	Bill   *Bill
+	Item   *Item
+	OfDebt bool
+	Amount *big.Int
+}
+
+func (c *Crediting) isFor(it *Item) bool {
+	if c.Only != nil {
+		return it == c.Only
+	}
+	return c.Day == 0 || it.EndsOn(c.Day)
+}
+
+func (it *Item) paidOrDue() *big.Int { return schema.Add(it.Paid(), it.Due()) }
+
+// yielding returns how much the month's credits cover of an item, if they would make room for this one.
+func (c *Crediting) yielding(it *Item) *big.Int {
+	return it.sumCredits(func(p CreditPart) bool { return c.Day != 0 && p.Day == 0 && p.Moves })
+}
+
+func (c *Crediting) roomIn(it *Item) *big.Int {
+	if !c.isFor(it) {
+		return new(big.Int)
+	}
+	return schema.Add(it.paidOrDue(), c.yielding(it))
+}
+
+// Room returns how much of a bill the credit can cover.
+func (c *Crediting) Room(b *Bill) (room []bill.Debt) {
+	whole := b.SumByAsset((*Item).paidOrDue)
+	for _, d := range b.SumByAsset(c.roomIn) {
+		d.Amount = schema.Min(d.Amount, bill.DebtIn(whole, d.Asset))
+		if d.Amount.Sign() > 0 {
+			room = append(room, d)
+		}
+	}
+	return room
+}
+
+// Cover cancels debts and then replaces payments, newest item first. It returns what is left of the amount.
+func (c *Crediting) Cover(bills []*Bill, asset string, amount *big.Int) (rest *big.Int) {
+	var newestFirst []CoveredAmount
+	for _, b := range bills {
+		for _, it := range slices.Backward(b.ItemsIn(asset)) {
+			if c.roomIn(it).Sign() > 0 {
+				newestFirst = append(newestFirst, CoveredAmount{Bill: b, Item: it})
+			}
+		}
+	}
+	slices.SortStableFunc(newestFirst, func(a, b CoveredAmount) int { return cmp.Compare(b.Item.Key.LastDay, a.Item.Key.LastDay) })
+
+	rest = amount
+	for _, next := range newestFirst {
+		next.OfDebt = true
+		next.Amount = schema.Min(rest, schema.AtLeastZero(next.Item.Due()))
+		c.give(next)
+		rest = schema.Sub(rest, next.Amount)
+	}
+	for _, next := range newestFirst {
+		next.Amount = schema.Min(rest, next.Item.paidOrDue())
+		c.give(next)
+		rest = schema.Sub(rest, next.Amount)
+	}
+	for _, next := range newestFirst {
+		rest = schema.Sub(rest, c.displace(next.Bill, next.Item, rest))
+	}
+	return rest
+}
+
+func (c *Crediting) give(one CoveredAmount) {
+	one.Bill.ChangeCredit(one.Item, CreditPart{Credit: c.Credit, OfDebt: one.OfDebt}, one.Amount, c.Reason)
+	c.Covered = append(c.Covered, one)
+}
+
+// displace takes the place of the month's credits on an item, and moves these to the bill's other items. It
+// returns how much of the amount that was.
+func (c *Crediting) displace(b *Bill, it *Item, amount *big.Int) *big.Int {
+	amount = schema.Min(amount, c.yielding(it))
+	if amount.Sign() == 0 {
+		return amount
+	}
+	asset := b.FundsOf(it).Asset
+	amount = schema.Min(amount, bill.DebtIn(b.SumByAsset((*Item).paidOrDue), asset))
+	displaced := b.reduceCredits(it, amount)
+	for _, d := range displaced {
+		b.ChangeCredit(it, CreditPart{Credit: c.Credit, OfDebt: d.OfDebt}, d.Amount, c.Reason)
+	}
+	for _, d := range displaced {
+		moving := Crediting{Credit: d.Credit, Reason: reasonReduced}
+		moving.Cover([]*Bill{b}, asset, d.Amount)
+		c.Covered = append(c.Covered, moving.Covered...)
+	}
+	return amount
+}

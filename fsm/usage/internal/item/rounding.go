@@ -1,0 +1,152 @@
+package item
+
+import (
+	"cmp"
+	"iter"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/fill"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// An item costs what it adds to a rounded running total, so a change to it can move a minor unit of every later
+// item. A correction must not do that to another grant. It therefore first cuts the running total wherever the
+// grant changes, and stores the value at each cut, so that cutting changes no cost.
+
+// CorrectionFormat is the first format in which corrections are independent of each other: they separate the
+// rounding of grants, even out shares, and record what each credit covers.
+const CorrectionFormat = 6
+
+// runningTotals has the quantity of one line so far, by the position of the items' funds.
+type runningTotals map[uint32]*big.Int
+
+// startOf returns the running total before an item of a corrected bill.
+func (totals runningTotals) startOf(it *Item, line bill.LineID) *big.Int {
+	return schema.OrZero(cmp.Or(it.cuts.Of(line), totals[it.Funds]))
+}
+
+// SeparateRounding is [Bill.SeparateRounding] for a bill that is not loaded. It must be called before the
+// bill's usage changes.
+func SeparateRounding(tx *command.Tx, key schema.BillKey, paths schema.Paths, versions plan.Versions) {
+	if tx.Format < CorrectionFormat {
+		return
+	}
+	h := HeaderOf(tx, key)
+	switch {
+	case len(h.Funds) == 0 || h.IsDividing:
+	case h.hasSeveralGrants() || len(h.Stretches) > 0:
+		row := bill.StoredOrEmpty(tx, key, paths)
+		b := Load(tx, &row, versions, tx.Time)
+		b.SeparateRounding(tx)
+		b.Store(tx)
+	case !h.isCorrected:
+		h.isCorrected = true
+		headers.Put(tx.Tx, h)
+	}
+}
+
+// SeparateRounding lets the items of each grant round by themselves from now on.
+func (b *Bill) SeparateRounding(tx *command.Tx) {
+	if tx.Format >= CorrectionFormat && !b.IsDividing && len(b.Items) > 0 {
+		b.isCorrected = true
+		b.cutLines()
+	}
+}
+
+// cutLines keeps the items of a corrected bill rounded as they were last priced.
+func (b *Bill) cutLines() {
+	if !b.isCorrected {
+		return
+	}
+	for _, line := range b.Lines {
+		b.cutLine(line.ID())
+	}
+}
+
+func (b *Bill) cutLine(line bill.LineID) {
+	totals := make(runningTotals)
+	lastPayers := make(map[uint32][]project.Paying)
+	for it, quantity := range b.quantitiesOf(line) {
+		start := totals.startOf(it, line)
+		if quantity.Sign() != 0 && b.FundsOf(it).IsCharged() {
+			payers := b.secondaryPayers(it)
+			if it.Paid().Sign() == 0 && !isEqual(it.Credited, nil) { // a credit does not change the grant
+				payers = lastPayers[it.Funds]
+			}
+			pricedFrom := cmp.Or(it.starts.Of(line), start)
+			needsCut := !isEqual(start, pricedFrom) || !slices.Equal(payers, lastPayers[it.Funds])
+			if needsCut && it.cuts.Of(line) == nil {
+				it.cuts.Add(line, pricedFrom)
+			}
+			start = pricedFrom
+			lastPayers[it.Funds] = payers
+		}
+		totals[it.Funds] = schema.Add(start, quantity)
+	}
+}
+
+// quantitiesOf returns the items that have a line, each with its quantity.
+func (b *Bill) quantitiesOf(line bill.LineID) iter.Seq2[*Item, *big.Int] {
+	return func(yield func(*Item, *big.Int) bool) {
+		for _, it := range b.Items {
+			quantity := it.Quantities.Of(line)
+			if rest := it.rests.Of(line); rest != nil {
+				quantity = schema.Add(quantity, rest)
+			}
+			if quantity != nil && !yield(it, quantity) {
+				return
+			}
+		}
+	}
+}
+
+// isPrimary reports whether the jth account of a source is one of the funds' allocations, or their payer's
+// first account or one of its shares. These count as one grant, because their refunds affect each other anyway.
+func (own *Funds) isPrimary(source *fill.Source, j int) bool {
+	if source.Kind == fill.Allocation {
+		return slices.Contains(own.Allocations, source.Allocation)
+	}
+	isOwnPayer := source.Kind == fill.Payer && source.Of == own.Of &&
+		slices.Equal(source.Accounts, own.Accounts) && slices.Equal(source.Shares, own.Shares)
+	return isOwnPayer && (j == 0 || len(own.Shares) > 0)
+}
+
+// secondaryPayers returns the other accounts that have paid for an item, sorted by path.
+func (b *Bill) secondaryPayers(it *Item) (payers []project.Paying) {
+	for _, p := range it.Payments {
+		source := &b.Sources[p.Source]
+		for j, paying := range source.Accounts {
+			if p.Paid[j].Sign() > 0 && !b.FundsOf(it).isPrimary(source, j) {
+				payers = append(payers, paying)
+			}
+		}
+	}
+	slices.SortStableFunc(payers, func(x, y project.Paying) int { return cmp.Compare(x.Path, y.Path) })
+	return slices.Compact(payers)
+}
+
+// hasSeveralGrants reports whether a bill with usage may need cuts.
+func (h *Header) hasSeveralGrants() bool {
+	hasSecondary := func(s fill.Source) bool { return !h.Funds[0].isPrimary(&s, len(s.Accounts)-1) }
+	return len(h.Funds) > 1 || slices.ContainsFunc(h.Sources, hasSecondary)
+}
+
+// isRoundedOnce reports whether the charges follow from the lines, without the items.
+func (h *Header) isRoundedOnce() bool { return !h.isCorrected || !h.hasSeveralGrants() }
+
+// roundedTogether divides the items of an asset into those that may exchange odd minor units.
+func (b *Bill) roundedTogether(all []*Item) [][]*Item {
+	if !b.isCorrected {
+		return [][]*Item{all}
+	}
+	byFunds := make([][]*Item, len(b.Funds))
+	for _, it := range all {
+		byFunds[it.Funds] = append(byFunds[it.Funds], it)
+	}
+	return byFunds
+}

@@ -1,0 +1,128 @@
+package settle
+
+import (
+	"cmp"
+	"math/big"
+
+	"acquired/fsm/command"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/item"
+	"acquired/fsm/usage/internal/posting"
+	"acquired/fsm/usage/internal/schema"
+	"acquired/proto/fault"
+)
+
+// Credit is a credit that a command gives to the bills of one project, resource and month.
+type Credit struct {
+	item.Crediting
+	Cause *posting.Cause
+	Bills []*item.Bill
+	// Report, unless it is nil, is told each refund. A cancelled debt has no account.
+	Report func(account path.Path, asset string, amount *big.Int)
+	// unrefunded has the payments that the credit has replaced, less the refunds.
+	unrefunded schema.Tally[billAsset]
+}
+
+// billAsset is one asset of a bill.
+type billAsset struct {
+	bill  *item.Bill
+	asset string
+}
+
+// OpenToCredit returns a trimmed bill for a Credit.
+func OpenToCredit(tx *command.Tx, row *bill.Bill) *item.Bill {
+	b := Open(tx, row)
+	b.Trim()
+	b.SeparateRounding(tx)
+	return b
+}
+
+// ParseCredit reads the amount of a credit.
+func ParseCredit(text string, scale uint8) (money.Amount, error) {
+	amount, err := money.Parse(text, scale)
+	if err == nil && amount.IsZero() {
+		return amount, fault.Invalid.New("the amount must be more than 0")
+	}
+	return amount, err
+}
+
+// Give covers up to an amount of the bills, and returns the rest.
+func (c *Credit) Give(tx *command.Tx, asset string, amount *big.Int) (rest *big.Int, err error) {
+	c.Reason, c.Covered = c.Cause.Reason, nil
+	rest = c.Cover(c.Bills, asset, amount)
+	for _, one := range c.Covered {
+		switch {
+		case one.Amount.Sign() > 0 && len(one.Item.CreditParts()) > funds.MaxCredits:
+			return nil, fault.Exhausted.New("a day of %s already has %d credits, which is the limit: undo some", one.Bill.Row.ProjectPath, funds.MaxCredits)
+		case one.OfDebt:
+			c.postCancelled(tx, billAsset{one.Bill, asset}, one.Item.UsageMonth(), one.Amount)
+		default:
+			c.unrefunded.Add(billAsset{one.Bill, asset}, one.Amount)
+		}
+	}
+	return rest, nil
+}
+
+// Settle pays the refunds. If it returns an error, the command must be refused.
+func (c *Credit) Settle(tx *command.Tx) error {
+	ShareSpareCredits(tx, c.Bills, c.Cause)
+	for _, b := range c.Bills {
+		b.Explain(item.Explanation{Reason: c.Cause.Reason, IDs: c.Cause.Jobs})
+		if err := Items(tx, b, c.Cause); err != nil {
+			return err
+		}
+		for _, refund := range b.Refunded {
+			c.report(refund.Account.Path, refund.Asset, refund.Amount)
+			c.unrefunded.Add(billAsset{b, refund.Asset}, schema.Sub(nil, refund.Amount))
+		}
+	}
+	for _, key := range c.unrefunded.Keys { // the settlement has spent that money on the bill's other debts
+		if amount := c.unrefunded.Sums[key]; amount.Sign() > 0 {
+			c.postCancelled(tx, key, key.bill.Key.Month, amount)
+		}
+	}
+	return nil
+}
+
+func (c *Credit) postCancelled(tx *command.Tx, of billAsset, usageMonth int64, amount *big.Int) {
+	c.report("", of.asset, amount)
+	p := of.bill.NewPosting(posting.Credit, of.asset, amount)
+	p.UsageMonth, p.Reason, p.Jobs = usageMonth, c.Cause.Reason, c.Cause.Jobs
+	c.Cause.Post(tx, p)
+}
+
+func (c *Credit) report(account path.Path, asset string, amount *big.Int) {
+	if c.Report != nil {
+		c.Report(account, asset, amount)
+	}
+}
+
+// ShareSpareCredits must be called before Items by a command that has opened and trimmed several bills of a month.
+// Otherwise Items would open them a second time.
+func ShareSpareCredits(tx *command.Tx, opened []*item.Bill, cause *posting.Cause) {
+	for _, b := range opened {
+		b.PassSpareCredits(tx, opened, cause)
+	}
+}
+
+// passSpareCredits gives what a settled bill has lost of the month's credits to the bills of the resource's other plans.
+func passSpareCredits(tx *command.Tx, b *item.Bill, cause *posting.Cause) (refusal error) {
+	if !b.HasSpareCredit() {
+		return nil
+	}
+	var others []*item.Bill
+	for _, row := range bill.InMonth(tx, b.Key.Project, b.Key.Resource, "", b.Key.Month) {
+		if row.Key != b.Key {
+			others = append(others, OpenToCredit(tx, &row))
+		}
+	}
+	b.PassSpareCredits(tx, others, cause)
+	ShareSpareCredits(tx, others, cause)
+	for _, other := range others {
+		refusal = cmp.Or(refusal, Items(tx, other, cause))
+	}
+	return refusal
+}
