@@ -13,6 +13,8 @@ type drawer struct {
 	m *model
 	// hasItems allows the request fields of format 5.
 	hasItems bool
+	// undoesCredits requires format 6.
+	undoesCredits bool
 	// favourite gets most of the steps, so that they interact.
 	favourite string
 	// only is the resource of all sums in a history that concentrates on few bills, or "".
@@ -56,7 +58,8 @@ var kinds = []struct {
 	{9, (*drawer).void},
 	{5, (*drawer).correctPrice},
 	{7, (*drawer).writeOff},
-	{5, (*drawer).credit},
+	{7, (*drawer).credit},
+	{6, (*drawer).undoCredit},
 	{8, (*drawer).refundJob},
 	{8, (*drawer).payDebts},
 	{10, (*drawer).reassign},
@@ -344,6 +347,15 @@ func (d *drawer) credit() step {
 	if d.hasItems && d.oneIn(3) {
 		s.Day = used
 	}
+	return s
+}
+
+func (d *drawer) undoCredit() step {
+	s := undoCredit(pick(d, d.m.credits...))
+	if !d.undoesCredits || len(d.m.credits) == 0 {
+		return nil
+	}
+	s.Amount, s.RefundTo = pick(d, 0, s.Amount, s.Amount/3), ""
 	return s
 }
 

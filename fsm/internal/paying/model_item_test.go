@@ -32,6 +32,8 @@ type bill struct {
 	firstReport hours
 	// unpaidSales has the funds of each sale that left a debt.
 	unpaidSales []funds
+	// isCorrected says that the days of each grant are rounded by themselves.
+	isCorrected bool
 }
 
 type item struct {
@@ -52,7 +54,11 @@ type item struct {
 	// carried is what negative bills have taken off its price, or what it has passed on to other bills if it is negative.
 	carried cents
 
+	// starts has the running totals that it is rounded from, and fixedStarts those that no longer change.
+	starts, fixedStarts map[line]int64
+
 	credited, writtenOff cents
+	credits              []*creditPart
 	// covers are in the order in which they first paid.
 	covers []*cover
 }
@@ -92,6 +98,7 @@ func (b *bill) itemsIn(asset string) []*item {
 
 func (b *bill) addItem(it *item) *item {
 	it.number, it.lines = len(b.items), 1
+	it.starts, it.fixedStarts = make(map[line]int64), make(map[line]int64)
 	if b.resource == calls {
 		it.lines = 2
 	}
@@ -266,13 +273,17 @@ func (b *bill) quantities() (all []lineQuantity) {
 
 // priceItems gives each item what it adds to the rounded totals of its lines.
 func (m *model) priceItems(b *bill) {
-	totals, charged := make(map[priceKey]int64), make(map[string]cents)
+	totals, charged := make(map[roundingKey]int64), make(map[string]cents)
 	for _, it := range b.items {
 		it.price = 0
+		b.restartRounding(it, totals)
 		for _, q := range it.quantities {
-			key := priceKey{b.resource, q.metric, it.funds.asset, it.class, q.month}
-			price, per, before := m.price(key), unitOf(b.resource, q.metric), totals[key]
+			key := b.roundingKey(it, q.line)
+			price, per, before := m.price(key.priceKey), unitOf(b.resource, q.metric), totals[key]
 			added := price.times(before+q.quantity, per) - price.times(before, per)
+			if it.funds.asset != "" {
+				it.starts[q.line] = before
+			}
 			totals[key] += q.quantity
 			it.price += added
 			charged[it.funds.asset] += added
@@ -306,7 +317,14 @@ func (b *bill) setCosts() {
 				it.cost = -reduceCosts(neighbours(items, i), -it.cost)
 			}
 		}
-		absorbRounding(items)
+		groups := make(map[*item][]*item)
+		for _, it := range items {
+			first := b.firstWithFundsOf(it)
+			groups[first] = append(groups[first], it)
+		}
+		for _, together := range groups {
+			absorbRounding(together)
+		}
 	}
 }
 

@@ -141,12 +141,15 @@ func (b *bill) keep(covers []*cover, amount cents) cents {
 
 // trim releases what covers more than the items cost.
 func (m *model) trim(b *bill) {
+	displaced := make(map[*item][]creditPart)
 	for _, it := range b.items {
 		cost := max(0, it.cost)
 		switch {
 		case cost < it.settledCost:
 			m.changes++
-			m.addCredit(b, it, min(0, cost-it.credited))
+			if it.credited > cost {
+				displaced[it] = m.reduceCredits(b, it, it.credited-cost)
+			}
 			rest := b.keep(m.coversInOrder(b, it), cost-it.credited)
 			m.addWriteOff(b, it, min(0, rest-it.writtenOff))
 		case it.covered() > cost: // a credit replaces payments
@@ -154,6 +157,14 @@ func (m *model) trim(b *bill) {
 		}
 		it.settledCost = cost
 		it.limitOwed()
+	}
+	for _, it := range b.items {
+		for _, part := range displaced[it] {
+			m.creditItems(b, it.funds.asset, part)
+		}
+	}
+	if len(displaced) > 0 {
+		m.trim(b)
 	}
 }
 
@@ -190,6 +201,7 @@ func (s *settlement) run() {
 	s.trim(s.bill)
 	s.takeBackRemainders()
 	s.offerAll()
+	s.evenShares()
 	for a, amount := range s.takenBack {
 		a.held -= amount
 	}

@@ -7,11 +7,19 @@ type purchase struct {
 	subject
 	of       *reservation
 	payments []*hold
+	credits  []*creditPart
 	// lastUse is the end of what it has paid for.
 	lastUse hours
 }
 
 func (p *purchase) paid() cents { return total(p.payments, amountOf) }
+
+func (p *purchase) amounts() (paid []cents) {
+	for _, payment := range p.payments {
+		paid = append(paid, payment.amount)
+	}
+	return paid
+}
 
 func (m *model) purchasesOf(r *reservation) []*purchase {
 	return filter(m.purchases, func(p *purchase) bool { return p.of == r })
@@ -120,11 +128,7 @@ func (m *model) billDrive(r *reservation, until hours) {
 // to their payments. It reports whether all of it could move.
 func (m *model) refundPurchases(all []*purchase, amount cents) bool {
 	for _, p := range reversed(all) {
-		var paid []cents
-		for _, payment := range p.payments {
-			paid = append(paid, payment.amount)
-		}
-		for i, part := range divide(min(amount, p.paid()), paid) {
+		for i, part := range divide(min(amount, p.paid()), p.amounts()) {
 			if m.refund(p.subject, p.payments[i].account, part) < part {
 				return false
 			}

@@ -83,3 +83,56 @@ func (s *settlement) payShares(it *item, from source) {
 		pay(i, min(budget, c.owed[i]))
 	}
 }
+
+// evenShares moves odd cents among the accounts that the settlement charges or refunds.
+func (s *settlement) evenShares() {
+	var payers []source
+	for _, it := range s.bill.items {
+		for _, c := range it.covers {
+			if c.hasShares() && !slices.ContainsFunc(payers, c.is) {
+				payers = append(payers, c.source)
+			}
+		}
+	}
+	for _, from := range payers {
+		for s.moveOddCent(from) {
+		}
+	}
+}
+
+func (s *settlement) moveOddCent(from source) bool {
+	b, accounts := s.bill, from.accounts()
+	var covers []*cover
+	excess := make([]cents, len(accounts))
+	for _, it := range reversed(b.items) {
+		if c := it.findCover(from); c != nil {
+			covers = append(covers, c)
+			for i := range excess {
+				excess[i] += c.paid[i] + c.owed[i]
+			}
+		}
+	}
+	for i, fair := range divide(sum(excess), from.payer.shares) {
+		excess[i] -= fair
+	}
+	over, under := slices.Index(excess, slices.Max(excess)), slices.Index(excess, slices.Min(excess))
+	giver, taker := accounts[over], accounts[under]
+	isRefunded := func(a *account) bool { return b.released[a] > b.owed[a] }
+	c := find(covers, func(c *cover) bool { return c.paid[over] > 0 })
+	switch {
+	case excess[over] == 0 || excess[over] > cents(len(covers)+2) || c == nil:
+		return false
+	case !isRefunded(giver) && s.sent[giver] == 0:
+		return false
+	case isRefunded(taker):
+		b.reuse(taker, 1)
+	case s.sent[taker] > 0 && taker.send(s.revenue(taker.asset), 1) == 1:
+		s.post(b.subject, taker, 1)
+		s.sent[taker]++
+	default:
+		return false
+	}
+	b.release(c, over, 1)
+	c.paid[under]++
+	return true
+}

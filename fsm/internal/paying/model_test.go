@@ -21,6 +21,7 @@ type model struct {
 	reservations []*reservation
 	sales        []*sale
 	purchases    []*purchase
+	credits      []credit
 	// bills are in the order of their projects, months and resources.
 	bills     []*bill
 	corrected map[priceKey]mills

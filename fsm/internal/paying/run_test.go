@@ -85,7 +85,7 @@ func (r *run) Fatalf(format string, args ...any) { panic(mismatch(fmt.Sprintf(fo
 
 // play runs a history and the final checks, and returns its steps and how it failed, or "".
 func play(format uint32, history func(*run)) (steps []step, failure string) {
-	r := &run{oracle: newOracle(), predicted: format != 4, counts: make(map[string]int)}
+	r := &run{oracle: newOracle(), predicted: format != 4 && format != itemsFormat, counts: make(map[string]int)}
 	defer func() {
 		steps = r.steps
 		switch cause := recover().(type) {
@@ -163,6 +163,7 @@ func (r *run) takeAll(steps []step) {
 
 func (r *run) takeRandom(d *drawer, n int) {
 	d.hasItems = r.centre.hasItems()
+	d.undoesCredits = r.centre.Position().Format > itemsFormat
 	for end := len(r.steps) + n; len(r.steps) < end; {
 		if s := d.step(r.model); s != nil {
 			r.take(s)

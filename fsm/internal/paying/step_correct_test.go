@@ -19,8 +19,10 @@ type billName struct {
 func (s subject) name() billName { return billName{s.project.path, s.resource, s.month} }
 
 // find returns the bill of the project that has the path now, or nil.
-func (n billName) find(m *model) *bill {
-	return m.findBill(subject{m.project(n.Project), n.Resource, n.Month})
+func (n billName) find(m *model) *bill { return m.findBill(n.subject(m)) }
+
+func (n billName) subject(m *model) subject {
+	return subject{m.project(n.Project), n.Resource, n.Month}
 }
 
 // substitute names the account, if any, that takes this step's refunds for frozen and closed ones. It
@@ -147,6 +149,7 @@ func (s void) predict(m *model) bool {
 			m.recount(r.bill.project, machine)
 		}
 		changed = append(changed, m.remove(r)...)
+		m.separateBefore(r, slices.Concat(changed, m.sharingMaximum(r), []*bill{r.bill}))
 		recounted := m.recount(r.bill.project, r.bill.resource)
 		current := m.showingCorrections(slices.Concat(changed, recounted))
 		if r.peak != 0 {
@@ -180,7 +183,9 @@ func (s stop) predict(m *model) bool {
 		return false
 	}
 	return m.substitute(s.RefundTo) && m.correct(func() {
-		changed := m.changeLevels(p, at, func() { m.count(p, machine, &record{span: span{at, at}}) })
+		r := &record{span: span{at, at}}
+		changed := m.changeLevels(p, at, func() { m.count(p, machine, r) })
+		m.separateBefore(r, append(slices.Clone(changed), r.bill))
 		m.recount(p, machine)
 		m.settleChanged(changed)
 	})
@@ -244,6 +249,7 @@ func (s writeOff) predict(m *model) bool {
 		b.setCosts()
 	} else {
 		m.settle(b)
+		b.separateRounding()
 		amount = b.due()
 		m.writeOffDebts(b)
 	}
@@ -269,11 +275,13 @@ func optional(amount cents) string {
 	return amount.String()
 }
 
-func (s credit) apply(c *centre, _ *model) error {
-	return do(c, usage.Credit, &pb.CreditRequest{
+func (s credit) apply(c *centre, _ *model) error { return do(c, usage.Credit, s.request(c)) }
+
+func (s credit) request(c *centre) *pb.CreditRequest {
+	return &pb.CreditRequest{
 		Project: s.Bill.Project, Resource: s.Bill.Resource, MonthUnixNanos: s.Bill.Month.nanos(), DayUnixNanos: s.Day.nanos(),
 		Asset: s.Asset, Amount: optional(s.Amount), Reason: "outage", RefundTo: c.pathOf(s.RefundTo),
-	})
+	}
 }
 
 func (s credit) predict(m *model) bool {
@@ -281,23 +289,25 @@ func (s credit) predict(m *model) bool {
 		return false
 	}
 	b, given, refunded := s.Bill.find(m), cents(0), true
+	m.credits = append(m.credits, s)
 	owesNoMore := m.correct(func() {
 		if b != nil {
 			m.update(b)
 			m.trim(b)
+			b.separateRounding()
 		}
 		for _, asset := range assets {
 			if s.Asset != "" && asset != s.Asset {
 				continue
 			}
-			wanted := cmp.Or(s.Amount, unlimited)
+			part := creditPart{number: len(m.credits), day: s.Day.midnight(), moves: s.Amount > 0, amount: cmp.Or(s.Amount, unlimited)}
 			if b != nil {
-				given += m.creditItems(b, filter(b.itemsIn(asset), s.isFor), wanted)
+				given += m.creditItems(b, asset, part)
 			}
 			purchases := s.purchases(m, asset)
-			rest := min(wanted-given, total(purchases, (*purchase).paid))
-			refunded = refunded && m.refundPurchases(purchases, rest)
-			given += rest
+			part.amount = min(part.amount-given, total(purchases, (*purchase).paid))
+			refunded = refunded && m.creditPurchases(purchases, part)
+			given += part.amount
 		}
 		if b != nil {
 			m.pay(b)
@@ -306,31 +316,38 @@ func (s credit) predict(m *model) bool {
 	return owesNoMore && refunded && given > 0 && given >= s.Amount
 }
 
-func (s credit) isFor(it *item) bool {
-	return s.Day == 0 || it.time.last.midnight() == s.Day.midnight()
-}
-
-// purchases returns the jobs or prepaid terms that the credit can refund, oldest first.
+// purchases returns the jobs or prepaid terms that the credit can refund.
 func (s credit) purchases(m *model, asset string) []*purchase {
 	if s.Day != 0 {
 		return nil
 	}
-	all := filter(m.purchases, func(p *purchase) bool { return p.name() == s.Bill && !p.project.removed && p.of.asset == asset })
-	return sorted(all, func(a, b *purchase) int {
-		return cmp.Or(cmp.Compare(a.lastUse, b.lastUse), cmp.Compare(a.of.name, b.of.name))
-	})
+	return m.purchasesIn(s.Bill.subject(m), asset)
 }
 
-// creditItems credits up to an amount, first of debts and then of payments. It returns how much that was.
-func (m *model) creditItems(b *bill, items []*item, amount cents) (given cents) {
-	for _, creditable := range []func(*item) cents{(*item).due, (*item).paid} {
-		for _, it := range reversed(items) {
-			part := min(amount-given, creditable(it))
-			m.addCredit(b, it, part)
-			given += part
-		}
+// undoCredit takes back an amount of the credits for a month or a day or, without an amount, all of them.
+type undoCredit credit
+
+func (s undoCredit) apply(c *centre, _ *model) error {
+	req := credit(s).request(c)
+	req.Undo = true
+	return do(c, usage.Credit, req)
+}
+
+func (s undoCredit) predict(m *model) bool {
+	b, undone, charged := s.Bill.find(m), cents(0), true
+	if b != nil {
+		m.update(b)
+		m.trim(b)
 	}
-	return given
+	for _, asset := range filter(assets, func(asset string) bool { return s.Asset == "" || asset == s.Asset }) {
+		amount, ok := m.undoCredits(s.Bill.subject(m), asset, s.Day.midnight(), cmp.Or(s.Amount, unlimited))
+		undone, charged = undone+amount, charged && ok
+	}
+	if b != nil {
+		b.setCosts()
+		m.pay(b)
+	}
+	return charged && undone > 0 && undone >= s.Amount
 }
 
 // payDebts pays what a project and its subprojects owe, oldest first, from an allocation or an account.
@@ -360,6 +377,8 @@ func (s payDebts) predict(m *model) bool {
 	before := total(bills, due)
 	for _, b := range bills {
 		m.update(b)
+		m.trim(b)
+		b.separateRounding()
 		(&settlement{model: m, bill: b, named: from}).run()
 	}
 	return len(bills) > 0 && !from.closed && (before == 0 || total(bills, due) < before)

@@ -75,7 +75,19 @@ func (s refundJob) apply(c *centre, _ *model) error {
 func (s refundJob) predict(m *model) bool {
 	r := m.reservation(s.ID)
 	paid := total(m.purchasesOf(r), (*purchase).paid)
-	return r.ended && paid > 0 && m.substitute(s.RefundTo) && m.refundPurchases(m.purchasesOf(r), cmp.Or(s.Amount, paid))
+	wanted := cmp.Or(s.Amount, unlimited)
+	given := min(wanted, paid)
+	if !r.ended || !m.substitute(s.RefundTo) || !m.refundPurchases(m.purchasesOf(r), given) {
+		return false
+	}
+	for _, p := range m.purchasesOf(r) {
+		moved, ok := m.moveCredits(p, wanted-given)
+		if !ok {
+			return false
+		}
+		given += moved
+	}
+	return given > 0 && given >= s.Amount
 }
 
 func drivePath(project, id string) string {

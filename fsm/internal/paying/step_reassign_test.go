@@ -49,6 +49,9 @@ func (s reassign) predict(m *model) bool {
 			}
 			it.funds, it.class = f, class
 		}
+		if b.isCorrected {
+			b.separateRounding()
+		}
 		m.recount(b.project, b.resource)
 		m.trim(b)
 		for _, it := range b.items {
@@ -68,7 +71,7 @@ func (m *model) leaveAsset(b *bill, it *item) {
 		b.addItem(&item{time: it.time, funds: it.funds, class: it.class, carried: it.carried}).lines = 0
 	}
 	b.keep(it.covers, 0)
-	m.addCredit(b, it, -it.credited)
+	m.reduceCredits(b, it, it.credited)
 	m.addWriteOff(b, it, -it.writtenOff)
 	it.carried, it.settledCost = 0, 0
 }

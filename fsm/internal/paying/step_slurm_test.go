@@ -1,0 +1,57 @@
+package paying
+
+import (
+	"acquired/fsm/usage"
+	pb "acquired/proto/acquired/v1"
+)
+
+// The steps here are for the properties. Their predictions only guide the choice of later steps.
+
+// importJob imports a Slurm job. Its ID is a number, which also names the import.
+type importJob struct{ use }
+
+func (s importJob) apply(c *centre, m *model) error {
+	used := s.span(m)
+	return c.importCharged(&pb.UsageRecord{
+		Source: "slurm/hpc", Id: runOf(s.ID), Project: s.Project, Resource: slurm, Plan: "basic", Instance: "one",
+		StartUnixNanos: used.first.nanos(), EndUnixNanos: used.last.nanos(), Measures: []*pb.UsageMeasure{measure("amount", s.Quantity)},
+	})
+}
+
+// predict does not settle the bill, unlike the connector.
+func (s importJob) predict(m *model) bool {
+	p := m.project(s.Project)
+	m.count(p, slurm, &record{id: s.ID, span: s.span(m), amount: s.Quantity})
+	m.recount(p, slurm)
+	return true
+}
+
+func runOf(job string) string { return job + "-1772323200" }
+
+// undoImport takes back an importJob.
+type undoImport struct{ void }
+
+func (s undoImport) apply(c *centre, _ *model) error {
+	return do(c, usage.UndoImport, &pb.UndoImportRequest{Resource: slurm, Name: runOf(s.ID), Reason: "the wrong file"})
+}
+
+// refundSlurmJob gives back an amount of a job's cost or, without an amount, the rest.
+type refundSlurmJob struct {
+	void
+	Amount cents
+}
+
+func (s refundSlurmJob) apply(c *centre, _ *model) error {
+	return do(c, usage.RefundSlurmJobs, &pb.RefundSlurmJobsRequest{Resource: slurm, Jobs: []string{s.ID}, Amount: optional(s.Amount), Reason: "a faulty node"})
+}
+
+func (s refundSlurmJob) predict(m *model) bool { return s.Amount > 0 || s.void.predict(m) }
+
+type moveSlurmJob struct {
+	void
+	To string
+}
+
+func (s moveSlurmJob) apply(c *centre, _ *model) error {
+	return do(c, usage.MoveSlurmJobs, &pb.MoveSlurmJobsRequest{Resource: slurm, Jobs: []string{s.ID}, To: s.To})
+}
