@@ -30,9 +30,10 @@ var refundActions = map[string]action{
 		title: "Refund a Slurm job", call: pb.Usage_RefundSlurmJobs_FullMethodName, allowed: requires("Admin", "resource"), facts: slurmRunFacts, button: "Refund",
 		inputs: []input{
 			ofResource, {field: "cluster", fixed: true, optional: true}, {field: "jobs", as: "run", fixed: true},
+			{field: "amount", label: "Amount", help: "The default is all that has not been refunded yet.", kind: amountKind, optional: true},
 			refundReason, refundAccount,
 		},
-		warning: "The whole cost returns to the funds that paid it, and the job is never charged again.",
+		warning: "Without an amount, the whole cost returns to the funds that paid it, and the job is never charged again.",
 		done:    "Refunded the job.", answer: slurmRefundAnswer,
 		next: func(vs values) string { return address("/jobs/", "all", "on", "q", vs["run"]) },
 	},
