@@ -31,6 +31,8 @@ type statementPage struct {
 	// File is the address of the monthly file for the finance office. A range has none.
 	File      string
 	Summaries []statement.Summary
+	// GiveCredit and UndoCredit are the addresses of forms, for administrators.
+	GiveCredit, UndoCredit string
 	// Omitted counts the rows that only the downloads have.
 	Omitted int
 	Title   string
@@ -99,6 +101,7 @@ func projectStatement(v *visit) error {
 	} else {
 		month, _ := time.Parse(monthLayout, res.Month)
 		page.File = monthAddress(v, month) + "&format=recharges"
+		page.GiveCredit, page.UndoCredit = creditForms(v, res)
 		page.Previous = monthAddress(v, month.AddDate(0, -1, 0))
 		if next := month.AddDate(0, 1, 0); next.Before(time.Now()) {
 			page.Next = monthAddress(v, next)

@@ -4960,8 +4960,7 @@ class NotifyService(Service):
 
         username: For SMTP authentication, which requires TLS.
 
-        events: The event types to send, such as "request.waiting", or "request" for a group. Empty is all
-        except "statement.ready".
+        events: The event types to send, such as "request.waiting", or "request" for a group. Empty is all.
         """
         return self._call(m.PutMailServerResponse, "notify/put-mail-server", {
             "address": address or None,
@@ -4992,8 +4991,7 @@ class NotifyService(Service):
 
         ca: PEM certificates to trust instead of the system's.
 
-        events: The event types to send, such as "request.waiting", or "request" for a group. Empty is all
-        except "statement.ready".
+        events: The event types to send, such as "request.waiting", or "request" for a group. Empty is all.
 
         new_secret: Replaces the secret of an existing webhook.
         """
@@ -6840,7 +6838,8 @@ class UsageService(Service):
 
         source: The ids of a source. Without any, all records of the resource that failed.
 
-        into_open: Records of a closed month are counted in the first open one, as corrections.
+        into_open: Accepts records of a closed month. The funds of their own day pay, and the first open
+        month shows a correction.
 
         after: The value of next in the previous response.
         """
@@ -6992,7 +6991,8 @@ class UsageService(Service):
         kept.
 
         charge: Adds the usage to the bills of its months. Otherwise it appears in reports only, under the
-        name of its plan followed by "#uncharged".
+        name of its plan followed by "#uncharged". In a month that has been billed, charged usage is a
+        correction.
         """
         return self._call(m.SubmitUsageResponse, "usage/import", {
             "records": records,
@@ -7222,6 +7222,8 @@ class UsageService(Service):
         step_size: int = 0,
         next_step: str = "",
         whole_arrays: bool = False,
+        amount: t.Union[Decimal, int, str, None] = None,
+        undo: bool = False,
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CorrectSlurmJobsResponse:
@@ -7249,6 +7251,12 @@ class UsageService(Service):
 
         whole_arrays: The id of an array or a heterogeneous job names all its tasks, and not only the one
         with that JobIDRaw.
+
+        amount: Refunds only this much of one run, as a credit for it. The run stays charged, and a later
+        refund returns the rest. Requires format 6.
+
+        undo: Takes back what was refunded of one run with an amount: this amount, or all of it. Requires
+        format 6.
         """
         return self._call(m.CorrectSlurmJobsResponse, "usage/refund-slurm-jobs", {
             "resource": resource or None,
@@ -7264,6 +7272,8 @@ class UsageService(Service):
             "step_size": step_size or None,
             "next_step": next_step or None,
             "whole_arrays": whole_arrays or None,
+            "amount": amount,
+            "undo": undo or None,
         }, timeout, idempotency_key)
 
     def move_slurm_jobs(

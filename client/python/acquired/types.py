@@ -5546,9 +5546,7 @@ class PutMailServerRequest:
     """For SMTP authentication, which requires TLS."""
     password: builtins.bytes = dc.field(default=b"", repr=False)
     events: t.List[str] = dc.field(default_factory=builtins.list)
-    """The event types to send, such as "request.waiting", or "request" for a group. Empty is all except
-    "statement.ready".
-    """
+    """The event types to send, such as "request.waiting", or "request" for a group. Empty is all."""
 
 
 @dc.dataclass
@@ -5565,9 +5563,7 @@ class PutWebhookRequest:
     ca: builtins.bytes = b""
     """PEM certificates to trust instead of the system's."""
     events: t.List[str] = dc.field(default_factory=builtins.list)
-    """The event types to send, such as "request.waiting", or "request" for a group. Empty is all except
-    "statement.ready".
-    """
+    """The event types to send, such as "request.waiting", or "request" for a group. Empty is all."""
     new_secret: bool = False
     """Replaces the secret of an existing webhook."""
 
@@ -5623,7 +5619,7 @@ class NotificationDestination:
     from_: str = ""
     """The sender of mail."""
     events: t.List[str] = dc.field(default_factory=builtins.list)
-    """Empty is all except "statement.ready"."""
+    """Empty is all."""
     pending: int = 0
     """Messages that wait to be sent."""
     failed: int = 0
@@ -7360,7 +7356,7 @@ class ImportUsageRequest:
     """At most 1000, of at most 100 resources. Records that cannot be counted are refused, not kept."""
     charge: bool = False
     """Adds the usage to the bills of its months. Otherwise it appears in reports only, under the name of
-    its plan followed by "#uncharged".
+    its plan followed by "#uncharged". In a month that has been billed, charged usage is a correction.
     """
     label: t.Optional[ImportLabel] = None
 
@@ -7431,7 +7427,9 @@ class RetryUsageRequest:
     """The ids of a source. Without any, all records of the resource that failed."""
     ids: t.List[str] = dc.field(default_factory=builtins.list)
     into_open: bool = False
-    """Records of a closed month are counted in the first open one, as corrections."""
+    """Accepts records of a closed month. The funds of their own day pay, and the first open month shows a
+    correction.
+    """
     after: str = ""
     """The value of next in the previous response."""
 
@@ -8029,8 +8027,8 @@ class BillChange:
     """Negative for a credit."""
     asset: str = ""
     billed_in: str = ""
-    """The month whose bill carries the difference: the current one if the corrected month is closed. Empty
-    if the month was not charged to anybody.
+    """The month whose bill carries the difference: the first open one if the corrected month is closed.
+    Empty if the month was not charged to anybody.
     """
 
 
@@ -8999,6 +8997,8 @@ class SlurmJob:
     """Set if user no longer names that person: her path today, or her last one followed by " (removed)". It
     is the user followed by " (as reported)" if she is unknown or hidden.
     """
+    refunded_part: str = ""
+    """How much of the cost has been refunded while the run stays charged."""
 
 
 @dc.dataclass
@@ -9036,6 +9036,12 @@ class RefundSlurmJobsRequest:
     """The id of an array or a heterogeneous job names all its tasks, and not only the one with that
     JobIDRaw.
     """
+    amount: t.Optional[Decimal] = None
+    """Refunds only this much of one run, as a credit for it. The run stays charged, and a later refund
+    returns the rest. Requires format 6.
+    """
+    undo: bool = False
+    """Takes back what was refunded of one run with an amount: this amount, or all of it. Requires format 6."""
 
 
 @dc.dataclass

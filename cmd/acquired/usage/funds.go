@@ -28,11 +28,15 @@ the month. It requires Admin on the resource. To refund one job, use "acquired s
 
 The credit starts with the month's latest usage. With --day, it reduces only the usage that ended on
 that day; a record that ends at midnight belongs to the day that begins then. Jobs of acquired's own
-queues and prepaid storage cannot be credited by day.`,
+queues and prepaid storage cannot be credited by day.
+
+To take a credit back, repeat the command with --undo. That charges the amount again, starting with
+the latest credit for the month or, with --day, for that day. Without an amount, it takes back all.`,
 		Example: "  acquired usage credit /project/physics 25.00 --resource /resource/vm --day 2027-01-12 --reason 'an outage'",
 		Flags: map[string]string{
 			"resource": "the resource of the charges", "plan": "only charges of this plan", "reason": "why, for the statement, the monthly file and the audit log",
 			"day":       "only usage that ended on this day, such as 2027-01-12 (UTC); --month then defaults to its month",
+			"undo":      "take back a credit",
 			"asset":     "the asset of the amount, if the project was charged in several",
 			"refund-to": billchange.RefundToHelp,
 		},

@@ -1,7 +1,6 @@
 package paying
 
 import (
-	"maps"
 	"slices"
 )
 
@@ -35,45 +34,48 @@ func (b *bill) restartRounding(it *item, totals map[roundingKey]int64) {
 // separateRounding lets the days of each grant round by themselves, starting from their present costs.
 func (b *bill) separateRounding() {
 	b.isCorrected = len(b.items) > 0
-	totals, lastPayers := make(map[roundingKey]int64), make(map[roundingKey]map[*account]bool)
+	b.cutRounding((*item).isRoundedAlone)
+}
+
+func (b *bill) cutRounding(isAlone func(*item) bool) {
+	totals, lastWasAlone := make(map[roundingKey]int64), make(map[roundingKey]bool)
 	for _, it := range filter(b.items, func(it *item) bool { return it.funds.asset != "" }) {
 		b.restartRounding(it, totals)
 		for _, q := range filter(it.quantities, func(q lineQuantity) bool { return q.quantity != 0 }) {
-			key, payers := b.roundingKey(it, q.line), it.otherPayers()
-			if it.paid() == 0 && it.credited > 0 {
-				payers = lastPayers[key]
-			}
+			key := b.roundingKey(it, q.line)
 			start, isPriced := it.starts[q.line]
 			if !isPriced {
 				start = totals[key]
 			}
-			if totals[key] != start || !maps.Equal(payers, lastPayers[key]) {
+			if totals[key] != start || isAlone(it) || lastWasAlone[key] {
 				it.fixedStarts[q.line] = start
 			}
-			totals[key], lastPayers[key] = start+q.quantity, payers
+			totals[key], lastWasAlone[key] = start+q.quantity, isAlone(it)
 		}
 	}
 }
 
-// otherPayers returns the accounts that have paid, except for the item's own allocations, and its payer's first account or shares.
-func (it *item) otherPayers() map[*account]bool {
-	others := make(map[*account]bool)
-	for _, c := range it.covers {
-		for i, a := range c.accounts() {
-			isOwnPayer := it.funds.payer != nil && c.is(source{payer: it.funds.payer}) && (i == 0 || c.hasShares())
-			if c.paid[i] > 0 && !isOwnPayer && !slices.Contains(it.funds.allocations, c.allocation) {
-				others[a] = true
-			}
-		}
+// isRoundedAlone reports whether the item's payer has accounts that pay in turn, or others than its own funds have paid.
+func (it *item) isRoundedAlone() bool {
+	own := it.funds.payer
+	if own != nil && len(own.accounts) > 1 && own.shares == nil {
+		return true
 	}
-	return others
+	return slices.ContainsFunc(it.covers, func(c *cover) bool {
+		isOwnPayer := own != nil && c.is(source{payer: own})
+		return c.amount() > 0 && !isOwnPayer && !slices.Contains(it.funds.allocations, c.allocation)
+	})
+}
+
+func (m *model) billsWithItems() []*bill {
+	return filter(m.bills, func(b *bill) bool { return len(b.items) > 0 })
 }
 
 // separateBefore separates the rounding of bills as they were before a record was added or voided.
-func (m *model) separateBefore(r *record, bills []*bill) {
+func (m *model) separateBefore(r *record, existing, changed []*bill) {
 	r.voided = !r.voided
 	m.recount(r.bill.project, r.bill.resource)
-	for _, b := range bills {
+	for _, b := range filter(changed, func(b *bill) bool { return slices.Contains(existing, b) }) {
 		b.separateRounding()
 	}
 	r.voided = !r.voided

@@ -122,7 +122,8 @@ func (f *fundedMonth) addRecords() {
 			f.add(unsettled{pick[step](f.drawer, u, u, importUse{u})})
 		}
 	}
-	f.add(settle{Project: lab})
+	settled := []step{settle{Project: lab}}
+	f.add(either{first: settled, second: settled}) // so that shortening a history keeps it
 }
 
 // correction is a step, with the days whose usage it corrects.

@@ -140,6 +140,7 @@ func (m *model) remove(r *record) []*bill {
 func (s void) predict(m *model) bool {
 	r := s.record(m)
 	accepted := m.keepsRecordsOf(r.last) && m.substitute(s.RefundTo) && m.correct(func() {
+		existing := m.billsWithItems()
 		var changed []*bill
 		if r.amount != 0 {
 			changed = append(changed, r.bill)
@@ -149,7 +150,7 @@ func (s void) predict(m *model) bool {
 			m.recount(r.bill.project, machine)
 		}
 		changed = append(changed, m.remove(r)...)
-		m.separateBefore(r, slices.Concat(changed, m.sharingMaximum(r), []*bill{r.bill}))
+		m.separateBefore(r, existing, slices.Concat(changed, m.sharingMaximum(r), []*bill{r.bill}))
 		recounted := m.recount(r.bill.project, r.bill.resource)
 		current := m.showingCorrections(slices.Concat(changed, recounted))
 		if r.peak != 0 {
@@ -183,9 +184,10 @@ func (s stop) predict(m *model) bool {
 		return false
 	}
 	return m.substitute(s.RefundTo) && m.correct(func() {
+		existing := m.billsWithItems()
 		r := &record{span: span{at, at}}
 		changed := m.changeLevels(p, at, func() { m.count(p, machine, r) })
-		m.separateBefore(r, append(slices.Clone(changed), r.bill))
+		m.separateBefore(r, existing, append(slices.Clone(changed), r.bill))
 		m.recount(p, machine)
 		m.settleChanged(changed)
 	})
@@ -375,10 +377,13 @@ func (s payDebts) predict(m *model) bool {
 	bills = sorted(bills, func(a, b *bill) int { return cmp.Compare(a.month, b.month) })
 	m.settle(bills...)
 	before := total(bills, due)
+	unpaid := filter(bills, func(b *bill) bool { return b.due() > 0 })
 	for _, b := range bills {
 		m.update(b)
 		m.trim(b)
-		b.separateRounding()
+		if slices.Contains(unpaid, b) {
+			b.separateRounding()
+		}
 		(&settlement{model: m, bill: b, named: from}).run()
 	}
 	return len(bills) > 0 && !from.closed && (before == 0 || total(bills, due) < before)

@@ -50,7 +50,7 @@ func (s reassign) predict(m *model) bool {
 			it.funds, it.class = f, class
 		}
 		if b.isCorrected {
-			b.separateRounding()
+			b.cutRounding(func(*item) bool { return false })
 		}
 		m.recount(b.project, b.resource)
 		m.trim(b)

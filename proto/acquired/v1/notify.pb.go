@@ -34,7 +34,7 @@ type PutMailServerRequest struct {
 	// For SMTP authentication, which requires TLS.
 	Username string `protobuf:"bytes,5,opt,name=username,proto3" json:"username,omitempty"`
 	Password []byte `protobuf:"bytes,6,opt,name=password,proto3" json:"password,omitempty"`
-	// The event types to send, such as "request.waiting", or "request" for a group. Empty is all except "statement.ready".
+	// The event types to send, such as "request.waiting", or "request" for a group. Empty is all.
 	Events        []string `protobuf:"bytes,7,rep,name=events,proto3" json:"events,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -171,7 +171,7 @@ type PutWebhookRequest struct {
 	Url string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
 	// PEM certificates to trust instead of the system's.
 	Ca []byte `protobuf:"bytes,3,opt,name=ca,proto3" json:"ca,omitempty"`
-	// The event types to send, such as "request.waiting", or "request" for a group. Empty is all except "statement.ready".
+	// The event types to send, such as "request.waiting", or "request" for a group. Empty is all.
 	Events []string `protobuf:"bytes,4,rep,name=events,proto3" json:"events,omitempty"`
 	// Replaces the secret of an existing webhook.
 	NewSecret     bool `protobuf:"varint,5,opt,name=new_secret,json=newSecret,proto3" json:"new_secret,omitempty"`
@@ -580,7 +580,7 @@ type NotificationDestination struct {
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
 	// The sender of mail.
 	From string `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
-	// Empty is all except "statement.ready".
+	// Empty is all.
 	Events []string `protobuf:"bytes,4,rep,name=events,proto3" json:"events,omitempty"`
 	// Messages that wait to be sent.
 	Pending uint64 `protobuf:"varint,5,opt,name=pending,proto3" json:"pending,omitempty"`

@@ -292,7 +292,7 @@ type ImportUsageRequest struct {
 	// At most 1000, of at most 100 resources. Records that cannot be counted are refused, not kept.
 	Records []*UsageRecord `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
 	// Adds the usage to the bills of its months. Otherwise it appears in reports only, under the name
-	// of its plan followed by "#uncharged".
+	// of its plan followed by "#uncharged". In a month that has been billed, charged usage is a correction.
 	Charge        bool         `protobuf:"varint,2,opt,name=charge,proto3" json:"charge,omitempty"`
 	Label         *ImportLabel `protobuf:"bytes,3,opt,name=label,proto3" json:"label,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -695,7 +695,7 @@ type RetryUsageRequest struct {
 	// The ids of a source. Without any, all records of the resource that failed.
 	Source string   `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
 	Ids    []string `protobuf:"bytes,3,rep,name=ids,proto3" json:"ids,omitempty"`
-	// Records of a closed month are counted in the first open one, as corrections.
+	// Accepts records of a closed month. The funds of their own day pay, and the first open month shows a correction.
 	IntoOpen bool `protobuf:"varint,4,opt,name=into_open,json=intoOpen,proto3" json:"into_open,omitempty"`
 	// The value of next in the previous response.
 	After         string `protobuf:"bytes,5,opt,name=after,proto3" json:"after,omitempty"`

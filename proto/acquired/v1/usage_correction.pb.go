@@ -211,7 +211,7 @@ type BillChange struct {
 	// Negative for a credit.
 	Difference string `protobuf:"bytes,6,opt,name=difference,proto3" json:"difference,omitempty"`
 	Asset      string `protobuf:"bytes,7,opt,name=asset,proto3" json:"asset,omitempty"`
-	// The month whose bill carries the difference: the current one if the corrected month is closed.
+	// The month whose bill carries the difference: the first open one if the corrected month is closed.
 	// Empty if the month was not charged to anybody.
 	BilledIn      string `protobuf:"bytes,8,opt,name=billed_in,json=billedIn,proto3" json:"billed_in,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -670,7 +670,9 @@ type SlurmJob struct {
 	Task string `protobuf:"bytes,23,opt,name=task,proto3" json:"task,omitempty"`
 	// Set if user no longer names that person: her path today, or her last one followed by " (removed)".
 	// It is the user followed by " (as reported)" if she is unknown or hidden.
-	UserNow       string `protobuf:"bytes,24,opt,name=user_now,json=userNow,proto3" json:"user_now,omitempty"`
+	UserNow string `protobuf:"bytes,24,opt,name=user_now,json=userNow,proto3" json:"user_now,omitempty"`
+	// How much of the cost has been refunded while the run stays charged.
+	RefundedPart  string `protobuf:"bytes,25,opt,name=refunded_part,json=refundedPart,proto3" json:"refunded_part,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -873,6 +875,13 @@ func (x *SlurmJob) GetUserNow() string {
 	return ""
 }
 
+func (x *SlurmJob) GetRefundedPart() string {
+	if x != nil {
+		return x.RefundedPart
+	}
+	return ""
+}
+
 // RefundSlurmJobsRequest selects the runs that match all of its filters. It requires jobs, or both
 // ends of a period.
 type RefundSlurmJobsRequest struct {
@@ -901,7 +910,12 @@ type RefundSlurmJobsRequest struct {
 	// From the response of the previous step. Starting again without it is safe.
 	NextStep string `protobuf:"bytes,12,opt,name=next_step,json=nextStep,proto3" json:"next_step,omitempty"`
 	// The id of an array or a heterogeneous job names all its tasks, and not only the one with that JobIDRaw.
-	WholeArrays   bool `protobuf:"varint,13,opt,name=whole_arrays,json=wholeArrays,proto3" json:"whole_arrays,omitempty"`
+	WholeArrays bool `protobuf:"varint,13,opt,name=whole_arrays,json=wholeArrays,proto3" json:"whole_arrays,omitempty"`
+	// Refunds only this much of one run, as a credit for it. The run stays charged, and a later refund
+	// returns the rest. Requires format 6.
+	Amount string `protobuf:"bytes,14,opt,name=amount,proto3" json:"amount,omitempty"`
+	// Takes back what was refunded of one run with an amount: this amount, or all of it. Requires format 6.
+	Undo          bool `protobuf:"varint,15,opt,name=undo,proto3" json:"undo,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1023,6 +1037,20 @@ func (x *RefundSlurmJobsRequest) GetNextStep() string {
 func (x *RefundSlurmJobsRequest) GetWholeArrays() bool {
 	if x != nil {
 		return x.WholeArrays
+	}
+	return false
+}
+
+func (x *RefundSlurmJobsRequest) GetAmount() string {
+	if x != nil {
+		return x.Amount
+	}
+	return ""
+}
+
+func (x *RefundSlurmJobsRequest) GetUndo() bool {
+	if x != nil {
+		return x.Undo
 	}
 	return false
 }
@@ -1336,7 +1364,7 @@ const file_acquired_v1_usage_queue_proto_rawDesc = "" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12&\n" +
 	"\x0fread_unix_nanos\x18\x03 \x01(\x03R\rreadUnixNanos\x12\x18\n" +
-	"\aomitted\x18\x04 \x01(\x04R\aomitted\"\xc7\x05\n" +
+	"\aomitted\x18\x04 \x01(\x04R\aomitted\"\xf2\x05\n" +
 	"\bSlurmJob\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\tR\x03run\x12\x1a\n" +
@@ -1364,7 +1392,8 @@ const file_acquired_v1_usage_queue_proto_rawDesc = "" +
 	"\x04cost\x18\x15 \x01(\tR\x04cost\x12\x14\n" +
 	"\x05asset\x18\x16 \x01(\tR\x05asset\x12\x18\n" +
 	"\x04task\x18\x17 \x01(\tB\x04\x80\xa6&\x01R\x04task\x12\x1f\n" +
-	"\buser_now\x18\x18 \x01(\tB\x04\x80\xa6&\x01R\auserNow\"\x92\x03\n" +
+	"\buser_now\x18\x18 \x01(\tB\x04\x80\xa6&\x01R\auserNow\x12)\n" +
+	"\rrefunded_part\x18\x19 \x01(\tB\x04\x80\xa6&\x01R\frefundedPart\"\xbe\x03\n" +
 	"\x16RefundSlurmJobsRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
@@ -1379,7 +1408,9 @@ const file_acquired_v1_usage_queue_proto_rawDesc = "" +
 	" \x01(\x03R\x0euntilUnixNanos\x12\x1b\n" +
 	"\tstep_size\x18\v \x01(\rR\bstepSize\x12\x1b\n" +
 	"\tnext_step\x18\f \x01(\tR\bnextStep\x12!\n" +
-	"\fwhole_arrays\x18\r \x01(\bR\vwholeArrays\"\xa0\x03\n" +
+	"\fwhole_arrays\x18\r \x01(\bR\vwholeArrays\x12\x16\n" +
+	"\x06amount\x18\x0e \x01(\tR\x06amount\x12\x12\n" +
+	"\x04undo\x18\x0f \x01(\bR\x04undo\"\xa0\x03\n" +
 	"\x14MoveSlurmJobsRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +

@@ -94,7 +94,7 @@ func (b *Bill) Reassign(tx *command.Tx, cause *posting.Cause) error {
 		}
 		b.setFunds(it, valid)
 	}
-	b.cutLines()
+	b.cutLines(func(*Item) bool { return false }) // it is not known yet who will pay
 	b.Price()
 	b.Trim()
 	for _, it := range b.Items {

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"acquired/fsm/command"
-	"acquired/fsm/project"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/fill"
 	"acquired/fsm/usage/internal/plan"
@@ -16,7 +15,7 @@ import (
 
 // An item costs what it adds to a rounded running total, so a change to it can move a minor unit of every later
 // item. A correction must not do that to another grant. It therefore first cuts the running total wherever the
-// grant changes, and stores the value at each cut, so that cutting changes no cost.
+// grant may change, and stores the value at each cut, so that cutting changes no cost.
 
 // CorrectionFormat is the first format in which corrections are independent of each other: they separate the
 // rounding of grants, even out shares, and record what each credit covers.
@@ -54,37 +53,35 @@ func SeparateRounding(tx *command.Tx, key schema.BillKey, paths schema.Paths, ve
 func (b *Bill) SeparateRounding(tx *command.Tx) {
 	if tx.Format >= CorrectionFormat && !b.IsDividing && len(b.Items) > 0 {
 		b.isCorrected = true
-		b.cutLines()
+		b.cutLines(b.isRoundedAlone)
 	}
 }
 
-// cutLines keeps the items of a corrected bill rounded as they were last priced.
-func (b *Bill) cutLines() {
+// cutLines keeps the items of a corrected bill rounded as they were last priced, and cuts around
+// those that are rounded alone.
+func (b *Bill) cutLines(isRoundedAlone func(*Item) bool) {
 	if !b.isCorrected {
 		return
 	}
 	for _, line := range b.Lines {
-		b.cutLine(line.ID())
+		b.cutLine(line.ID(), isRoundedAlone)
 	}
 }
 
-func (b *Bill) cutLine(line bill.LineID) {
+func (b *Bill) cutLine(line bill.LineID, isRoundedAlone func(*Item) bool) {
 	totals := make(runningTotals)
-	lastPayers := make(map[uint32][]project.Paying)
+	lastWasAlone := make(map[uint32]bool)
 	for it, quantity := range b.quantitiesOf(line) {
 		start := totals.startOf(it, line)
 		if quantity.Sign() != 0 && b.FundsOf(it).IsCharged() {
-			payers := b.secondaryPayers(it)
-			if it.Paid().Sign() == 0 && !isEqual(it.Credited, nil) { // a credit does not change the grant
-				payers = lastPayers[it.Funds]
-			}
+			isAlone := isRoundedAlone(it)
 			pricedFrom := cmp.Or(it.starts.Of(line), start)
-			needsCut := !isEqual(start, pricedFrom) || !slices.Equal(payers, lastPayers[it.Funds])
+			needsCut := !isEqual(start, pricedFrom) || isAlone || lastWasAlone[it.Funds]
 			if needsCut && it.cuts.Of(line) == nil {
 				it.cuts.Add(line, pricedFrom)
 			}
 			start = pricedFrom
-			lastPayers[it.Funds] = payers
+			lastWasAlone[it.Funds] = isAlone
 		}
 		totals[it.Funds] = schema.Add(start, quantity)
 	}
@@ -105,35 +102,30 @@ func (b *Bill) quantitiesOf(line bill.LineID) iter.Seq2[*Item, *big.Int] {
 	}
 }
 
-// isPrimary reports whether the jth account of a source is one of the funds' allocations, or their payer's
-// first account or one of its shares. These count as one grant, because their refunds affect each other anyway.
-func (own *Funds) isPrimary(source *fill.Source, j int) bool {
+// paysInTurn reports whether the payer's accounts take over from each other.
+func (own *Funds) paysInTurn() bool { return len(own.Accounts) > 1 && len(own.Shares) == 0 }
+
+// includes reports whether a source is one of the funds' allocations, or their payer.
+func (own *Funds) includes(source *fill.Source) bool {
 	if source.Kind == fill.Allocation {
 		return slices.Contains(own.Allocations, source.Allocation)
 	}
-	isOwnPayer := source.Kind == fill.Payer && source.Of == own.Of &&
-		slices.Equal(source.Accounts, own.Accounts) && slices.Equal(source.Shares, own.Shares)
-	return isOwnPayer && (j == 0 || len(own.Shares) > 0)
+	return source.Kind == fill.Payer && source.Of == own.Of && slices.Equal(source.Accounts, own.Accounts) && slices.Equal(source.Shares, own.Shares)
 }
 
-// secondaryPayers returns the other accounts that have paid for an item, sorted by path.
-func (b *Bill) secondaryPayers(it *Item) (payers []project.Paying) {
-	for _, p := range it.Payments {
-		source := &b.Sources[p.Source]
-		for j, paying := range source.Accounts {
-			if p.Paid[j].Sign() > 0 && !b.FundsOf(it).isPrimary(source, j) {
-				payers = append(payers, paying)
-			}
-		}
-	}
-	slices.SortStableFunc(payers, func(x, y project.Paying) int { return cmp.Compare(x.Path, y.Path) })
-	return slices.Compact(payers)
+// isRoundedAlone reports whether other items with the same funds may be paid by another grant. Allocations count
+// as one grant with their payer, because they take over from it anyway.
+func (b *Bill) isRoundedAlone(it *Item) bool {
+	own := b.FundsOf(it)
+	isByOthers := func(p fill.Payment) bool { return p.Paid.Sum().Sign() > 0 && !own.includes(&b.Sources[p.Source]) }
+	return own.paysInTurn() || slices.ContainsFunc(it.Payments, isByOthers)
 }
 
 // hasSeveralGrants reports whether a bill with usage may need cuts.
 func (h *Header) hasSeveralGrants() bool {
-	hasSecondary := func(s fill.Source) bool { return !h.Funds[0].isPrimary(&s, len(s.Accounts)-1) }
-	return len(h.Funds) > 1 || slices.ContainsFunc(h.Sources, hasSecondary)
+	own := &h.Funds[0]
+	isOther := func(s fill.Source) bool { return !own.includes(&s) }
+	return len(h.Funds) > 1 || own.paysInTurn() || slices.ContainsFunc(h.Sources, isOther)
 }
 
 // isRoundedOnce reports whether the charges follow from the lines, without the items.

@@ -115,7 +115,8 @@ func (batch *Batch) storeCorrections(was *billSnapshot, charges []bill.Charge, m
 			OldPrice: old.Price,
 			NewPrice: now.Price,
 		}
-		if line.Uncharged || one.Quantity.Sign() == 0 && one.OldPrice == one.NewPrice {
+		isRoundedAgain := batch.tx.Format >= item.CorrectionFormat && one.Amount.Sign() != 0 // usage has passed to another grant
+		if line.Uncharged || one.Quantity.Sign() == 0 && one.OldPrice == one.NewPrice && !isRoundedAgain {
 			continue
 		}
 		if earlier, ok := bill.Corrections.Get(batch.tx, one.Key); ok {

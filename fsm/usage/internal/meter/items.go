@@ -24,6 +24,9 @@ func (batch *Batch) counterOf(s *bill.Series, month int64) *item.Counter {
 	key := schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}
 	if batch.counters[key] == nil {
 		convert.Ensure(batch.tx, key, s.Paths, batch.Versions(s.Resource, s.Plan))
+		if batch.cause != nil {
+			item.SeparateRounding(batch.tx, key, s.Paths, batch.Versions(s.Resource, s.Plan))
+		}
 		batch.counters[key] = item.NewCounter(batch.tx, key)
 		batch.bufferItems(s, batch.counters[key])
 	}
