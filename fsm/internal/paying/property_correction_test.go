@@ -53,7 +53,7 @@ func TestPropertyUnrelatedMoneyStays(t *testing.T) {
 }
 
 // unrelatedTo returns the accounts that have paid, but not for the days of a correction.
-func (f *fundedMonth) unrelatedTo(c correction) []string {
+func (f *fundedMonth) unrelatedTo(c dayCorrection) []string {
 	related := f.payersOf(c.days)
 	if move, ok := c.step.(moveSlurmJob); ok {
 		target := f.m.fundsDuring(f.m.project(move.To), slurm, move.record(f.m).span)
@@ -108,7 +108,7 @@ func exchangeOddCents(first, second outcome, sharing []string) (moved int) {
 }
 
 // drawIndependentOf returns a correction of other days, or one of the whole month. It adds the steps that this requires.
-func (f *fundedMonth) drawIndependentOf(one correction, how funding) step {
+func (f *fundedMonth) drawIndependentOf(one dayCorrection, how funding) step {
 	// Voiding a level can raise the cost. That competes for money that runs out, and a credit does not move to it.
 	_, isVoid := one.step.(void)
 	mayRise := isVoid && f.resource == machine
@@ -141,7 +141,7 @@ func (f *fundedMonth) drawIndependentOf(one correction, how funding) step {
 }
 
 // drawMonthCredit returns a credit that is smaller than what a correction leaves of the month.
-func (f *fundedMonth) drawMonthCredit(beside correction) credit {
+func (f *fundedMonth) drawMonthCredit(beside dayCorrection) credit {
 	isOtherDay := func(at hours) bool { return at < beside.days.first || at >= beside.days.last+day }
 	left := total(filter(f.m.purchases, func(p *purchase) bool { return isOtherDay(p.lastUse) }), (*purchase).paid)
 	if b := f.bill().find(f.m); b != nil {

@@ -126,8 +126,8 @@ func (f *fundedMonth) addRecords() {
 	f.add(either{first: settled, second: settled}) // so that shortening a history keeps it
 }
 
-// correction is a step, with the days whose usage it corrects.
-type correction struct {
+// dayCorrection is a step, with the days whose usage it corrects.
+type dayCorrection struct {
 	step
 	days span
 }
@@ -135,14 +135,14 @@ type correction struct {
 func (f *fundedMonth) bill() billName { return billName{lab, f.resource, march} }
 
 // drawForDay returns a correction of one record, job or day.
-func (f *fundedMonth) drawForDay() correction {
+func (f *fundedMonth) drawForDay() dayCorrection {
 	if f.resource == cluster {
 		p := pick(f.drawer, filter(f.m.purchases, func(p *purchase) bool { return p.paid() > 0 })...)
-		return correction{refundJob{ID: p.of.id, Amount: pick(f.drawer, 0, 0, p.paid()/3)}, span{p.lastUse, p.lastUse}.days()}
+		return dayCorrection{refundJob{ID: p.of.id, Amount: pick(f.drawer, 0, 0, p.paid()/3)}, span{p.lastUse, p.lastUse}.days()}
 	}
 	records := filter(f.m.recordsOf(f.m.project(lab), f.resource), func(r *record) bool { return r.id != "" })
 	if len(records) == 0 {
-		return correction{step: settle{Project: lab}}
+		return dayCorrection{step: settle{Project: lab}}
 	}
 	i := min(f.IntN(len(records)+2), len(records)-1) // a month's credit starts with the last
 	r, whole := records[i], void{ID: records[i].id}
@@ -150,19 +150,19 @@ func (f *fundedMonth) drawForDay() correction {
 	hasRoom := slices.ContainsFunc(r.bill.items, func(it *item) bool { return it.time.last.midnight() == days.last && it.creditable() > 4*dollar })
 	switch {
 	case hasRoom && f.oneIn(5):
-		return correction{credit{Bill: f.bill(), Asset: "USD", Amount: f.amount(1), Day: r.last}, days}
+		return dayCorrection{credit{Bill: f.bill(), Asset: "USD", Amount: f.amount(1), Day: r.last}, days}
 	case f.resource == slurm && r.item.writtenOff == 0 && f.oneIn(4):
-		return correction{refundSlurmJob{whole, f.amount(1)}, days}
+		return dayCorrection{refundSlurmJob{whole, f.amount(1)}, days}
 	case f.resource == slurm:
-		return correction{pick[step](f.drawer, refundSlurmJob{void: whole}, moveSlurmJob{whole, solo}, undoImport{whole}), days}
+		return dayCorrection{pick[step](f.drawer, refundSlurmJob{void: whole}, moveSlurmJob{whole, solo}, undoImport{whole}), days}
 	case f.resource != machine:
-		return correction{whole, days}
+		return dayCorrection{whole, days}
 	case i+1 < len(records):
-		return correction{whole, span{r.last, records[i+1].last}.days()}
+		return dayCorrection{whole, span{r.last, records[i+1].last}.days()}
 	case f.m.levelAt(r.bill.project, f.m.now) > 0 && f.oneIn(2):
-		return correction{stop{Project: lab, Ago: f.m.now - r.last - hour}, span{days.first, may}}
+		return dayCorrection{stop{Project: lab, Ago: f.m.now - r.last - hour}, span{days.first, may}}
 	}
-	return correction{whole, span{days.first, may}}
+	return dayCorrection{whole, span{days.first, may}}
 }
 
 // payersOf returns the accounts that have paid for some days, or are to pay if their cost rises.
