@@ -71,7 +71,9 @@ SELECT
   u.value AS used,
   a.start_date,
   a.end_date,
-  REPLACE('ColdFront allocation N', 'N', CAST(a.id AS CHAR(10))) AS description
+  REPLACE('ColdFront allocation N', 'N', CAST(a.id AS CHAR(10))) AS description,
+  -- Only MariaDB and MySQL run the part between the asterisks. Their CURRENT_TIMESTAMP is local, and names no zone.
+  COALESCE(/*! UTC_TIMESTAMP(), */ CURRENT_TIMESTAMP, NULL) AS exported
 FROM allocation_allocation a
 JOIN allocations named ON named.id = a.id
 LEFT JOIN hours ON hours.allocation_id = a.id

@@ -29,7 +29,7 @@ members, and changes or cancels allocations. You can repeat it at any time. Colu
 
   --projects     project, manager; optionally title, description, department, award and the site's fields
   --members      project, user; optionally role, end
-  --allocations  project, amount, end; optionally start, used, resource, pool, asset, description
+  --allocations  project, amount, end; optionally start, used, exported, resource, pool, asset, description
 
 People are named by login, e-mail address or full name. Rows that have ended are skipped. In a file with
 a status column, so are rows with a status such as expired, and people who are no users here.
@@ -79,6 +79,9 @@ func runImport(cmd *cobra.Command, g *cli.Globals, config portal.Config, dryRun 
 	}
 	defer c.Close()
 	plan, err := portal.NewPlan(cmd.Context(), c, config)
+	if err == nil && !dryRun {
+		plan, err = plan.Settled(cmd.Context(), c, config)
+	}
 	if err != nil {
 		return err
 	}

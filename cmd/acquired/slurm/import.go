@@ -199,7 +199,14 @@ func (im *importer) run(ctx context.Context) error {
 	if im.associations, err = connector.ReadAssociationIDs(ctx, cluster); err != nil {
 		return err
 	}
-	return im.importAccounts(ctx, cluster, accounts)
+	if err := im.grants.readBalances(ctx, im.client, accounts, im.warnings); err != nil {
+		return err
+	}
+	if err := im.importAccounts(ctx, cluster, accounts); err != nil {
+		return err
+	}
+	im.adviseOnFirstRound()
+	return nil
 }
 
 func (im *importer) importAccounts(ctx context.Context, cluster string, accounts []connector.Account) (err error) {
@@ -255,7 +262,7 @@ func (im *importer) readOriginals(ctx context.Context, cluster string) (connecto
 	return originals, err
 }
 
-// readExisting reads the accounts and Unix names that are already taken, and the price of balances.
+// readExisting reads the accounts and Unix names that are already taken.
 func (im *importer) readExisting(ctx context.Context) error {
 	existing, err := accountmap.Read(ctx, im.client, im.cluster)
 	if err != nil {
@@ -274,10 +281,7 @@ func (im *importer) readExisting(ctx context.Context) error {
 	if im.namesakes, err = accountmap.ReadNamesakes(ctx, im.client); err != nil {
 		return err
 	}
-	if im.grants.resource == "" {
-		return nil
-	}
-	return im.grants.readPrice(ctx, im.client)
+	return nil
 }
 
 func (im *importer) importAccount(ctx context.Context, result *importedAccount, a connector.Account) error {

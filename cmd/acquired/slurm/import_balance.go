@@ -1,10 +1,15 @@
 package slurm
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"math"
 	"math/big"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +18,7 @@ import (
 	"acquired/cmd/acquired/internal/award"
 	"acquired/cmd/acquired/internal/connector"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // balanceGrants turns what is left of Slurm's billing limits into allocations.
@@ -22,9 +28,69 @@ type balanceGrants struct {
 	update               bool
 
 	asset string
-	// price is that of a billing minute, and scale the number of the asset's decimals.
+	// price is that of a billing second, and scale the number of the asset's decimals.
 	price *big.Rat
 	scale int
+
+	// balances has those of the accounts, without the jobs that had not ended at asOf.
+	balances map[string]ownBalance
+	asOf     time.Time
+	// awaitsConnector reports whether the resource has had no round yet.
+	awaitsConnector bool
+	// books has those that were read ahead, by project. funded has the bound projects with a balance.
+	books  map[string]*award.Books
+	funded map[string]bool
+}
+
+// ownBalance has billing seconds.
+type ownBalance struct{ left, overdraft, tolerance int64 }
+
+// sshareRounding is how many billing seconds are lost, because Slurm shows used and running time in whole minutes.
+const sshareRounding = 120
+
+// readBalances takes the jobs that the connector will charge out of Slurm's usage.
+func (b *balanceGrants) readBalances(ctx context.Context, c *client.Client, accounts []connector.Account, warnings io.Writer) error {
+	if b.resource == "" {
+		return nil
+	}
+	if err := b.readPrice(ctx, c); err != nil {
+		return err
+	}
+	chargedUntil, errPosition := connector.ReadChargedUntil(ctx, c, b.resource, b.plan)
+	b.awaitsConnector = chargedUntil.IsZero() && errPosition == nil
+	asOf := cmp.Or(chargedUntil, time.Now()).Truncate(time.Second)
+	failed, errFailed := connector.ReadFailedUsage(ctx, c, b.resource, asOf)
+	for _, err := range []error{errPosition, errFailed} {
+		if errors.Is(err, fault.Denied) {
+			fmt.Fprintf(warnings, "warning: jobs that have ended and are not charged yet will count twice, until you import with --update: %v\n", err)
+		} else if err != nil {
+			return err
+		}
+	}
+	if err := connector.AddUncharged(ctx, accounts, asOf, failed); err != nil {
+		return err
+	}
+	b.setBalances(accounts, asOf)
+	return nil
+}
+
+func (b *balanceGrants) setBalances(accounts []connector.Account, asOf time.Time) {
+	inSeconds := slices.Clone(accounts)
+	for i, a := range accounts {
+		if a.Balance >= 0 {
+			minutes := min(a.Balance, math.MaxInt64/128) - a.Overdraft // leaves room for the conversion
+			seconds := 60*minutes + a.Uncharged
+			inSeconds[i].Balance = max(0, seconds)
+			inSeconds[i].Overdraft = max(0, -seconds)
+		}
+	}
+	own := connector.OwnBalances(inSeconds)
+	b.balances, b.asOf = make(map[string]ownBalance), asOf
+	for _, a := range inSeconds {
+		if left, ok := own[a.Name]; ok {
+			b.balances[a.Name] = ownBalance{left: left, overdraft: a.Overdraft, tolerance: min(a.Uncharged, sshareRounding)}
+		}
+	}
 }
 
 func (b *balanceGrants) checkFlags() (err error) {
@@ -50,7 +116,7 @@ func (b *balanceGrants) checkFlags() (err error) {
 	return err
 }
 
-// readPrice finds the current price of a billing minute, in the asset of the source.
+// readPrice finds the current price of a billing second, in the asset of the source.
 func (b *balanceGrants) readPrice(ctx context.Context, c *client.Client) error {
 	source, err := c.Ledger.Balance(ctx, &pb.BalanceRequest{Path: b.from})
 	if err != nil {
@@ -73,7 +139,7 @@ func (b *balanceGrants) readPrice(ctx context.Context, c *client.Client) error {
 		for _, price := range metric.Prices {
 			amount, ok := new(big.Rat).SetString(price.Amount)
 			if ok && metric.Name == connector.Measure && len(metric.Terms) <= 1 && price.Asset == b.asset {
-				b.price = amount.Mul(amount, new(big.Rat).SetFrac(big.NewInt(60), new(big.Int).SetUint64(max(1, metric.Per))))
+				b.price = amount.Quo(amount, new(big.Rat).SetUint64(max(1, metric.Per)))
 				return nil
 			}
 		}
@@ -81,29 +147,81 @@ func (b *balanceGrants) readPrice(ctx context.Context, c *client.Client) error {
 	return cli.Usage("the plan %s of %s has no price for the metric %s in %s, the asset of %s: choose another with --plan", b.plan, b.resource, connector.Measure, b.asset, b.from)
 }
 
-// amountFor returns the price of billing minutes, rounded down to the asset's decimals.
-func (b *balanceGrants) amountFor(minutes int64) *big.Rat {
+// amountFor returns the price of billing seconds, rounded down to the asset's decimals.
+func (b *balanceGrants) amountFor(seconds int64) *big.Rat {
 	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(b.scale)), nil)
-	exact := new(big.Rat).Mul(b.price, new(big.Rat).SetInt(new(big.Int).Mul(big.NewInt(minutes), unit)))
+	exact := new(big.Rat).Mul(b.price, new(big.Rat).SetInt(new(big.Int).Mul(big.NewInt(seconds), unit)))
 	minor := new(big.Int).Quo(exact.Num(), exact.Denom())
 	return new(big.Rat).SetFrac(minor, unit)
 }
 
+// readBooks reads all bound projects before the first grant. After a grant to its parent, a subproject's free
+// jobs look like the parent's debts, although its own allocation will pay them.
+func (im *importer) readBooks(ctx context.Context, result *importedAccount) (*award.Books, error) {
+	b := &im.grants
+	if b.books == nil {
+		b.books, b.funded = make(map[string]*award.Books), make(map[string]bool)
+		for account, project := range im.bound {
+			if _, ok := b.balances[account]; ok && !im.managed[account] {
+				b.funded[project] = true
+			}
+		}
+		for project := range b.funded {
+			books := &award.Books{Project: project, AsOf: b.asOf, Funded: b.funded}
+			err := books.Read(ctx, im.client)
+			if errors.Is(err, fault.Unavailable) {
+				return nil, err
+			}
+			if err == nil { // otherwise the project's own row reports the error
+				b.books[project] = books
+			}
+		}
+	}
+	if books := b.books[result.Project]; books != nil {
+		return books, nil
+	}
+	books := &award.Books{Project: result.Project, AsOf: b.asOf, Funded: b.funded}
+	if result.Created {
+		return books, nil
+	}
+	return books, books.Read(ctx, im.client)
+}
+
+// adviseOnFirstRound keeps the jobs that end before the connector starts from being free.
+func (im *importer) adviseOnFirstRound() {
+	b := &im.grants
+	wasSet := func(a importedAccount) bool { return a.Granted != "" || b.update && a.Difference != "" }
+	if b.awaitsConnector && !im.DryRun && slices.ContainsFunc(im.Accounts, wasSet) {
+		const advice = "hint: to charge the jobs that end from now on, start the connector with: acquired slurm run %s --observe --since %s\n"
+		fmt.Fprintf(im.warnings, advice, b.resource, b.asOf.UTC().Format(time.RFC3339))
+	}
+}
+
 // importBalance gives a project the balance of its account, or reports how its allocations differ.
-func (im *importer) importBalance(ctx context.Context, result *importedAccount) (err error) {
-	var allocations []*pb.ProjectAllocation
-	if !result.Created {
-		allocations, err = award.List(ctx, im.client, result.Project)
+func (im *importer) importBalance(ctx context.Context, result *importedAccount) error {
+	b := &im.grants
+	books, err := im.readBooks(ctx, result)
+	if err != nil {
+		return err
+	}
+	if b.update && !im.DryRun {
+		isOutdated, err := books.Settle(ctx, im.client)
+		if isOutdated {
+			err = books.Read(ctx, im.client)
+		}
 		if err != nil {
 			return err
 		}
 	}
-	b := &im.grants
+	own := b.balances[result.Account]
 	balance := &award.Award{
 		Project: result.Project, Source: b.from, Asset: b.asset, Resources: []string{b.resource}, End: b.end,
-		Amount: b.amountFor(*result.Balance), Used: new(big.Rat), Text: award.BalanceText(result.Account, im.cluster),
+		Amount: b.amountFor(own.left), Used: b.amountFor(own.overdraft), Text: award.BalanceText(result.Account, im.cluster),
 	}
-	finding := award.CompareBalance(balance, allocations)
+	finding := books.CompareBalance(balance, b.amountFor(own.tolerance))
+	for _, warning := range books.Warnings {
+		fmt.Fprintln(im.warnings, "warning:", warning)
+	}
 	if !im.DryRun && (finding.Kind == award.Missing || b.update) {
 		if err := finding.Apply(ctx, im.client); err != nil {
 			return err
@@ -111,7 +229,7 @@ func (im *importer) importBalance(ctx context.Context, result *importedAccount) 
 	}
 	switch finding.Kind {
 	case award.Missing:
-		result.Granted = balance.Amount.FloatString(b.scale) + " " + b.asset
+		result.Granted = finding.Cost().FloatString(b.scale) + " " + b.asset
 		if finding.Beside != "" {
 			fmt.Fprintf(im.warnings, "warning: %s also has allocation %s: if Slurm's limit stands for it, the balance counts twice\n", result.Project, finding.Beside)
 		}

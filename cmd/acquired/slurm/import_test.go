@@ -27,6 +27,11 @@ import (
 var (
 	portalUsers     = []string{"u0", "u1", "u2", "u3"}
 	portalResources = []string{"hpc", "gpu"}
+	// These are all the statuses of an allocation in ColdFront.
+	activeStatuses   = []string{"Active", "Approved", "Paid", "Renewal Requested"}
+	inactiveStatuses = []string{
+		"New", "Pending", "Denied", "Expired", "Revoked", "Inactive (Renewed)", "Payment Pending", "Payment Requested", "Payment Declined", "Unpaid",
+	}
 )
 
 // oldPortal is a naive model of one project in another portal, which copies its members and its
@@ -41,6 +46,11 @@ type oldPortal struct {
 	status string
 	// numbersAwards gives each award a description of its own.
 	numbersAwards bool
+	runsJobs      bool
+	// omitsTime leaves the time of an export empty.
+	omitsTime bool
+	// running is what a running job on hpc has cost so far. Slurm has counted it, and the portal has not.
+	running int
 }
 
 type oldAward struct {
@@ -50,8 +60,12 @@ type oldAward struct {
 	first, last int
 }
 
+func (a *oldAward) isActive() bool { return slices.Contains(activeStatuses, a.status) && a.last >= 0 }
+
+func (a *oldAward) paysForJobs() bool { return a.isActive() && a.resource == "hpc" && a.first <= 0 }
+
 func (a *oldAward) left() int {
-	if a.status != "Active" || a.last < 0 {
+	if !a.isActive() {
 		return 0
 	}
 	return max(0, a.amount-a.used)
@@ -79,7 +93,7 @@ func (p *oldPortal) change() {
 	case 3:
 		a.amount = a.amount%1000 + 1000*(1+p.random.IntN(5))
 	case 4:
-		a.status = p.pick("Active", "Active", "Revoked", "Payment Pending")
+		a.status = p.pick(p.pick(activeStatuses...), p.pick(inactiveStatuses...))
 	case 5:
 		a.first = []int{-200, -100, 110}[p.random.IntN(3)]
 		a.last = a.first + 150*(1+p.random.IntN(2))
@@ -102,13 +116,17 @@ func (p *oldPortal) export() portal.Config {
 		}
 		members += fmt.Sprintf("%s,%s,%s,%s\n", p.project, user, p.roles[user], status)
 	}
-	awards := "project,resource,status,amount,used,start,end,description\n" + p.project + ",hpc,Expired,5,5,2020-01-01,2020-12-31,\n"
+	exported := nextMoment().Format(time.RFC3339Nano)
+	if p.omitsTime {
+		exported = ""
+	}
+	awards := "project,resource,status,amount,used,start,end,description,exported\n" + p.project + ",hpc,Expired,5,5,2020-01-01,2020-12-31,,\n"
 	for _, i := range p.random.Perm(len(p.awards)) {
 		a, text := p.awards[i], ""
 		if p.numbersAwards {
 			text = fmt.Sprint("Award ", i)
 		}
-		awards += fmt.Sprintf("%s,%s,%s,%d,%d.001,%s,%s,%s\n", p.project, a.resource, a.status, a.amount, a.used, p.day(a.first), p.day(a.last), text)
+		awards += fmt.Sprintf("%s,%s,%s,%d,%d.001,%s,%s,%s,%s\n", p.project, a.resource, a.status, a.amount, a.used, p.day(a.first), p.day(a.last), text, exported)
 	}
 	return portal.Config{
 		Projects:    portal.File{Name: "projects", Text: "project,pi,status\n" + p.project + "," + p.manager + "," + p.status},
@@ -124,12 +142,24 @@ func (p *oldPortal) account() connector.Account {
 			account.Users = append(account.Users, user)
 		}
 	}
+	left, overdraft := p.balance()
+	if p.runsJobs {
+		left -= overdraft + p.running
+	}
+	account.Balance, account.Overdraft = 60*int64(max(0, left)), 60*int64(max(0, -left))
+	account.Uncharged = 3600 * int64(p.running)
+	return account
+}
+
+// balance returns what the present awards on hpc have left, and by how much others are overdrawn.
+func (p *oldPortal) balance() (left, overdraft int) {
 	for _, a := range p.awards {
-		if a.resource == "hpc" && a.first <= 0 {
-			account.Balance += 60 * int64(a.left())
+		if a.paysForJobs() {
+			left += a.left()
+			overdraft += max(0, a.used-a.amount)
 		}
 	}
-	return account
+	return left, overdraft
 }
 
 // facts returns a sorted line for each member and each balance.
@@ -164,9 +194,14 @@ func (m move) check(err error) {
 }
 
 func (m move) importPortal(update bool) (changes int) {
-	config := m.old.export()
+	return m.importExport(m.old.export(), update)
+}
+
+func (m move) importExport(config portal.Config, update bool) (changes int) {
 	config.Update = update
 	plan, err := portal.NewPlan(m.Context(), m.client, config)
+	m.check(err)
+	plan, err = plan.Settled(m.Context(), m.client, config)
 	m.check(err)
 	m.Logf("project import, update %v:\n%s%v", update, config.Allocations.Text, plan.Rows)
 	// An edited award is refused until --update, and listed as a difference.
@@ -183,12 +218,19 @@ func (m move) importPortal(update bool) (changes int) {
 }
 
 func (m move) importSlurm(update bool) importedAccount {
+	return m.importAccounts(update, m.old.account())
+}
+
+// importAccounts returns the result for the first account.
+func (m move) importAccounts(update bool, accounts ...connector.Account) importedAccount {
 	im := newImporter()
 	im.client, im.warnings = m.client, io.Discard
 	im.into, im.users, im.manager, im.top = "/project", "/user", portal.PlaceholderManager, defaultTop
 	im.grants = balanceGrants{resource: "/resource/hpc", plan: defaultPlan, end: m.old.today.AddDate(0, 0, 70).UnixNano(), update: update}
 	m.check(im.grants.checkFlags())
-	m.check(im.importAccounts(m.Context(), "test", []connector.Account{m.old.account()}))
+	m.check(im.grants.readPrice(m.Context(), m.client))
+	im.grants.setBalances(accounts, nextMoment())
+	m.check(im.importAccounts(m.Context(), "test", accounts))
 	result := im.Accounts[0]
 	m.Logf("slurm import, update %v: %+v", update, result)
 	if result.Problem != "" {
@@ -297,11 +339,8 @@ func (m move) run() {
 	m.finish()
 }
 
-func TestImportsOfAChangingPortal(t *testing.T) {
-	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("ACQUIRED_SEED"), "1"), 10, 64)
-	if err != nil {
-		t.Fatal(err)
-	}
+// startMoves returns the operator of a node with the portal's users and resources.
+func startMoves(t *testing.T) *client.Client {
 	centre := servertest.StartCentre(t)
 	for _, user := range portalUsers {
 		centre.Make("/user/" + user)
@@ -315,13 +354,37 @@ func TestImportsOfAChangingPortal(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for history := range uint64(20) {
-		old := &oldPortal{
-			random: rand.New(rand.NewPCG(seed, history)), today: time.Now().UTC().Truncate(24 * time.Hour),
-			project: fmt.Sprint("p", history), status: "Active", manager: "u0", roles: map[string]string{"u0": "Manager"}, numbersAwards: history%2 == 0,
-		}
+	return centre.Operator()
+}
+
+func newOldPortal(seed, history uint64) *oldPortal {
+	return &oldPortal{
+		random: rand.New(rand.NewPCG(seed, history)), today: time.Now().UTC().Truncate(24 * time.Hour),
+		project: fmt.Sprint("p", history), status: "Active", manager: "u0", roles: map[string]string{"u0": "Manager"}, numbersAwards: history%2 == 0,
+	}
+}
+
+func TestImportsOfAChangingPortal(t *testing.T) {
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("ACQUIRED_SEED"), "1"), 10, 64)
+	if err != nil {
+		t.Fatal(err)
+	}
+	operator := startMoves(t)
+	for history := range uint64(48) {
+		old := newOldPortal(seed, history)
 		old.addAward()
 		old.addAward()
-		t.Run(old.project, func(t *testing.T) { move{t, centre.Operator(), old}.run() })
+		old.runsJobs = history >= 20
+		t.Run(old.project, func(t *testing.T) {
+			m := move{t, operator, old}
+			switch {
+			case history >= 36:
+				m.runObservedTrial()
+			case old.runsJobs:
+				m.runTrial()
+			default:
+				m.run()
+			}
+		})
 	}
 }

@@ -33,3 +33,7 @@ func maxAmount(a, b *big.Rat) *big.Rat {
 	}
 	return b
 }
+
+func atLeastZero(a *big.Rat) *big.Rat { return maxAmount(a, new(big.Rat)) }
+
+func isWithin(a, b, tolerance *big.Rat) bool { return new(big.Rat).Abs(sub(a, b)).Cmp(tolerance) <= 0 }

@@ -21,6 +21,8 @@ type Award struct {
 	Resources    []string
 	Start, End   int64
 	Amount, Used *big.Rat
+	// HasUsage is false if the cell for Used is empty.
+	HasUsage bool
 	// Text is the description for people. For a balance, it is what BalanceText returns.
 	Text string
 }
@@ -60,10 +62,10 @@ func (w *Award) Description() string {
 	return describe(usage.ImportNote{Text: w.Text, Award: w.Terms()}, w.Used)
 }
 
-func describe(note usage.ImportNote, usedElsewhere *big.Rat) string {
+func describe(note usage.ImportNote, used *big.Rat) string {
 	note.Used = ""
-	if usedElsewhere.Sign() > 0 {
-		note.Used = Format(usedElsewhere)
+	if used.Sign() > 0 {
+		note.Used = Format(used)
 	}
 	return note.String()
 }

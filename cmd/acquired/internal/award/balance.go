@@ -1,6 +1,7 @@
 package award
 
 import (
+	"math/big"
 	"slices"
 	"strings"
 
@@ -9,28 +10,42 @@ import (
 
 // CompareBalance compares the balance of a Slurm account with a project's allocations. Slurm has one limit
 // for all awards on a resource, so it compares their sum.
-func CompareBalance(w *Award, allocations []*pb.ProjectAllocation) Finding {
-	grant := w.grantRest(w.Text)
-	var active []*pb.ProjectAllocation
+// An overdraft is the award's Used. A difference within the tolerance is none.
+func (b *Books) CompareBalance(w *Award, tolerance *big.Rat) Finding {
+	var active, inactive []*pb.ProjectAllocation
+	var beside string
 	// The newest comes first, and so is the first to be adjusted.
-	for _, a := range slices.Backward(allocations) {
+	for _, a := range slices.Backward(b.Allocations) {
 		isImported := a.Description == w.Text || FromPortal(a) && w.overlaps(a)
 		isEnteredByHand := !FromSlurm(a) && !isOver(a) && w.overlaps(a) && (w.hasPeriodOf(a) || w.hasAmountOf(a))
 		switch {
 		case !isImported && !isEnteredByHand:
 			if isByHand(a) && a.State == "active" && w.overlaps(a) {
-				grant.Beside = a.Id
+				beside = a.Id
 			}
 		case isOver(a) || a.State == "pending":
-			grant = grant.despite(a)
+			inactive = append(inactive, a)
 		default:
 			active = append(active, a)
 		}
 	}
-	if len(active) == 0 {
-		return grant
+	current := new(big.Rat)
+	for _, a := range active {
+		current.Add(current, fundsOf(a))
 	}
-	return w.adjustSum(active)
+	sum := b.totalFor(balance{
+		asset: w.Asset, resources: w.Resources, left: w.Amount, overdraft: w.Used, rounding: tolerance, allocations: active, unchanged: current,
+	})
+	lacking := sub(sum.granted, current)
+	if len(active) > 0 {
+		return w.adjustSum(active, lacking).explained(sum.explanation)
+	}
+	grant := w.grantRest(lacking, w.Text)
+	grant.Beside = beside
+	for _, a := range inactive {
+		grant = grant.despite(a)
+	}
+	return grant.explained(sum.explanation)
 }
 
 // hasAmountOf reports whether a balance is an allocation's amount or remainder. Slurm knows no periods to compare.
@@ -39,12 +54,8 @@ func (w *Award) hasAmountOf(a *pb.ProjectAllocation) bool {
 	return isEqual && a.Source == w.Source && w.Amount.Sign() > 0
 }
 
-// adjustSum changes allocations so that together they have the balance.
-func (w *Award) adjustSum(allocations []*pb.ProjectAllocation) Finding {
-	lacking := w.left()
-	for _, a := range allocations {
-		lacking.Sub(lacking, add(amountOf(a.Left), amountOf(a.Reserved)))
-	}
+// adjustSum adds what is lacking to allocations or, if it is negative, takes it from them.
+func (w *Award) adjustSum(allocations []*pb.ProjectAllocation, lacking *big.Rat) Finding {
 	f := Finding{Kind: Same}
 	var details []string
 	for _, a := range allocations {

@@ -14,24 +14,18 @@ import (
 const MaxDescription = 255
 
 // compareWith compares a portal's award with the current allocation that stands for it.
-func (w *Award) compareWith(a *pb.ProjectAllocation) Finding {
+func (w *Award) compareWith(a *pb.ProjectAllocation, granted *big.Rat) Finding {
 	byHand := Finding{Kind: Skipped, Detail: fmt.Sprintf("%s already has allocation %s for this period", w.Project, a.Id)}
-	isInUse := add(amountOf(a.Used), amountOf(a.Reserved)).Sign() > 0
-	due := sub(w.Amount, w.usedElsewhere(a))
-	increase := maxAmount(sub(due, amountOf(a.Granted)), neg(amountOf(a.Left)))
+	increase := maxAmount(sub(granted, amountOf(a.Granted)), neg(amountOf(a.Left)))
 	switch {
 	case isByHand(a) && increase.Sign() == 0 && a.EndUnixNanos == w.End:
 		return byHand
 	case a.Renew != "": // a new end would also change its later periods
 		return byHand
-	case !w.hasFundsOf(a):
-		return w.replace(a, "has another pool or resource")
-	case w.Start > a.StartUnixNanos && isInUse:
-		return w.replace(a, "is in use and cannot start later")
 	}
 
 	change := changeBy(a, increase)
-	if w.Start != a.StartUnixNanos {
+	if w.Start != a.StartUnixNanos && w.canMoveStartOf(a) {
 		change.StartUnixNanos = w.Start
 	}
 	if w.End != a.EndUnixNanos {
@@ -48,17 +42,26 @@ func (w *Award) compareWith(a *pb.ProjectAllocation) Finding {
 	return Finding{Kind: Differs, Detail: detail, changes: []*pb.ChangeAllocationRequest{change}}
 }
 
-// usedElsewhere returns the part of the award's usage that the allocation has not paid for.
-//
-// During a trial both systems count the same jobs, and an export may predate some of them. So the earlier
-// figure changes only as far as the export contradicts it: no job counts twice, and an old export refunds none.
-func (w *Award) usedElsewhere(a *pb.ProjectAllocation) *big.Rat {
-	earlier := amountOf(noteOf(a).Used)
-	if FromSlurm(a) {
-		earlier = maxAmount(sub(w.Amount, amountOf(a.Granted)), new(big.Rat))
+func (w *Award) canMoveStartOf(a *pb.ProjectAllocation) bool {
+	isInUse := add(amountOf(a.Used), amountOf(a.Reserved)).Sign() > 0
+	return w.Start <= a.StartUnixNanos || !isInUse
+}
+
+// whyReplace names a difference that no change can remove, or returns "".
+func (w *Award) whyReplace(a *pb.ProjectAllocation) string {
+	granted := amountOf(a.Granted)
+	hasWholeAmount := granted.Cmp(w.Amount) == 0 && w.Used.Cmp(amountOf(a.Used)) <= 0
+	hasSameRest := sub(granted, amountOf(a.Used)).Cmp(atLeastZero(w.left())) == 0
+	isEnteredByHand := isByHand(a) && a.EndUnixNanos == w.End && (hasWholeAmount || hasSameRest)
+	switch {
+	case isEnteredByHand || a.Renew != "":
+		return ""
+	case !w.hasFundsOf(a):
+		return "has another pool or resource"
+	case !w.canMoveStartOf(a):
+		return "is in use and cannot start later"
 	}
-	atLeast := sub(w.Used, amountOf(a.Used))
-	return minAmount(maxAmount(earlier, atLeast), w.Used)
+	return ""
 }
 
 // descriptionFor records the rest of the award as used, so that a renewal has the whole amount.
@@ -70,9 +73,8 @@ func (w *Award) descriptionFor(a *pb.ProjectAllocation, granted *big.Rat) string
 	return describe(note, sub(w.Amount, granted))
 }
 
-// replace is for the differences that a change cannot remove.
-func (w *Award) replace(a *pb.ProjectAllocation, why string) Finding {
-	f := w.grantRest(w.Description())
+// replacing makes a grant take the place of an allocation.
+func (f Finding) replacing(a *pb.ProjectAllocation, why string) Finding {
 	f.Kind, f.cancel = Differs, a
 	f.Detail = fmt.Sprintf("cancel allocation %s, which %s; %s", a.Id, why, f.Detail)
 	return f

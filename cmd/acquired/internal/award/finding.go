@@ -88,18 +88,26 @@ func Unlisted(a *pb.ProjectAllocation) Finding {
 	return Finding{Kind: Differs, Detail: detail, cancel: a}
 }
 
-// Moved returns the finding for an award whose allocation is in another project.
-func Moved(w *Award, a *pb.ProjectAllocation) Finding {
-	return w.replace(a, "was imported for "+a.Project)
+// MovedFrom returns the finding for a missing award whose allocation is in another project.
+func (f Finding) MovedFrom(a *pb.ProjectAllocation) Finding {
+	return f.replacing(a, "was imported for "+a.Project)
+}
+
+// explained says why a change of the amount does not simply leave the other system's figure.
+func (f Finding) explained(explanation string) Finding {
+	if f.Cost().Sign() != 0 {
+		f.Detail += explanation
+	}
+	return f
 }
 
 // grantRest grants what is left of the award.
-func (w *Award) grantRest(description string) Finding {
-	left := w.left()
-	switch left.Sign() {
-	case -1:
+func (w *Award) grantRest(left *big.Rat, description string) Finding {
+	switch {
+	case left.Sign() > 0:
+	case w.left().Sign() < 0:
 		return Finding{Kind: Skipped, Detail: w.describeOverdraft()}
-	case 0:
+	default:
 		return Finding{Kind: Skipped, Detail: "nothing is left of the allocation"}
 	}
 	return Finding{

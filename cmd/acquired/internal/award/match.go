@@ -4,33 +4,51 @@ import (
 	"slices"
 	"time"
 
+	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
-// Compare returns a finding for each of a project's awards in a portal, and the current imported
+// Compare returns a finding for each of the project's awards in a portal, and the current imported
 // allocations that match none of them.
-func Compare(awards []*Award, allocations []*pb.ProjectAllocation, now time.Time) (findings []Finding, unlisted []*pb.ProjectAllocation) {
-	current := slices.DeleteFunc(slices.Clone(allocations), isOver)
+func (b *Books) Compare(awards []*Award, now time.Time) (findings []Finding, unlisted []*pb.ProjectAllocation) {
+	current := slices.DeleteFunc(slices.Clone(b.Allocations), isOver)
 	matches, unmatched := match(awards, current, now)
+	targets := make([]*target, len(awards))
 	for i, w := range awards {
-		if matches[i] != nil {
-			finding := w.compareWith(matches[i])
-			if w.wasEditedSince(matches[i]) {
-				finding.Edited = matches[i].Id
-			}
-			findings = append(findings, finding)
-			continue
+		targets[i] = &target{Award: w, granted: w.left()}
+		if matches[i] != nil && w.whyReplace(matches[i]) == "" {
+			targets[i].kept = matches[i]
 		}
-		finding := w.grantRest(w.Description())
-		for _, a := range allocations {
-			wasStopped := isOver(a) && w.hasFundsOf(a) && noteOf(a).Award == w.Terms()
-			if wasStopped || w.isPartOfBalance(a, now) {
-				finding = finding.despite(a)
-			}
+	}
+	for _, g := range groupsOf(targets, now) {
+		g.divide(b.totalFor(g.balance(now)))
+	}
+	for i, t := range targets {
+		finding := b.findingFor(t, matches[i], now).explained(t.explanation)
+		if matches[i] != nil && t.wasEditedSince(matches[i]) {
+			finding.Edited = matches[i].Id
 		}
 		findings = append(findings, finding)
 	}
 	return findings, slices.DeleteFunc(unmatched, isByHand)
+}
+
+func (b *Books) findingFor(t *target, matched *pb.ProjectAllocation, now time.Time) Finding {
+	if t.kept != nil {
+		return t.compareWith(t.kept, t.granted)
+	}
+	note := usage.ImportNote{Text: t.Text, Award: t.Terms()}
+	finding := t.grantRest(t.granted, describe(note, sub(t.Amount, t.granted)))
+	if matched != nil {
+		return finding.replacing(matched, t.whyReplace(matched))
+	}
+	for _, a := range b.Allocations {
+		wasStopped := isOver(a) && t.hasFundsOf(a) && noteOf(a).Award == t.Terms()
+		if wasStopped || t.isPartOfBalance(a, now) {
+			finding = finding.despite(a)
+		}
+	}
+	return finding
 }
 
 // wasEditedSince reports whether an award that has something left was imported with either other terms or other funds.

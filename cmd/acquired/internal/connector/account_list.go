@@ -18,6 +18,13 @@ type Account struct {
 	Users []string
 	// Balance is what is left of the site's billing limit, in billing minutes. It is -1 if it has none.
 	Balance int64
+	// Overdraft is the usage beyond the limit, in billing minutes.
+	Overdraft int64
+	// Uncharged is the usage that Slurm has counted and that the connector charges too, in billing seconds.
+	// Like Slurm's own figures, it includes the accounts below. AddUncharged sets it.
+	Uncharged int64
+
+	share share
 }
 
 // ListAccounts returns the name and the accounts of this host's cluster, parents before their children.
@@ -55,13 +62,14 @@ func ListAccounts(ctx context.Context, readOriginals OriginalsReader) (cluster s
 	names := slices.Sorted(maps.Keys(all))
 	slices.SortStableFunc(names, func(a, b string) int { return len(all.lineage(a)) - len(all.lineage(b)) })
 	for _, name := range names {
-		a := Account{Name: name, Parent: all[name].parent, Balance: unset}
+		a := Account{Name: name, Parent: all[name].parent, Balance: unset, share: shares[all[name].key]}
 		limit, replaced := originals.billing(all[name].key)
 		if !replaced {
 			limit = all[name].billing
 		}
 		if limit != unset {
-			a.Balance = max(0, limit-shares[all[name].key].used)
+			a.Balance = max(0, limit-a.share.used)
+			a.Overdraft = max(0, a.share.used-limit)
 		}
 		for _, user := range all[name].userAssociations() {
 			if !user.cannotSubmit() {

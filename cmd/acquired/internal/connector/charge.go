@@ -44,6 +44,16 @@ func readRuns(ctx context.Context, from, to time.Time) ([][]string, error) {
 		"--starttime="+from.UTC().Format(layout), "--endtime="+to.UTC().Format(layout))
 }
 
+// parseRun reads a row of readRuns.
+func parseRun(row []string) (sacct.Run, error) {
+	return sacct.Parse(func(field string) string {
+		if i := slices.Index(sacctFields, field); i >= 0 {
+			return row[i]
+		}
+		return ""
+	}, time.UTC)
+}
+
 // reported is a record that the cluster has answered.
 type reported struct {
 	project string
@@ -139,12 +149,7 @@ func (r *round) charge(ctx context.Context, from, to time.Time) error {
 // recordOf returns the record of a row, or nil if there is nothing to charge. It notes in the round
 // that the run has ended.
 func (r *round) recordOf(row []string) *pb.UsageRecord {
-	run, err := sacct.Parse(func(field string) string {
-		if i := slices.Index(sacctFields, field); i >= 0 {
-			return row[i]
-		}
-		return ""
-	}, time.UTC)
+	run, err := parseRun(row)
 	run.Cluster = r.cluster
 	switch {
 	case errors.Is(err, sacct.ErrNotStarted) || errors.Is(err, sacct.ErrNotEnded) || errors.Is(err, sacct.ErrStep):

@@ -23,6 +23,7 @@ func allocationColumns() []sheet.Column {
 		{Name: "end", Headings: []string{"enddate", "until", "lastday", "expires"}, Required: true},
 		{Name: "start", Headings: []string{"startdate", "firstday"}},
 		{Name: "used", Headings: []string{"usage"}},
+		{Name: "exported"},
 		{Name: "resource"},
 		{Name: "pool", Headings: []string{"source"}},
 		{Name: "asset", Headings: []string{"unit", "units", "currency"}},
@@ -83,6 +84,27 @@ func (p *planner) amountIn(r row, from *source) (*big.Rat, error) {
 	return amount, nil
 }
 
+// maxClockSkew is how far the portal's clock may be ahead.
+const maxClockSkew = 5 * time.Minute
+
+// parseExportTime returns the first moment that an export does not cover, or zero for an empty cell.
+func parseExportTime(cell string, now time.Time) (time.Time, error) {
+	if cell == "" {
+		return time.Time{}, nil
+	}
+	for _, zone := range []string{"", "Z07:00", "Z07"} {
+		exported, err := time.Parse(time.DateTime+zone, strings.Replace(cell, "T", " ", 1))
+		if err != nil || exported.Unix() <= 0 {
+			continue
+		}
+		if exported.After(now.Add(maxClockSkew)) {
+			return time.Time{}, fmt.Errorf("exported: %q is in the future: a time without a zone is in UTC", cell)
+		}
+		return exported.Add(time.Nanosecond), nil
+	}
+	return time.Time{}, fmt.Errorf("exported: %q is not a time such as 2027-01-31 14:30:00", cell)
+}
+
 func resourcesIn(r row) ([]string, error) {
 	if r.Cells["resource"] == "" {
 		return nil, nil
@@ -132,18 +154,19 @@ func (p *planner) planAllocation(ctx context.Context, r row) (Outcome, error) {
 	}
 	amount, errAmount := p.amountIn(r, from)
 	used, errUsed := p.usedIn(r, from.asset)
-	if err := errors.Join(problems, errAmount, errUsed); err != nil {
+	asOf, errExported := parseExportTime(r.Cells["exported"], p.now)
+	if err := errors.Join(problems, errAmount, errUsed, errExported); err != nil {
 		return Outcome{}, err
 	}
 
 	w := award.Award{
 		Project: of.path, Source: from.path, Asset: from.asset, Resources: resources,
-		End: lastDay.AddDate(0, 0, 1).UnixNano(), Amount: amount, Used: used, Text: r.Cells["description"],
+		End: lastDay.AddDate(0, 0, 1).UnixNano(), Amount: amount, Used: used, HasUsage: r.Cells["used"] != "", Text: r.Cells["description"],
 	}
 	if !firstDay.IsZero() {
 		w.Start = firstDay.UnixNano()
 	}
-	return Outcome{}, p.addAward(r, of, &awardRow{Award: w, outcome: len(p.Rows), from: from})
+	return Outcome{}, p.addAward(r, of, &awardRow{Award: w, outcome: len(p.Rows), from: from, asOf: asOf})
 }
 
 func (p *planner) addAward(r row, of *project, w *awardRow) error {

@@ -1,12 +1,17 @@
 package portal
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"acquired/client"
 	"acquired/cmd/acquired/internal/award"
+	"acquired/cmd/acquired/internal/connector"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
@@ -19,7 +24,11 @@ type awardRow struct {
 	from    *source
 	// rounding says how its usage was rounded, or is empty.
 	rounding string
-	finding  award.Finding
+	// asOf is the time of the export, or zero.
+	asOf    time.Time
+	finding award.Finding
+	// problem says why the usage of its project cannot be read.
+	problem error
 }
 
 // compareAwards fills in the outcomes of the valid rows, and adds one for each imported allocation without a row.
@@ -28,24 +37,20 @@ func (p *planner) compareAwards(ctx context.Context, projects []*project, rows [
 	if err != nil {
 		return err
 	}
+	books, err := p.readBooks(ctx, projects)
+	if err != nil {
+		return err
+	}
 	for _, a := range moved {
-		if former := p.projects[a.Project]; former != nil {
-			former.allocations = slices.DeleteFunc(former.allocations, func(other *pb.ProjectAllocation) bool { return other.Id == a.Id })
+		if former := books[a.Project]; former != nil {
+			former.Allocations = slices.DeleteFunc(former.Allocations, func(other *pb.ProjectAllocation) bool { return other.Id == a.Id })
 		}
 	}
 	var compared []*awardRow
 	var unlisted []*pb.ProjectAllocation
 	for _, of := range projects {
-		var awards []*award.Award
-		for _, r := range of.awards {
-			awards = append(awards, &r.Award)
-		}
-		findings, others := award.Compare(awards, of.allocations, p.now)
-		for i, r := range of.awards {
-			r.finding = findings[i]
-		}
 		compared = append(compared, of.awards...)
-		unlisted = append(unlisted, others...)
+		unlisted = append(unlisted, p.compareAwardsOf(of, books[of.path])...)
 	}
 	for _, r := range compared {
 		a := moved[r]
@@ -53,7 +58,7 @@ func (p *planner) compareAwards(ctx context.Context, projects []*project, rows [
 			continue
 		}
 		if r.finding.Kind == award.Missing {
-			r.finding = award.Moved(&r.Award, a)
+			r.finding = r.finding.MovedFrom(a)
 		} else {
 			unlisted = append(unlisted, a)
 		}
@@ -63,7 +68,13 @@ func (p *planner) compareAwards(ctx context.Context, projects []*project, rows [
 			p.addUnlisted(p.Allocations, p.outcomeOf(award.Unlisted(a)))
 		}
 	}
-	// The pools pay in the order of the file.
+	p.fundAwards(compared)
+	p.warnOfFailedJobs(ctx, compared)
+	return nil
+}
+
+// fundAwards fills in the outcomes. The pools pay in the order of the file.
+func (p *planner) fundAwards(compared []*awardRow) {
 	slices.SortFunc(compared, func(a, b *awardRow) int { return a.outcome - b.outcome })
 	for _, r := range compared {
 		o := p.fundAward(r)
@@ -75,7 +86,62 @@ func (p *planner) compareAwards(ctx context.Context, projects []*project, rows [
 		}
 		p.Rows[r.outcome] = o
 	}
-	return nil
+}
+
+// readBooks returns the books of the projects, by path.
+func (p *planner) readBooks(ctx context.Context, projects []*project) (map[string]*award.Books, error) {
+	funded := make(map[string]bool)
+	for _, of := range projects {
+		funded[of.path] = len(of.awards) > 0
+	}
+	books := make(map[string]*award.Books)
+	for _, of := range projects {
+		own := &award.Books{Project: of.path, Allocations: slices.Clone(of.allocations), Funded: funded}
+		books[of.path] = own
+		if of.stored == nil || !slices.ContainsFunc(of.awards, func(r *awardRow) bool { return r.HasUsage }) {
+			continue
+		}
+		first := of.awards[0]
+		if !slices.ContainsFunc(of.awards, func(r *awardRow) bool { return !r.asOf.Equal(first.asOf) }) {
+			own.AsOf = first.asOf
+		}
+		first.problem = own.Read(ctx, p.client)
+		if isFatal(ctx, first.problem) {
+			return nil, cmp.Or(first.problem, ctx.Err())
+		}
+		p.books = append(p.books, own)
+	}
+	return books, nil
+}
+
+// compareAwardsOf fills in the findings of a project's awards, and returns its imported allocations that have no row.
+func (p *planner) compareAwardsOf(of *project, books *award.Books) []*pb.ProjectAllocation {
+	var awards []*award.Award
+	for _, r := range of.awards {
+		awards = append(awards, &r.Award)
+	}
+	findings, unlisted := books.Compare(awards, p.now)
+	for i, finding := range findings {
+		of.awards[i].finding = finding
+	}
+	p.Warnings = append(p.Warnings, books.Warnings...)
+	return unlisted
+}
+
+// warnOfFailedJobs names the Slurm accounts with jobs that the export includes, and that the connector may still charge.
+func (p *planner) warnOfFailedJobs(ctx context.Context, rows []*awardRow) {
+	var resources []string
+	for _, r := range rows {
+		resources = append(resources, r.Resources...)
+	}
+	slices.Sort(resources)
+	for _, resource := range slices.Compact(resources) {
+		failed, _ := connector.ReadFailedUsage(ctx, p.client, resource, p.now) // the import requires no Read on it
+		for _, account := range slices.Sorted(maps.Keys(failed)) {
+			const warning = "the account %q ran jobs on %s before it had a project: import again after the connector has charged them"
+			p.Warnings = append(p.Warnings, fmt.Sprintf(warning, account, resource))
+		}
+	}
 }
 
 // coldFrontPrefix begins the descriptions that the query for ColdFront writes. Only these identify an award.
@@ -111,6 +177,9 @@ func (p *planner) findMoved(ctx context.Context, projects []*project) (map[*awar
 }
 
 func (p *planner) fundAward(r *awardRow) Outcome {
+	if r.problem != nil {
+		return Outcome{Result: failed, Detail: r.problem.Error()}
+	}
 	o := p.outcomeOf(r.finding)
 	o.Detail += r.rounding
 	if o.Result == toChange {

@@ -17,6 +17,7 @@ import (
 	"acquired/client/sheet"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/accountmap"
+	"acquired/cmd/acquired/internal/award"
 	"acquired/cmd/acquired/internal/imported"
 	"acquired/cmd/acquired/internal/unixname"
 	"acquired/fsm/path"
@@ -87,6 +88,7 @@ type Plan struct {
 	Effects []string
 	// unlisted are the unapplied differences that have no row, or whose row is refused because of them.
 	unlisted []Outcome
+	books    []*award.Books
 }
 
 // Differences returns what Config.Update would also change.
@@ -102,6 +104,25 @@ func (p *Plan) Count(result string) (n int) {
 		}
 	}
 	return n
+}
+
+// Settled returns the plan to apply. If there is something to change, it first settles the projects' debts, and plans again.
+func (p *Plan) Settled(ctx context.Context, c *client.Client, config Config) (*Plan, error) {
+	if p.Count(failed) > 0 || p.Count(toChange) == 0 {
+		return p, nil
+	}
+	isOutdated := false
+	for _, books := range p.books {
+		hadDebts, err := books.Settle(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		isOutdated = isOutdated || hadDebts
+	}
+	if isOutdated {
+		return NewPlan(ctx, c, config)
+	}
+	return p, nil
 }
 
 // Apply makes the changes, and stops at the first error.

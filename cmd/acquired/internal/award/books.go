@@ -1,0 +1,125 @@
+package award
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math/big"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"acquired/client"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+const (
+	monthLayout = "2006-01"
+	// historySuffix ends the plan of usage that was imported without a charge.
+	historySuffix = "#uncharged"
+	// maxReads limits the attempts to read a project between two of its payments.
+	maxReads = 10
+)
+
+// Books has a project's side of a comparison, including the subprojects that spend its funds.
+type Books struct {
+	Project     string
+	Allocations []*pb.ProjectAllocation
+	// AsOf is the time of the other system's figures, or zero if unknown. They include the usage that ended earlier.
+	AsOf time.Time
+	// Funded has the projects to which the import gives funds of their own.
+	Funded map[string]bool
+	// Warnings has the differences that a comparison could not explain.
+	Warnings []string
+
+	debts []charge
+	// free has the bills that a first allocation would pay.
+	free []charge
+	// later has the usage since AsOf.
+	later []charge
+}
+
+// A charge is a part of a bill. Its amount is nil if it is unknown.
+type charge struct {
+	project, resource, asset string
+	amount                   *big.Rat
+	decimals                 int
+	monthEnd                 int64
+}
+
+func chargeOf(bill *pb.UsageBill, amount *big.Rat) charge {
+	month, _ := time.Parse(monthLayout, bill.Month)
+	_, fraction, _ := strings.Cut(bill.Amount, ".")
+	return charge{bill.Project, bill.Resource, bill.Asset, amount, len(fraction), month.AddDate(0, 1, 0).UnixNano()}
+}
+
+// Read fills in the allocations and the usage of an existing project. It changes nothing.
+func (b *Books) Read(ctx context.Context, c *client.Client) error {
+	var before []string
+	for attempt := range maxReads + 1 {
+		after, err := b.readStanding(ctx, c)
+		if err != nil || attempt > 0 && slices.Equal(before, after) {
+			return err
+		}
+		before = after
+		if err := b.readUsage(ctx, c); err != nil {
+			return err
+		}
+	}
+	return fault.Conflict.New("%s was charged during each of %d attempts to read its balance: import again", b.Project, maxReads)
+}
+
+// readStanding reads the allocations and the debts. It returns the figures that a charge would change.
+func (b *Books) readStanding(ctx context.Context, c *client.Client) (figures []string, err error) {
+	b.Allocations, err = List(ctx, c, b.Project)
+	if err != nil {
+		return nil, err
+	}
+	for _, a := range b.Allocations {
+		figures = append(figures, a.Used)
+	}
+	unpaid, err := b.readBills(ctx, c, &pb.UsageBillsRequest{Unpaid: true})
+	b.debts = nil
+	for _, bill := range unpaid {
+		b.debts = append(b.debts, chargeOf(bill, amountOf(bill.Due)))
+		figures = append(figures, bill.Due)
+	}
+	return figures, err
+}
+
+func (b *Books) readBills(ctx context.Context, c *client.Client, req *pb.UsageBillsRequest) (bills []*pb.UsageBill, _ error) {
+	req.Project, req.Limit = b.Project, 1000
+	for page, err := range client.Pages(ctx, c.Usage.Bills, req) {
+		if err != nil {
+			return nil, err
+		}
+		bills = append(bills, slices.DeleteFunc(page.Bills, b.isPaidElsewhere)...)
+	}
+	return bills, nil
+}
+
+func (b *Books) isPaidElsewhere(bill *pb.UsageBill) bool {
+	if !bill.Uncharged {
+		return cmp.Or(bill.Payer, bill.Project) != b.Project
+	}
+	for below := bill.Project; len(below) > len(b.Project); below = path.Dir(below) {
+		if b.Funded[below] {
+			return true
+		}
+	}
+	return strings.HasSuffix(bill.Plan, historySuffix)
+}
+
+// Settle brings the hourly payment forward where the caller may, so that the import's own writes do not
+// set it off. It reports whether the books must be read again.
+func (b *Books) Settle(ctx context.Context, c *client.Client) (bool, error) {
+	for _, debt := range b.debts {
+		_, err := c.Usage.Settle(ctx, &pb.SettleUsageRequest{Project: debt.project})
+		if err != nil && !errors.Is(err, fault.Denied) && !errors.Is(err, fault.NotFound) {
+			return false, err
+		}
+	}
+	return len(b.debts) > 0, nil
+}

@@ -1,0 +1,133 @@
+package award
+
+import (
+	"cmp"
+	"fmt"
+	"math/big"
+	"slices"
+	"time"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+// A balance is the other system's side of a comparison, for the awards that can pay for the same job.
+type balance struct {
+	asset string
+	// resources is empty for all.
+	resources []string
+	// start is the earliest of the awards, or 0 for this month.
+	start           int64
+	left, overdraft *big.Rat
+	// rounding is how far left can be from the truth.
+	rounding *big.Rat
+	// allocations stand for the awards here.
+	allocations []*pb.ProjectAllocation
+	// unchanged is what they are granted if the import neither subtracts nor returns any usage.
+	unchanged *big.Rat
+}
+
+func (s balance) covers(c charge) bool {
+	return cmp.Or(c.asset, s.asset) == s.asset && ShareResource(s.resources, []string{c.resource})
+}
+
+// A total is what the allocations for a balance must be granted together.
+type total struct {
+	granted *big.Rat
+	// charged is what they have paid, and what is due.
+	charged *big.Rat
+	// isCurrent reports whether they have it already.
+	isCurrent bool
+	// explanation is added to the detail of a change.
+	explanation string
+}
+
+// totalFor is the rule of both importers: as of the export, what is left less what is due equals the other
+// system's figure. So the allocations need that figure, plus the charges here that it already includes.
+// If those are known only within bounds, the import changes as little as the bounds allow.
+func (b *Books) totalFor(s balance) total {
+	due := b.dueFrom(s)
+	charged, current := due, new(big.Rat)
+	for _, a := range s.allocations {
+		charged = add(charged, amountOf(a.Used))
+		current = add(current, fundsOf(a))
+	}
+	later, rounding, isKnown := b.usedSinceExport(s)
+	grantFor := func(included *big.Rat) *big.Rat {
+		overdraft := minAmount(s.overdraft, atLeastZero(included)) // only as far as it was charged here
+		return sub(add(s.left, included), overdraft)
+	}
+	least, most := s.left, grantFor(charged)
+	if isKnown {
+		least = grantFor(sub(charged, later))
+		most = grantFor(sub(charged, atLeastZero(sub(later, b.paidByOthers(s)))))
+	}
+	t := total{granted: minAmount(maxAmount(s.unchanged, least), most), charged: charged}
+	if isWithin(t.granted, current, add(rounding, s.rounding)) {
+		t.granted, t.isCurrent = current, true
+	}
+	if unexplained := sub(most, t.granted); !isKnown && unexplained.Cmp(s.rounding) > 0 {
+		b.warnOfDifference(unexplained, s.asset)
+	}
+	if due.Sign() > 0 {
+		t.explanation = fmt.Sprintf("; the project has yet to pay %s %s", Format(due), s.asset)
+	}
+	if isKnown && charged.Sign() > 0 {
+		t.explanation += fmt.Sprintf("; it has used %s %s since %s", Format(later), s.asset, b.AsOf.UTC().Format(time.RFC3339))
+	}
+	return t
+}
+
+func fundsOf(a *pb.ProjectAllocation) *big.Rat {
+	return add(amountOf(a.GetLeft()), add(amountOf(a.GetUsed()), amountOf(a.GetReserved())))
+}
+
+// dueFrom omits the debts of months before the awards, which cannot pay them.
+func (b *Books) dueFrom(s balance) *big.Rat {
+	start := cmp.Or(s.start, time.Now().UnixNano())
+	for _, a := range s.allocations {
+		start = min(start, a.StartUnixNanos)
+	}
+	due := new(big.Rat)
+	for _, debt := range slices.Concat(b.debts, b.free) {
+		if s.covers(debt) && start < debt.monthEnd {
+			due.Add(due, debt.amount)
+		}
+	}
+	return due
+}
+
+// usedSinceExport also returns how far the cost can be from what was charged, because each bill rounds once.
+func (b *Books) usedSinceExport(s balance) (cost, rounding *big.Rat, isKnown bool) {
+	cost, rounding = new(big.Rat), new(big.Rat)
+	for _, c := range b.later {
+		if !s.covers(c) {
+			continue
+		}
+		if c.amount == nil {
+			return nil, new(big.Rat), false
+		}
+		cost.Add(cost, amountOf(c.amount.FloatString(c.decimals)))
+		rounding.Add(rounding, amountOf(fmt.Sprintf("2e-%d", c.decimals)))
+	}
+	return cost, rounding, !b.AsOf.IsZero()
+}
+
+// paidByOthers returns the most that allocations which the import leaves alone can have paid since the export.
+func (b *Books) paidByOthers(s balance) *big.Rat {
+	paid := new(big.Rat)
+	for _, a := range b.Allocations {
+		isLeftAlone := !slices.Contains(s.allocations, a) && (isByHand(a) || a.State == "ended")
+		if isLeftAlone && a.EndUnixNanos > b.AsOf.UnixNano() && a.Asset == s.asset && ShareResource(a.Resources, s.resources) {
+			paid.Add(paid, amountOf(a.Used))
+		}
+	}
+	return paid
+}
+
+func (b *Books) warnOfDifference(amount *big.Rat, asset string) {
+	reason := "the cost of its usage since the export is unknown"
+	if b.AsOf.IsZero() {
+		reason = "it may have used that since the export; to find out, give its rows one time in the column exported"
+	}
+	b.Warnings = append(b.Warnings, fmt.Sprintf("%s keeps %s %s less than the imported figure: %s", b.Project, Format(amount), asset, reason))
+}

@@ -1,0 +1,161 @@
+package connector
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"acquired/client"
+	"acquired/cmd/acquired/slurm/sacct"
+	pb "acquired/proto/acquired/v1"
+)
+
+// AddUncharged sets the Uncharged of accounts that ListAccounts has just returned. With it, the balances include
+// only jobs that ended before asOf, and none of the failed usage that ReadFailedUsage has returned.
+func AddUncharged(ctx context.Context, accounts []Account, asOf time.Time, failed map[string]int64) error {
+	config, err := readConfig(ctx)
+	if err != nil {
+		return err
+	}
+	u := &unchargedUsage{asOf: asOf, byAccount: make(map[string]unchargedSums), seen: make(map[string]bool)}
+	u.countsEvery, _ = sacct.Seconds(config["PriorityCalcPeriod"])
+	if u.qos, err = readQOS(ctx); err != nil {
+		return err
+	}
+	if err := u.addQueue(ctx); err != nil {
+		return err
+	}
+	if err := u.addEnded(ctx); err != nil {
+		return err
+	}
+	for account, seconds := range failed {
+		u.add(account, unchargedSums{ended: seconds})
+	}
+	for i, a := range slices.Backward(accounts) {
+		sums := u.byAccount[a.Name]
+		accounts[i].Uncharged = sums.countedIn(a.share)
+		u.add(a.Parent, sums)
+	}
+	return nil
+}
+
+// ReadChargedUntil returns the time before which the connector has charged all jobs, or zero before its first round.
+func ReadChargedUntil(ctx context.Context, c *client.Client, resource, plan string) (time.Time, error) {
+	roster, err := c.Usage.Roster(ctx, &pb.RosterRequest{Resource: resource, Plan: plan, Measure: Measure, Limit: 1})
+	position := roster.GetPosition()
+	if position.GetSinceUnixNanos() == 0 {
+		return time.Time{}, err
+	}
+	return later(time.Unix(0, position.SinceUnixNanos), time.Unix(0, position.UntilUnixNanos).Add(-incompleteFor)), nil
+}
+
+// unchargedSums has billing seconds.
+type unchargedSums struct {
+	ended int64
+	// These are the costs of running jobs: until Slurm must last have counted them, until now, and at their time limits.
+	atLeast, soFar, atLimit int64
+}
+
+// countedIn returns how much of the jobs is in an account's usage. Slurm counts running jobs every few minutes,
+// and shows what is then left of their time limits. The bounds cover jobs that have no limit, or have just started or ended.
+func (s unchargedSums) countedIn(account share) int64 {
+	running := s.atLimit - 60*account.running
+	running = min(max(running, s.atLeast), s.soFar, 60*account.used)
+	return add(s.ended, running)
+}
+
+type unchargedUsage struct {
+	asOf time.Time
+	qos  map[string]qos
+	// countsEvery is Slurm's PriorityCalcPeriod, in seconds.
+	countsEvery int64
+	byAccount   map[string]unchargedSums
+	// seen has the ids of the runs that were added.
+	seen map[string]bool
+}
+
+func (u *unchargedUsage) add(account string, more unchargedSums) {
+	s := u.byAccount[account]
+	u.byAccount[account] = unchargedSums{add(s.ended, more.ended), add(s.atLeast, more.atLeast), add(s.soFar, more.soFar), add(s.atLimit, more.atLimit)}
+}
+
+func (u *unchargedUsage) costOf(billing, seconds int64, qos string) int64 {
+	if billing <= 0 || seconds <= 0 {
+		return 0
+	}
+	return maxCost(billing, seconds, u.qos[qos].usageFactor)
+}
+
+// addQueue adds the jobs that slurmctld has, because sacct learns of starts and ends late.
+func (u *unchargedUsage) addQueue(ctx context.Context) error {
+	fields := []string{"JobID", "SubmitTime", "EndTime", "Account", "State", "QOS", "TimeUsed", "TimeLimit", "tres-alloc"}
+	rows, err := readTable(ctx, len(fields)+1, "squeue", "--all", "--local", "--noheader", "--states=all", "--Format="+strings.Join(fields, ":|,")+":|")
+	for _, row := range rows {
+		field := func(name string) string { return row[slices.Index(fields, name)] }
+		costFor := func(seconds int64) int64 { return u.costOf(billingIn(field("tres-alloc")), seconds, field("QOS")) }
+		submit, badSubmit := queueTime(field("SubmitTime"))
+		end, badEnd := queueTime(field("EndTime"))
+		if err := errors.Join(badSubmit, badEnd); err != nil {
+			return err
+		}
+		elapsed, _ := sacct.Seconds(field("TimeUsed"))
+		limit, _ := sacct.Seconds(field("TimeLimit")) // 0 if UNLIMITED
+		j := job{state: field("State")}
+		switch {
+		case j.pending():
+			continue
+		case !j.ended() && j.state != "COMPLETING":
+			u.add(field("Account"), unchargedSums{atLeast: costFor(elapsed - u.countsEvery), soFar: costFor(elapsed), atLimit: costFor(limit)})
+		case end >= u.asOf.Unix():
+			u.add(field("Account"), unchargedSums{ended: costFor(elapsed)})
+		}
+		u.seen[sacct.ID(field("JobID"), submit)] = true
+	}
+	return err
+}
+
+// addEnded adds the other runs that have ended since asOf.
+func (u *unchargedUsage) addEnded(ctx context.Context) error {
+	for from := u.asOf; from.Before(time.Now()); from = from.Add(window) {
+		rows, err := readRuns(ctx, from, from.Add(window))
+		if err != nil {
+			return err
+		}
+		for _, row := range rows {
+			run, err := parseRun(row)
+			if err == nil && !u.seen[run.ID] && !run.End.Before(u.asOf) { // an unreadable row is not charged
+				u.seen[run.ID] = true
+				u.add(run.Account, unchargedSums{ended: u.costOf(run.Billing, run.Elapsed, run.QOS)})
+			}
+		}
+	}
+	return nil
+}
+
+// ReadFailedUsage returns, by account, the billing seconds of the runs that ended before a time and had no project.
+// A rescan charges them once the account has one.
+func ReadFailedUsage(ctx context.Context, c *client.Client, resource string, until time.Time) (map[string]int64, error) {
+	usage := make(map[string]int64)
+	for page, err := range client.Pages(ctx, c.Usage.Failed, &pb.FailedUsageRequest{Resource: resource, Limit: 1000}) {
+		if err != nil {
+			return usage, err
+		}
+		for _, failed := range page.Failed {
+			record := failed.Record
+			end := time.Unix(0, record.EndUnixNanos)
+			if record.Project != unknownAccounts || !end.Before(until) || time.Since(end) > rescanDepth {
+				continue
+			}
+			for _, measure := range record.Measures {
+				if measure.Name == Measure {
+					seconds, _ := strconv.ParseInt(measure.Quantity, 10, 54)
+					usage[record.Space] = add(usage[record.Space], seconds)
+				}
+			}
+		}
+	}
+	return usage, nil
+}
