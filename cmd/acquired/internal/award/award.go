@@ -27,7 +27,7 @@ type Award struct {
 	Text string
 }
 
-const balancePrefix = "Balance of the Slurm account "
+const balancePrefix = usage.SlurmBalancePrefix
 
 // BalanceText returns the description of the allocation for a Slurm account's balance.
 func BalanceText(account, cluster string) string { return balancePrefix + account + " on " + cluster }
@@ -38,7 +38,7 @@ func FromPortal(a *pb.ProjectAllocation) bool { return noteOf(a).Award != "" }
 // FromSlurm reports whether "slurm import" granted an allocation. Its renewal has the same description, but
 // does not count before it starts.
 func FromSlurm(a *pb.ProjectAllocation) bool {
-	return strings.HasPrefix(a.Description, balancePrefix) && !FromPortal(a) && a.State != "pending"
+	return strings.HasPrefix(ImportedText(a), balancePrefix) && !FromPortal(a) && a.State != "pending"
 }
 
 func isByHand(a *pb.ProjectAllocation) bool { return !FromPortal(a) && !FromSlurm(a) }

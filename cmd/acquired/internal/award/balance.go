@@ -16,7 +16,7 @@ func (b *Books) CompareBalance(w *Award, tolerance *big.Rat) Finding {
 	var beside string
 	// The newest comes first, and so is the first to be adjusted.
 	for _, a := range slices.Backward(b.Allocations) {
-		isImported := a.Description == w.Text || FromPortal(a) && w.overlaps(a)
+		isImported := !FromPortal(a) && ImportedText(a) == w.Text || FromPortal(a) && w.overlaps(a)
 		isEnteredByHand := !FromSlurm(a) && !isOver(a) && w.overlaps(a) && (w.hasPeriodOf(a) || w.hasAmountOf(a))
 		switch {
 		case !isImported && !isEnteredByHand:
@@ -64,7 +64,7 @@ func (w *Award) adjustSum(allocations []*pb.ProjectAllocation, lacking *big.Rat)
 		change := changeBy(a, increase)
 		if FromPortal(a) { // the award keeps its period, and the amount of its renewal
 			note := noteOf(a)
-			change.Description = describe(note, sub(amountOf(note.Used), increase))
+			change.Description = shortened(describe(note, sub(amountOf(note.Used), increase)))
 		} else if w.End != a.EndUnixNanos {
 			change.EndUnixNanos = w.End
 		}

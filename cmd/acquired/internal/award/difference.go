@@ -1,7 +1,6 @@
 package award
 
 import (
-	"cmp"
 	"fmt"
 	"math/big"
 	"strings"
@@ -67,10 +66,10 @@ func (w *Award) whyReplace(a *pb.ProjectAllocation) string {
 // descriptionFor records the rest of the award as used, so that a renewal has the whole amount.
 func (w *Award) descriptionFor(a *pb.ProjectAllocation, granted *big.Rat) string {
 	note := usage.ImportNote{Text: w.Text, Award: w.Terms()}
-	if !FromSlurm(a) {
-		note.Text = cmp.Or(w.Text, noteOf(a).Text)
+	if hasNoNewText := w.Text == "" || w.Text == ImportedText(a); hasNoNewText && !FromSlurm(a) {
+		note.Text = noteOf(a).Text
 	}
-	return describe(note, sub(w.Amount, granted))
+	return shortened(describe(note, sub(w.Amount, granted)))
 }
 
 // replacing makes a grant take the place of an allocation.

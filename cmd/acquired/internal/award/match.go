@@ -96,11 +96,11 @@ func (w *Award) likenessTo(a *pb.ProjectAllocation, now time.Time) likeness {
 	hasTerms := note.Award == w.Terms()
 	if isImported && w.hasFundsOf(a) {
 		switch {
-		case hasTerms && note.Text == w.Text && slices.Equal(a.Resources, w.Resources):
+		case hasTerms && ImportedText(a) == w.Text && slices.Equal(a.Resources, w.Resources):
 			return identical
-		case hasTerms && note.Text == w.Text: // the allocation has the resources of its pool
+		case hasTerms && ImportedText(a) == w.Text: // the allocation has the resources of its pool
 			return sameTermsAndText
-		case w.Text != "" && note.Text == w.Text && w.overlaps(a):
+		case w.Text != "" && ImportedText(a) == w.Text && w.overlaps(a):
 			return sameText
 		case hasTerms:
 			return sameTerms

@@ -12,7 +12,6 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/internal/award"
 	"acquired/cmd/acquired/internal/connector"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -167,7 +166,7 @@ func (p *planner) findMoved(ctx context.Context, projects []*project) (map[*awar
 			return nil, err
 		}
 		for _, a := range page.Allocations {
-			rows := byText[usage.ParseImportNote(a.Description).Text]
+			rows := byText[award.ImportedText(a)]
 			if len(rows) == 1 && award.FromPortal(a) && a.Project != rows[0].Project && a.Source == rows[0].Source {
 				moved[rows[0]] = a
 			}
