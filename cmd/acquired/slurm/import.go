@@ -199,7 +199,7 @@ func (im *importer) run(ctx context.Context) error {
 	if im.associations, err = connector.ReadAssociationIDs(ctx, cluster); err != nil {
 		return err
 	}
-	if err := im.grants.readBalances(ctx, im.client, accounts, im.warnings); err != nil {
+	if err := im.grants.readBalances(ctx, im.client, cluster, accounts, im.warnings); err != nil {
 		return err
 	}
 	if err := im.importAccounts(ctx, cluster, accounts); err != nil {

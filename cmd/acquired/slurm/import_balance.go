@@ -49,7 +49,7 @@ type ownBalance struct{ left, overdraft, tolerance int64 }
 const sshareRounding = 120
 
 // readBalances takes the jobs that the connector will charge out of Slurm's usage.
-func (b *balanceGrants) readBalances(ctx context.Context, c *client.Client, accounts []connector.Account, warnings io.Writer) error {
+func (b *balanceGrants) readBalances(ctx context.Context, c *client.Client, cluster string, accounts []connector.Account, warnings io.Writer) error {
 	if b.resource == "" {
 		return nil
 	}
@@ -57,6 +57,9 @@ func (b *balanceGrants) readBalances(ctx context.Context, c *client.Client, acco
 		return err
 	}
 	chargedUntil, errPosition := connector.ReadChargedUntil(ctx, c, b.resource, b.plan)
+	if errors.Is(errPosition, fault.Denied) && hasNoConnector(ctx, c, cluster) {
+		errPosition = nil
+	}
 	b.awaitsConnector = chargedUntil.IsZero() && errPosition == nil
 	asOf := cmp.Or(chargedUntil, time.Now()).Truncate(time.Second)
 	failed, errFailed := connector.ReadFailedUsage(ctx, c, b.resource, asOf)
@@ -72,6 +75,12 @@ func (b *balanceGrants) readBalances(ctx context.Context, c *client.Client, acco
 	}
 	b.setBalances(accounts, asOf)
 	return nil
+}
+
+// hasNoConnector requires no Meter, unlike the connector's position.
+func hasNoConnector(ctx context.Context, c *client.Client, cluster string) bool {
+	listed, err := c.Usage.SchedulerAccounts(ctx, &pb.SchedulerAccountsRequest{Cluster: cluster})
+	return err == nil && !slices.ContainsFunc(listed.Accounts, func(a *pb.SchedulerAccount) bool { return a.ConnectorMode != "none" })
 }
 
 func (b *balanceGrants) setBalances(accounts []connector.Account, asOf time.Time) {

@@ -83,25 +83,29 @@ func (m move) worth(project string) int {
 // standing returns what the active allocations on hpc have left and have paid, and what the project owes.
 func (m move) standing(project string) (left, paid, due int) {
 	m.settle(project)
-	number := func(amount string) int {
-		n, err := strconv.ParseFloat(cmp.Or(amount, "0"), 64)
-		m.check(err)
-		return int(math.Round(n))
-	}
 	allocations, err := award.List(m.Context(), m.client, "/project/"+project)
 	m.check(err)
 	for _, a := range allocations {
 		if a.State == "active" && a.Resources[0] == "/resource/hpc" {
-			left += number(a.Left)
-			paid += number(a.Used)
+			left += m.number(a.Left)
+			paid += m.number(a.Used)
 		}
 	}
 	unpaid, err := m.client.Usage.Bills(m.Context(), &pb.UsageBillsRequest{Project: "/project/" + project, Unpaid: true})
 	m.check(err)
 	for _, bill := range unpaid.Bills {
-		due += number(bill.Due)
+		due += m.number(bill.Due)
 	}
 	return left, paid, due
+}
+
+func (m move) wantWarning(want string) {
+	m.Helper()
+	plan, err := portal.NewPlan(m.Context(), m.client, m.old.export())
+	m.check(err)
+	if !strings.Contains(fmt.Sprint(plan.Warnings), want) {
+		m.Fatalf("got the warnings %q, want %q", plan.Warnings, want)
+	}
 }
 
 func (m move) wantWorth(want int) {
@@ -111,12 +115,32 @@ func (m move) wantWorth(want int) {
 	}
 }
 
+// free returns the cost of the jobs that will be owed once the project has funds.
+func (m move) free() (cost int) {
+	listed, err := m.client.Usage.Bills(m.Context(), &pb.UsageBillsRequest{Project: "/project/" + m.old.project})
+	m.check(err)
+	for _, bill := range listed.Bills {
+		if bill.Uncharged {
+			cost += m.number(bill.Amount)
+		}
+	}
+	return cost
+}
+
+func (m move) number(amount string) int {
+	n, err := strconv.ParseFloat(cmp.Or(amount, "0"), 64)
+	m.check(err)
+	return int(math.Round(n))
+}
+
 // wantFigure checks the balance after an import of a figure, since which jobs have cost later.
 // An overdraft counts as far as it was charged here, and no import raises a debt.
 func (m move) wantFigure(left, overdraft, later int, runImport func()) {
 	m.Helper()
 	_, _, debt := m.standing(m.old.project)
+	debt += m.free()
 	runImport()
+	debt -= m.free()
 	_, paid, due := m.standing(m.old.project)
 	overdraft = min(overdraft, max(0, paid+due-later))
 	m.wantWorth(max(left-overdraft-later, -debt))
@@ -128,6 +152,7 @@ func (m move) runObservedTrial() {
 	m.old.awards[0].resource, m.old.awards[0].used = "hpc", random.IntN(1000)
 	m.importPortal(true)
 	for range 12 {
+		known := len(m.old.awards)
 		switch random.IntN(6) {
 		case 0:
 			m.old.addAward()
@@ -137,7 +162,9 @@ func (m move) runObservedTrial() {
 		for range random.IntN(4) {
 			m.endRandomJob()
 		}
-		m.old.omitsTime = random.IntN(2) == 0
+		// Only the time tells whether a new award was used up before the trial, or by its jobs.
+		needsTime := slices.ContainsFunc(m.old.awards[known:], func(a *oldAward) bool { return a.left() == 0 })
+		m.old.omitsTime = random.IntN(2) == 0 && !needsTime
 		export := m.old.export()
 		for range 2 {
 			if random.IntN(2) == 0 {
@@ -256,11 +283,7 @@ var trials = []struct {
 		m.submit(record, "failed")
 		a.used += 4
 		m.createProject()
-		plan, err := portal.NewPlan(m.Context(), m.client, m.old.export())
-		m.check(err)
-		if !strings.Contains(fmt.Sprint(plan.Warnings), "before it had a project") {
-			m.Fatalf("got the warnings %q, want one about the job", plan.Warnings)
-		}
+		m.wantWarning("before it had a project")
 		m.importPortal(true)
 		m.charge(m.old.project, 3600*4, end)
 		m.importPortal(true)
@@ -296,6 +319,18 @@ var trials = []struct {
 		m.endJob(a, 150)
 		m.importExport(export, true)
 		m.wantWorth(610)
+	}},
+	{"an award that arrives used up", func(m move, _ *oldAward) {
+		m.importPortal(true)
+		m.old.awards = append(m.old.awards, &oldAward{resource: "hpc", status: "Active", amount: 20, first: -50, last: 200})
+		m.endJob(m.old.awards[1], 20)
+		m.old.omitsTime = true
+		m.wantWarning("keeps 20 SU less")
+		m.importPortal(true)
+		m.wantWorth(-10)
+		m.old.omitsTime = false
+		m.importPortal(true)
+		m.wantWorth(10)
 	}},
 	{"usage that is reset to 0", func(m move, a *oldAward) {
 		m.importPortal(true)
