@@ -86,13 +86,16 @@ func TestEditingADescriptionKeepsTheImport(t *testing.T) {
 		descriptions                     []string
 		description, importedAs, renewal string
 	}{
-		"by hand":           {[]string{"A", "B"}, "B", "", "10.00"},
-		"edited twice":      {[]string{"A" + mark, "B", "C"}, "C" + mark, "A" + mark, "100.00"},
-		"longest":           {[]string{"A" + mark, longest}, longest + mark, "A" + mark, "100.00"},
-		"newer figures":     {[]string{"A" + mark, "B", "B" + newer}, "B" + newer, "A" + mark, "105.00"},
-		"another award":     {[]string{"A" + mark, "B", "C" + newer}, "C" + newer, "", "105.00"},
-		"a balance":         {[]string{balance, "B", "C"}, "C", balance, "10.00" + balance},
-		"the portal's then": {[]string{balance, "B", "B" + mark}, "B" + mark, "", "100.00"},
+		"by hand":            {[]string{"A", "B"}, "B", "", "10.00"},
+		"edited twice":       {[]string{"A" + mark, "B", "C"}, "C" + mark, "A" + mark, "100.00"},
+		"longest":            {[]string{"A" + mark, longest}, longest + mark, "A" + mark, "100.00"},
+		"newer figures":      {[]string{"A" + mark, "B", "B" + newer}, "B" + newer, "A" + mark, "105.00"},
+		"with the mark":      {[]string{"A" + mark, "B" + mark}, "B" + mark, "A" + mark, "100.00"},
+		"then with the mark": {[]string{"A" + mark, "B", "C" + mark}, "C" + mark, "A" + mark, "100.00"},
+		"cut to fit":         {[]string{"A" + mark, "BCD", "BC" + newer}, "BC" + newer, "A" + mark, "105.00"},
+		"another award":      {[]string{"A" + mark, "B", "C" + newer}, "C" + newer, "", "105.00"},
+		"a balance":          {[]string{balance, "B", "C"}, "C", balance, "10.00" + balance},
+		"the portal's then":  {[]string{balance, "B", "B" + mark}, "B" + mark, "", "100.00"},
 	} {
 		e := centre(t)
 		req := grantOf("10", "03-01", "06-01")

@@ -108,7 +108,7 @@ var _ = facts.Watch(funds.Allocations, func(_ kv.Reader, a *funds.Allocation, s 
 	if period := a.Renewal.Name(a.End); period != "" {
 		o.Text("renew", period).Text("renew_amount", a.Format(a.Renewal.Amount)).Time("renew_until", a.Renewal.Until)
 	}
-}).Omit("money, which is in the journal", "CarriedIn", "CarriedOut", "Returned", "Missing", "GaveBack", "KeepsRemainder", "Successor").
+}).Omit("money, which is in the journal", "CarriedIn", "CarriedOut", "Returned", "Missing", "GaveBack", "OwesBack", "KeepsRemainder", "Successor").
 	Omit(facts.Derived, "Account", "Audited", "Due", "ImportedAs", "Older", "Newer", "Transfers", "WaitsUntil", "WarnedEnd", "WarnedPercent", "Renewal.First", "Renewal.Elapsed").
 	Omit(facts.InLine, "Created", "Link")
 

@@ -125,9 +125,7 @@ func grant(tx *command.Tx, req *pb.GrantAllocationRequest, importedAs string) (*
 			return nil, err
 		}
 	}
-	if err := claimRemainders(tx, a); err != nil {
-		return nil, err
-	}
+	claimRemainders(tx, a)
 	return commitAllocation(tx, a), nil
 }
 
@@ -135,6 +133,11 @@ func grant(tx *command.Tx, req *pb.GrantAllocationRequest, importedAs string) (*
 func commitAllocation(tx *command.Tx, a *funds.Allocation) *pb.AllocationResponse {
 	a.Update(tx)
 	updateAllocations(tx, a.Project)
+	return responseFor(tx, a)
+}
+
+// responseFor describes an allocation as it is stored.
+func responseFor(tx *command.Tx, a *funds.Allocation) *pb.AllocationResponse {
 	shown := funds.AllocationByID(tx, a.ID).Describe(tx, acl.NamesFor(tx, &tx.Caller, tx.Time), tx.Time)
 	if tx.Format >= funds.LinkFormat {
 		funds.RenewalsOf(tx, a.Project.Born).Describe(a.ID, shown)
@@ -181,7 +184,7 @@ func mayChangeAllocation(_ kv.Reader, req *pb.ChangeAllocationRequest) ([]comman
 		return nil, fault.Invalid.New("renew %s: a change can only stop the renewals, with %q", fault.Quote(req.Renew), funds.RenewNone)
 	case amount != "":
 		err = money.Check(amount)
-	case req.StartUnixNanos == 0 && req.EndUnixNanos == 0 && req.AtEnd == "" && req.Renew == "" && req.Renews == "" && req.Description == "":
+	case !changesTerms(req) && req.Description == "":
 		return nil, fault.Invalid.New("nothing to change: name an amount, a start, an end, or what happens at the end")
 	}
 	err = cmp.Or(err, schema.CheckLabel("description", req.Description, 0))
@@ -189,6 +192,11 @@ func mayChangeAllocation(_ kv.Reader, req *pb.ChangeAllocationRequest) ([]comman
 		return nil, err
 	}
 	return command.Public(nil, req)
+}
+
+// changesTerms reports whether a request changes more than the description.
+func changesTerms(req *pb.ChangeAllocationRequest) bool {
+	return req.StartUnixNanos != 0 || req.EndUnixNanos != 0 || cmp.Or(req.Add, req.Reduce, req.AtEnd, req.Renew, req.Renews) != ""
 }
 
 func noteChange(req *pb.ChangeAllocationRequest) *command.Note {
@@ -220,6 +228,20 @@ func isExtension(a *funds.Allocation, req *pb.ChangeAllocationRequest, now int64
 	return req.EndUnixNanos > a.LastEnd()
 }
 
+// prepareChange pays for what has run so far, which keeps its funds. For an extension, it also takes back
+// a remainder that went to another award.
+func prepareChange(tx *command.Tx, a *funds.Allocation, req *pb.ChangeAllocationRequest) {
+	changesPeriod := tx.Format >= 4 && (req.StartUnixNanos != 0 || req.EndUnixNanos != 0)
+	changesLink := tx.Format >= funds.UnlinkedCarryFormat && req.Renews != ""
+	if changesPeriod || changesLink {
+		updateAllocations(tx, a.Project)
+		*a, _ = funds.FindAllocation(tx, a.ID)
+	}
+	if req.EndUnixNanos != 0 && a.HasRemainderElsewhere(tx) {
+		recallRemainder(tx, a)
+	}
+}
+
 func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.AllocationResponse, error) {
 	a, err := findToChange(tx, req.Allocation, req.Project)
 	if err != nil {
@@ -231,10 +253,7 @@ func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.Allo
 			return nil, err
 		}
 	}
-	if tx.Format >= 4 && (req.StartUnixNanos != 0 || req.EndUnixNanos != 0) { // what has run so far keeps its funds
-		updateAllocations(tx, a.Project)
-		*a, _ = funds.FindAllocation(tx, a.ID)
-	}
+	prepareChange(tx, a, req)
 	if req.Renew == funds.RenewNone {
 		a.Renewal = funds.Renewal{}
 	}
@@ -264,6 +283,15 @@ func changeAllocation(tx *command.Tx, req *pb.ChangeAllocationRequest) (*pb.Allo
 	if err := cmp.Or(err, setDescription(tx, a, req.Description)); err != nil {
 		return nil, err
 	}
+	if tx.Format >= textOnlyFormat && !changesTerms(req) { // a new text moves no money
+		a.Store(tx)
+		return responseFor(tx, a), nil
+	}
+	return finishChange(tx, a, req)
+}
+
+// finishChange sets where an allocation's remainder goes and what it renews, and commits it.
+func finishChange(tx *command.Tx, a *funds.Allocation, req *pb.ChangeAllocationRequest) (*pb.AllocationResponse, error) {
 	if req.AtEnd != "" {
 		a.CarryOver = req.AtEnd == funds.AtEndCarryOver
 	}

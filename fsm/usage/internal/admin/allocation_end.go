@@ -40,6 +40,9 @@ func updateAllocations(tx *command.Tx, of tree.Ref) {
 		_, _, _ = settle.All(tx, n) // if there are too many, they are settled within an hour
 	}
 	for _, old := range slices.Collect(funds.AllocationsOfProject(tx, of.Born)) {
+		for _, owed := range old.OwesBack {
+			payBack(tx, old.ID, owed)
+		}
 		if old.Due != 0 {
 			funds.UpdateAllocationOf(tx, old.Account)
 		}
@@ -70,9 +73,8 @@ func cancelAfterPaying(tx *command.Tx, a *funds.Allocation) {
 // successor. The caller stores both.
 func giveBack(tx *command.Tx, what string, a, earlier *funds.Allocation) (moved money.Amount, complete bool) {
 	back := schema.MinAmount(earlier.CarriedOut, a.CarriedIn, funds.AmountsOf(tx, a.Account, tx.Time).Free)
-	moved = a.Transfer(tx, what, a.Account, earlier.Account, back)
-	earlier.CarriedOut, a.CarriedIn = schema.SubOrZero(earlier.CarriedOut, moved), schema.SubOrZero(a.CarriedIn, moved)
-	earlier.Successor, earlier.WaitsUntil = 0, tx.Time+funds.LateWindow
+	moved = carryBack(tx, what, a, earlier, back)
+	earlier.Successor = 0
 	return moved, moved == back
 }
 

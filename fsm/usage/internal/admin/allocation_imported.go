@@ -54,16 +54,19 @@ func (n ImportNote) String() string {
 }
 
 // setDescription changes an allocation's description, unless the new one is empty. Only a description with
-// an import's mark changes what was imported.
+// another import's mark changes what was imported.
 func setDescription(tx *command.Tx, a *funds.Allocation, description string) error {
-	if description == "" || tx.Format < textOnlyFormat {
+	if description == "" || description == a.Description || tx.Format < textOnlyFormat {
 		a.Description = cmp.Or(description, a.Description)
 		return nil
 	}
 	present, wanted := ParseImportNote(a.Description), ParseImportNote(description)
 	switch {
+	case wanted.Award != "" && wanted.Award == present.Award && wanted.Used == present.Used:
+		a.ImportedAs = cmp.Or(a.ImportedAs, a.Description)
 	case wanted.Award != "":
-		if wanted.Text != present.Text || present.Award == "" {
+		keepsText := strings.HasPrefix(present.Text, wanted.Text) // an import cuts it to make room for its figures
+		if !keepsText || present.Award == "" {
 			a.ImportedAs = ""
 		}
 	case present.Award != "":

@@ -5,7 +5,6 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/usage/internal/funds"
-	"acquired/fsm/usage/internal/schema"
 	"acquired/proto/fault"
 )
 
@@ -67,8 +66,9 @@ func relink(tx *command.Tx, a *funds.Allocation, renews string) error {
 		if earlier.Successor != a.ID || earlier.ID == a.Predecessor {
 			continue
 		}
-		if err := undoCarryOver(tx, &earlier, a); err != nil {
-			return err
+		if !undoCarryOver(tx, &earlier, a) {
+			return fault.Conflict.New("allocation %s cannot give back the remainder of allocation %s: check that neither account is frozen or closed",
+				a.Name(), earlier.Name())
 		}
 		refilled = append(refilled, earlier)
 	}
@@ -78,33 +78,7 @@ func relink(tx *command.Tx, a *funds.Allocation, renews string) error {
 	}
 	remindOfEnd(tx, former)
 	*a, _ = funds.FindAllocation(tx, a.ID)
-	return claimRemainders(tx, a)
-}
-
-// undoCarryOver returns what is left of an earlier allocation's remainder to it. The caller stores the successor.
-func undoCarryOver(tx *command.Tx, earlier, successor *funds.Allocation) error {
-	successor.Reclaim(tx, schema.MinAmount(earlier.CarriedOut, successor.CarriedIn))
-	if _, complete := giveBack(tx, "Correction of", successor, earlier); !complete {
-		return fault.Conflict.New("allocation %s cannot give back the remainder of allocation %s: check that neither account is frozen or closed",
-			successor.Name(), earlier.Name())
-	}
-	earlier.Store(tx)
-	return nil
-}
-
-// claimRemainders gives a new renewal what is left of the remainders that other allocations received in its place.
-func claimRemainders(tx *command.Tx, renewal *funds.Allocation) error {
-	for _, id := range renewal.RemaindersToClaim(tx) {
-		renewal.Store(tx)
-		earlier, _ := funds.FindAllocation(tx, id)
-		holder, _ := funds.FindAllocation(tx, earlier.Successor)
-		if err := undoCarryOver(tx, &earlier, &holder); err != nil {
-			return err
-		}
-		holder.Update(tx)
-		funds.UpdateAllocationOf(tx, earlier.Account)
-		*renewal, _ = funds.FindAllocation(tx, renewal.ID)
-	}
+	claimRemainders(tx, a)
 	return nil
 }
 

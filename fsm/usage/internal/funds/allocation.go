@@ -1,6 +1,7 @@
 package funds
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -74,13 +75,17 @@ type Allocation struct {
 
 	// ImportedAs is the description that an import gave it, once its text has been edited.
 	ImportedAs string
+	// OwesBack is what it could not yet give back of each remainder, because the money was reserved or frozen.
+	OwesBack []CarriedBack
 }
 
-// CarriedBack is an amount that a cancellation returned to an earlier allocation.
+// CarriedBack is an amount that goes back to an earlier allocation.
 type CarriedBack struct {
 	To     uint64
 	Amount money.Amount
 }
+
+func (c *CarriedBack) fields(f kv.Fields) kv.Fields { return f.Uint(&c.To).Amount(&c.Amount) }
 
 func (a *Allocation) fields(f kv.Fields) kv.Fields {
 	f = f.Uint(&a.ID).With(a.Project.Fields, a.Account.Fields, a.Source.Fields).Text(&a.Asset).Uint8(&a.Scale)
@@ -92,15 +97,15 @@ func (a *Allocation) fields(f kv.Fields) kv.Fields {
 		return f
 	}
 	f = f.Bool(&a.Audited).Int(&a.WaitsUntil).With(a.Renewal.fields).Amount(&a.Missing).Bool(&a.KeepsRemainder)
-	f = kv.List(f, &a.GaveBack, MaxAllocations, func(c *CarriedBack, f kv.Fields) kv.Fields { return f.Uint(&c.To).Amount(&c.Amount) })
+	f = kv.List(f, &a.GaveBack, MaxAllocations, (*CarriedBack).fields)
 	if f.End(a.Link == linkUnknown) {
 		return f
 	}
 	f = f.Uint(&a.Predecessor).Uint8((*uint8)(&a.Link))
-	if f.End(a.ImportedAs == "") {
+	if f.End(a.ImportedAs == "" && len(a.OwesBack) == 0) {
 		return f
 	}
-	return f.Text(&a.ImportedAs)
+	return kv.List(f.Text(&a.ImportedAs), &a.OwesBack, MaxAllocations, (*CarriedBack).fields)
 }
 
 // Name returns the id as users see it.
@@ -172,6 +177,10 @@ func (a *Allocation) UpdateFor(tx *command.Tx, cause *posting.Cause) {
 			next = min(next, tx.Time+schema.Hour)
 		}
 	}
+	if len(a.OwesBack) > 0 { // on the hour, so that frequent updates do not postpone it
+		retry := (tx.Time/schema.Hour + 1) * schema.Hour
+		next = min(cmp.Or(next, retry), retry)
+	}
 	if a.Due != 0 && a.Due != next {
 		allocationDues.Delete(tx.Tx, AllocationDue{a.Due, a.ID})
 	}
@@ -197,7 +206,7 @@ func (a *Allocation) passRemainder(tx *command.Tx, cause *posting.Cause) (retry 
 	}
 	var moved money.Amount
 	to := a.Source
-	if a.carriesOverAt(tx.Time) && a.Project.Find(tx) != nil {
+	if (a.carriesOverAt(tx.Time) || a.findsSuccessorAtLast(tx)) && a.Project.Find(tx) != nil {
 		next, ok := a.findSuccessor(tx)
 		if !ok {
 			return a.endOfWait()

@@ -32,12 +32,32 @@ func (a *Allocation) RemaindersToClaim(tx *command.Tx) (ids []uint64) {
 	}
 	links := RenewalsOf(tx, a.Project.Born)
 	for earlier := links.byID[a.Predecessor]; earlier != nil; earlier = links.byID[earlier.Predecessor] {
-		wentElsewhere := earlier.Successor != 0 && !links.descendsFrom(links.byID[earlier.Successor], earlier.ID)
-		if wentElsewhere && earlier.carriesOverAt(tx.Time) && earlier.hasSameFunds(a) {
+		if links.wentElsewhere(earlier) && earlier.carriesOverAt(tx.Time) && earlier.hasSameFunds(a) {
 			ids = append(ids, earlier.ID)
 		}
 	}
 	return ids
+}
+
+// wentElsewhere reports whether an allocation's remainder was carried over to one that does not renew it.
+func (links *Renewals) wentElsewhere(a *Allocation) bool {
+	return a.Successor != 0 && !links.descendsFrom(links.byID[a.Successor], a.ID)
+}
+
+// HasRemainderElsewhere reports whether another allocation holds the remainder for lack of a renewal.
+func (a *Allocation) HasRemainderElsewhere(tx *command.Tx) bool {
+	return tx.Format >= UnlinkedCarryFormat && RenewalsOf(tx, a.Project.Born).wentElsewhere(a)
+}
+
+// findsSuccessorAtLast reports whether a remainder has a successor when its wait runs out. That happens if
+// it began to wait in format 5, which accepted only a renewal.
+func (a *Allocation) findsSuccessorAtLast(tx *command.Tx) bool {
+	wasWaiting := a.Due == a.endOfWait() && a.Successor == 0 && a.carriesOverAt(a.End)
+	if tx.Format < UnlinkedCarryFormat || !wasWaiting {
+		return false
+	}
+	_, ok := a.findSuccessor(tx)
+	return ok
 }
 
 // carriesOverAt reports whether the remainder goes to a successor at a time, and not back to the source.

@@ -41,6 +41,8 @@ type Renewals struct {
 	next map[uint64][]*Allocation
 	// unrecorded are those whose links are not stored yet.
 	unrecorded []*Allocation
+	// keepsCarryOvers forbids an inferred link that would move a remainder into an allocation that has not started.
+	keepsCarryOvers bool
 }
 
 // RenewalsOf reads the allocations of the project with a Born. It infers the links that are not stored yet.
@@ -221,7 +223,8 @@ func (links *Renewals) bestPredecessor(a *Allocation, mayDisplace bool) (best *A
 	for _, earlier := range links.all {
 		renewal := links.renewalOf(earlier.ID)
 		isAvailable := renewal == nil || mayDisplace && a.displaces(renewal, earlier)
-		if !isAvailable || !a.looksLikeRenewal(earlier) {
+		locksMoneyAway := links.keepsCarryOvers && earlier.Successor != 0 && a.Start > a.Created
+		if !isAvailable || locksMoneyAway || !a.looksLikeRenewal(earlier) {
 			continue
 		}
 		if best == nil || a.fitsBetter(earlier, best) {
@@ -237,6 +240,7 @@ func (links *Renewals) bestPredecessor(a *Allocation, mayDisplace bool) (best *A
 // InferLinks links a new allocation whose grant names no predecessor. The caller stores it.
 func (a *Allocation) InferLinks(tx *command.Tx) {
 	links := RecordRenewals(tx, a.Project.Born)
+	links.keepsCarryOvers = tx.Format >= UnlinkedCarryFormat
 	links.infer(a)
 	links.record(tx)
 
