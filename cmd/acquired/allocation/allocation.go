@@ -196,13 +196,20 @@ func printRenewal(w io.Writer, a *pb.ProjectAllocation) {
 func printOutlook(w io.Writer, a *pb.ProjectAllocation, isAlone bool) {
 	switch {
 	case a.RenewedBy == "":
-	case a.Standing != nil && !a.Standing.Renewed:
-		fmt.Fprintf(w, "allocation %s: allocation %s does not take over when it ends\n", a.Id, a.RenewedBy)
+	case a.Standing != nil && !a.Standing.Renewed && a.State != "ended" && a.State != "cancelled":
+		fmt.Fprintf(w, "allocation %s: allocation %s does not take over within a day of its end\n", a.Id, a.RenewedBy)
 	case isAlone: // in a list, the renewal's own line says so
 		fmt.Fprintf(w, "allocation %s: is renewed by allocation %s\n", a.Id, a.RenewedBy)
 	}
-	if together := a.Standing.GetFundsRunOutUnixNanos(); together > a.Standing.GetRunsOutUnixNanos() {
+	switch alone, together := a.Standing.GetRunsOutUnixNanos(), a.Standing.GetFundsRunOutUnixNanos(); {
+	case together > alone:
 		fmt.Fprintf(w, "allocation %s: with the project's other allocations, the funds run out on %s\n", a.Id, formatDay(together))
+	case together == 0 && alone != 0:
+		fmt.Fprintf(w, "allocation %s: with the project's other allocations, the funds last until it ends\n", a.Id)
+	}
+	if a.State == "ended" && a.AtEnd == "carry-over" && !isZero(a.Left) {
+		fmt.Fprintf(w, "allocation %s: %s %s waiting to be carried over; to retry now: acquired allocation change %s --at-end carry-over\n",
+			a.Id, a.Left, a.Asset, a.Id)
 	}
 }
 
