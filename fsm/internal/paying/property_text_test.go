@@ -1,11 +1,14 @@
 package paying
 
 import (
+	"errors"
+	"slices"
 	"strings"
 	"testing"
 
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // TestPropertyTextIsOnlyText rewrites descriptions and erases people in the second run only. Both runs must
@@ -17,6 +20,9 @@ func TestPropertyTextIsOnlyText(t *testing.T) {
 		}
 		return func(first, second outcome, counts map[string]int) {
 			wantSameMoney(first, second)
+			if !slices.Equal(first.clerks, second.clerks) {
+				counts["erasures"]++
+			}
 			first.listAllocations()
 			second.listAllocations()
 			for name, want := range first.allocations {
@@ -29,7 +35,7 @@ func TestPropertyTextIsOnlyText(t *testing.T) {
 				}
 			}
 		}
-	}, "renewals with another text")
+	}, "renewals with another text", "erasures")
 }
 
 // addAwardWithEditedText lets a new clerk import an award, which is later renewed.
@@ -67,7 +73,7 @@ func (s *script) addToSecondRun(only step, entries uint64) {
 	s.add(either{first: []step{padded{nil, entries}}, second: []step{padded{only, entries}}})
 }
 
-// padded fills a number of log entries with a step, which may be nil or refused.
+// padded fills a number of log entries with a step, which may be nil.
 type padded struct {
 	Step    step
 	Entries uint64
@@ -75,16 +81,26 @@ type padded struct {
 
 func (padded) predict(*model) bool { return true }
 
-func (s padded) apply(c *centre, m *model) error {
+func (s padded) apply(c *centre, m *model) (err error) {
 	end := c.Position().Index + s.Entries
 	if s.Step != nil {
-		_ = s.Step.apply(c, m)
+		err = s.Step.apply(c, m)
 	}
 	if c.Position().Index > end {
 		c.t.Fatalf("%s needs more than %d entries", nameOf(s.Step), s.Entries)
 	}
 	for c.Position().Index < end {
 		c.Apply()
+	}
+	// The model may name an allocation that was never granted, is cancelled, or was removed with its project.
+	if edit, ok := s.Step.(setDescription); ok && err != nil {
+		c.listAllocations()
+		if a := c.allocations[edit.Allocation]; a == nil || a.State == "cancelled" || errors.Is(err, fault.NotFound) {
+			return nil
+		}
+	}
+	if err != nil {
+		c.t.Fatalf("%s is refused: %v", nameOf(s.Step), err)
 	}
 	return nil
 }
