@@ -11,8 +11,8 @@ func (v *View) Overlay() *Tx {
 	return &Tx{view: v, base: base, scans: new(scans), roots: slices.Clone(base.roots), workspace: newWorkspace(len(base.roots)), work: v.work}
 }
 
-// AsOf returns an overlay of the state as it was when Changes returned mark. Its work counts as that of the
-// transaction, which must stay open for as long.
+// AsOf returns an overlay of the state as it was when Changes returned mark. It repeats that many changes, for which the
+// caller must charge. The overlay's own work counts as that of the transaction, which must stay open for as long.
 func (tx *Tx) AsOf(mark int) *Tx {
 	earlier := (&View{v: tx.base}).Overlay()
 	// A new record gets another cell than it has in tx, and its indexes must lead to that one.

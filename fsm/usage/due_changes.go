@@ -10,10 +10,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// dueChangesFormat is the first format in which corrections report how they change what is due.
-const dueChangesFormat = 6
-
-// A command needs no code of its own for that: the field in its response is enough.
+// A command of this domain reports how it changes what is due if its response has the field due_changes.
 func init() {
 	for _, d := range schema.Commands.Commands {
 		reportDueChanges(d)
@@ -26,11 +23,11 @@ func reportDueChanges(d *command.Definition) {
 		mark := tx.Changes()
 		res, err := run(tx, req)
 		_, isCorrection := res.(interface{ GetDueChanges() *pb.DueChanges })
-		if err != nil || !isCorrection || tx.Format < dueChangesFormat {
+		if err != nil || !isCorrection {
 			return res, err
 		}
 		changes := settle.DueChangesSince(tx, mark)
-		if len(changes.Bills) > 0 || changes.Incomplete {
+		if changes != nil {
 			message := res.ProtoReflect()
 			message.Set(message.Descriptor().Fields().ByName("due_changes"), protoreflect.ValueOfMessage(changes.ProtoReflect()))
 		}

@@ -21,13 +21,41 @@ import (
 )
 
 func TestPropertyPreviewEqualsResult(t *testing.T) {
-	forEachSeed(t, firstSeed(t, 1), max(*histories/2, 1), func(seed uint64, counts map[string]int) string {
+	previewHistories(t, func(r *run, seed uint64) { r.takeRandom(newDrawer(seed), stepsPerHistory) })
+}
+
+// Random histories have few late records, and no corrections of Slurm jobs or imports.
+func TestPropertyPreviewEqualsResultInAFundedMonth(t *testing.T) {
+	counts := previewHistories(t, func(r *run, seed uint64) {
+		s := newScript(seed)
+		how := pick(s.drawer, byDates, backdated, withGap, datedAllocation, inTurn, smallAllocation)
+		f := drawFundedMonth(s, how, drawResource(s, how))
+		f.add(f.drawForDay().step)
+		for _, id := range []string{"late-1", "late-2"} {
+			end := march + hours(1+f.IntN(28))*day
+			f.add(use{ID: id, Project: lab, Resource: calls, Ago: max(f.m.now-end, 0), Quantity: f.quantity(400)})
+		}
+		r.predicted = false
+		for _, next := range oneRun(s.history, false) {
+			r.take(next)
+		}
+	})
+	for _, what := range []string{"forecast", "CorrectSlurmJobsResponse"} {
+		if want := int(*pairs / 40); !t.Failed() && counts[what] < want {
+			t.Errorf("%d histories count %q %d times, want at least %d", *pairs, what, counts[what], want)
+		}
+	}
+}
+
+// previewHistories checks the preview of each correction in random histories, and counts what it has checked.
+func previewHistories(t *testing.T, takeSteps func(r *run, seed uint64)) map[string]int {
+	return forEachSeed(t, firstSeed(t, 1), *pairs, func(seed uint64, counts map[string]int) string {
 		steps, failure := play(system.Format, func(r *run) {
 			if seed%replayEvery != 0 {
 				r.cleanups = nil
 			}
 			r.centre.previewed = counts
-			r.takeRandom(newDrawer(seed), stepsPerHistory)
+			takeSteps(r, seed)
 		})
 		if failure == "" {
 			return ""
@@ -41,6 +69,8 @@ type preview struct {
 	response        correction.Response
 	refusal         error
 	paid, due, owed map[string]cents
+	// wasSettled is set if no other bill was waiting for the money of a forecast.
+	wasSettled bool
 }
 
 // preview returns nil unless the history checks previews, and the response is that of a correction.
@@ -61,7 +91,47 @@ func (c *centre) preview(req, response proto.Message) *preview {
 	if err == nil {
 		p.refusal = res.Responses[0].UnmarshalTo(p.response)
 	}
+	p.wasSettled = len(forecastOf(p.response)) > 0 && len(c.trySettlement()) == 0
 	return p
+}
+
+func forecastOf(res correction.Response) (postings []*pb.Recharge) {
+	for _, b := range res.GetDueChanges().GetBills() {
+		postings = append(postings, filter(b.NextSettlement.GetPostings(), movesMoney)...)
+	}
+	return postings
+}
+
+// trySettlement returns the payments and refunds that settling all projects would make.
+func (c *centre) trySettlement() (postings []*pb.Recharge) {
+	req := &pb.TransactRequest{DryRun: true}
+	for _, project := range projectPaths {
+		step, _ := anypb.New(&pb.SettleUsageRequest{Project: project})
+		req.Steps = append(req.Steps, step)
+	}
+	for _, packed := range fsmtest.Must(c.Operator, fsm.Transact, req).Responses {
+		res, _ := packed.UnmarshalNew()
+		postings = append(postings, filter(res.(*pb.SettleUsageResponse).Postings, movesMoney)...)
+	}
+	return postings
+}
+
+// checkForecast compares a correction's forecast with what a settlement does to the same bills.
+func (c *centre) checkForecast(res correction.Response) {
+	isOfChangedBill := func(p *pb.Recharge) bool {
+		return slices.ContainsFunc(res.GetDueChanges().GetBills(), func(b *pb.DueChange) bool {
+			return b.Project == p.Project && b.Resource == p.Resource && b.Month == p.UsageMonth
+		})
+	}
+	byAccount := func(postings []*pb.Recharge) map[string]cents {
+		sums := make(map[string]cents)
+		for _, p := range filter(postings, isOfChangedBill) {
+			sums[p.Account] += c.parse(p.Amount)
+		}
+		return sums
+	}
+	wantAmounts(c, "the payments of the next settlement and of its forecast", byAccount(c.trySettlement()), byAccount(forecastOf(res)))
+	c.previewed["forecast"]++
 }
 
 // openAmounts returns the debts and the unpaid refunds that the list of bills shows, by project and asset.
@@ -93,6 +163,9 @@ func (c *centre) checkPreview(p *preview, res proto.Message, err error) {
 		c.t.Fatalf("the preview is %+v, and the result %+v: want them equal and complete", got, want)
 	}
 	c.previewed[string(proto.MessageName(res).Name())]++
+	if p.wasSettled {
+		c.checkForecast(p.response)
+	}
 	for _, b := range p.response.GetDueChanges().GetBills() {
 		b.NextSettlement = nil // the books do not have it yet
 	}

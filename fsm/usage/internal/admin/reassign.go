@@ -49,9 +49,11 @@ func previewReassign(v *command.Reading, req *pb.ReassignRequest) (*pb.ReassignR
 	if system.CurrentFormat(v) < 4 {
 		return nil, fault.Conflict.New("reassigning usage requires format 4: run acquired cluster upgrade")
 	}
-	res, err := reassign(v.Trial(system.CurrentFormat(v)), req)
+	trial := v.Trial(system.CurrentFormat(v))
+	res, err := reassign(trial, req)
 	if err == nil {
 		res.Index = v.Index
+		res.DueChanges = settle.DueChangesSince(trial, 0)
 	}
 	return res, err
 }

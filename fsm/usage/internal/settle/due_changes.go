@@ -13,23 +13,41 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
+// dueChangesFormat is the first format in which corrections report how they change what is due.
+const dueChangesFormat = 6
+
+// costOfReplay is the work of repeating one change of the log entry in an overlay.
+const costOfReplay = 6
+
 // DueChangesSince compares the bills that have changed since a mark of the transaction with what they were.
-// It has a limit of work of its own, so that no correction is refused for the cost of reporting it.
+// It returns nil if there are none. It uses at most a BillingStep, and only if the command has half of its
+// budget left, so that a large correction gets an incomplete report instead of a refusal.
 func DueChangesSince(tx *command.Tx, mark int) *pb.DueChanges {
-	changes := &pb.DueChanges{}
+	if tx.Format < dueChangesFormat {
+		return nil
+	}
 	keys := billsChangedSince(tx, mark)
 	if len(keys) == 0 {
-		return changes
+		return nil
 	}
-	c, work := &comparison{tx: tx, earlier: tx.AsOf(mark)}, kv.MeterOf(tx)
-	work.Uncounted(func() {
-		changes.Incomplete = !work.Within(budget.Step, func() {
-			for _, key := range keys {
-				changes.Bills = append(changes.Bills, c.compareBill(key)...)
-			}
-		})
+	work := kv.MeterOf(tx)
+	if work.HalfUsed() {
+		return &pb.DueChanges{Incomplete: true}
+	}
+	changes := &pb.DueChanges{}
+	changes.Incomplete = !work.Within(budget.BillingStep, func() {
+		c := &comparison{tx: tx, earlier: replay(tx, mark)}
+		for _, key := range keys {
+			changes.Bills = append(changes.Bills, c.compareBill(key)...)
+		}
 	})
 	return changes
+}
+
+// replay returns the state at a mark, and counts the work of restoring it.
+func replay(tx *command.Tx, mark int) *kv.Tx {
+	kv.MeterOf(tx).Charge(mark * costOfReplay)
+	return tx.AsOf(mark)
 }
 
 // billsChangedSince includes the bills that only have new usage, and await their settlement.
@@ -107,7 +125,7 @@ func (c *comparison) addNextSettlement(key schema.BillKey, unsettled *bill.Summa
 	if c.trial == nil {
 		tx := c.tx
 		c.trial = &command.Tx{
-			Tx: tx.AsOf(tx.Changes()), Index: tx.Index + 1, Time: tx.Time, Caller: tx.Caller, Format: tx.Format,
+			Tx: replay(tx, tx.Changes()), Index: tx.Index + 1, Time: tx.Time, Caller: tx.Caller, Format: tx.Format,
 			Entry: new(command.Entry), Commands: tx.Commands, Hooks: tx.Hooks,
 		}
 	}
