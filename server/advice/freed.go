@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,24 +10,35 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
-// maxFreedQueries is how many queries FreedAllocations sends.
-const maxFreedQueries = 200
+// The limits of FreedAllocations, for which the result of a correction waits.
+const (
+	maxFreedBills   = 3
+	maxFreedQueries = 200
+	maxFreedTime    = 3 * time.Second
+)
 
 const monthLayout = "2006-01"
 
-// FreedAllocations returns a sentence with a command for each bill that an allocation can pay, now that a
-// correction has refunded it. It skips what the caller may not read, because the correction has succeeded.
-func FreedAllocations(ctx context.Context, conn grpc.ClientConnInterface, postings []*pb.Recharge) []string {
+// FreedAllocations returns sentences with commands for the first bills that an allocation can pay, now that a
+// correction has refunded it. Their wording may change. It skips what the caller may not read.
+func FreedAllocations(ctx context.Context, conn grpc.ClientConnInterface, response proto.Message) []string {
+	posted, ok := response.(interface{ GetPostings() []*pb.Recharge })
+	if !ok {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxFreedTime)
+	defer cancel()
 	s := &freedSearch{
 		usage: pb.NewUsageClient(conn), allocations: pb.NewAllocationClient(conn),
 		ofProject: make(map[string][]*pb.ProjectAllocation), searched: make(map[string]bool),
 	}
-	for _, p := range postings {
+	for _, p := range posted.GetPostings() {
 		if p.Kind != "refund" {
 			continue
 		}
@@ -38,8 +50,8 @@ func FreedAllocations(ctx context.Context, conn grpc.ClientConnInterface, postin
 			}
 		}
 	}
-	if s.queries > maxFreedQueries && len(s.searched) > 0 {
-		s.advice = append(s.advice, "The refunded allocations have too many bills to check them all. To see whether one can pay another bill, use: acquired usage reassign")
+	if s.stopped && len(s.searched) > 0 {
+		s.advice = append(s.advice, "Not all bills were checked. An admin of the project and the resource can see whether a refunded allocation can pay another with: acquired usage reassign")
 	}
 	return s.advice
 }
@@ -51,12 +63,17 @@ type freedSearch struct {
 	searched    map[string]bool
 	queries     int
 	advice      []string
+	// stopped is set once a limit or an error has ended the search early.
+	stopped bool
 }
 
-// mayQuery counts a query, and reports whether it is within the limit.
+// mayQuery counts a query, and reports whether the search goes on.
 func (s *freedSearch) mayQuery() bool {
 	s.queries++
-	return s.queries <= maxFreedQueries
+	if s.queries > maxFreedQueries || len(s.advice) >= maxFreedBills {
+		s.stopped = true
+	}
+	return !s.stopped
 }
 
 // allocationsOf returns the allocations of a project and of those above it.
@@ -72,12 +89,21 @@ func (s *freedSearch) allocationsOf(ctx context.Context, project string) []*pb.P
 	return all
 }
 
-// searchAllocation goes through the months of an allocation that have begun, newest first.
-func (s *freedSearch) searchAllocation(ctx context.Context, a *pb.ProjectAllocation, refund *pb.Recharge) {
+// monthsToSearch returns the months of an allocation that have begun, nearest to the refunded one first.
+func monthsToSearch(a *pb.ProjectAllocation, refund *pb.Recharge) (months []time.Time) {
 	openMonth, _ := time.Parse(monthLayout, refund.FileMonth)
 	now := max(time.Now().UnixNano(), openMonth.UnixNano()) // the caller's clock may be behind
 	first := startOfMonth(a.StartUnixNanos)
 	for month := startOfMonth(min(now, a.EndUnixNanos-1)); !month.Before(first); month = month.AddDate(0, -1, 0) {
+		months = append(months, month)
+	}
+	refunded, _ := time.Parse(monthLayout, refund.UsageMonth)
+	slices.SortStableFunc(months, func(a, b time.Time) int { return cmp.Compare(a.Sub(refunded).Abs(), b.Sub(refunded).Abs()) })
+	return months
+}
+
+func (s *freedSearch) searchAllocation(ctx context.Context, a *pb.ProjectAllocation, refund *pb.Recharge) {
+	for _, month := range monthsToSearch(a, refund) {
 		for _, bill := range s.billsLeftToOthers(ctx, a, month) {
 			sentence := s.adviseOn(ctx, a, bill)
 			if sentence != "" && !slices.Contains(s.advice, sentence) {
@@ -101,7 +127,8 @@ type billName struct {
 func (s *freedSearch) billsLeftToOthers(ctx context.Context, a *pb.ProjectAllocation, month time.Time) (bills []billName) {
 	req := &pb.RechargesRequest{Project: a.Project, MonthUnixNanos: month.UnixNano()}
 	for s.mayQuery() {
-		page, _ := s.usage.Recharges(ctx, req)
+		page, err := s.usage.Recharges(ctx, req)
+		s.stopped = err != nil
 		for _, row := range page.GetRows() {
 			bill := billName{row.Project, row.Resource, month}
 			if row.Account != a.Account && row.Asset == a.Asset && coversResource(a, row.Resource) && !slices.Contains(bills, bill) {
@@ -127,16 +154,20 @@ func (s *freedSearch) adviseOn(ctx context.Context, a *pb.ProjectAllocation, bil
 	}
 	command := fmt.Sprintf("acquired usage reassign %s --resource %s --month %s", bill.project, bill.resource, bill.month.Format(monthLayout))
 	res, err := s.usage.PreviewReassign(ctx, &pb.ReassignRequest{Project: bill.project, Resource: bill.resource, MonthUnixNanos: bill.month.UnixNano()})
-	if errors.Is(err, fault.Denied) {
-		return fmt.Sprintf("Allocation %s may now be able to pay another bill. An admin of its project and resource can check with: %s", a.Id, command)
-	}
 	if errors.Is(err, fault.Conflict) || errors.Is(err, fault.Insufficient) {
 		return fmt.Sprintf("Allocation %s may now be able to pay another bill. To see what prevents that: %s", a.Id, command)
 	}
-	for _, c := range res.GetChanges() {
-		if c.Account == a.Account && !strings.HasPrefix(c.Difference, "-") {
-			return fmt.Sprintf("Allocation %s can now pay %s %s of another bill: %s --apply --reason 'a refund freed allocation %[1]s'", a.Id, c.Difference, c.Asset, command)
+	s.stopped = err != nil && !errors.Is(err, fault.NotFound) // queued jobs have payments, but no bill
+	increases := slices.DeleteFunc(res.GetChanges(), func(c *pb.FundingChange) bool { return strings.HasPrefix(c.Difference, "-") })
+	for _, c := range increases {
+		if c.Account != a.Account {
+			continue
 		}
+		canPay := fmt.Sprintf("Allocation %s can now pay %s %s of another bill", a.Id, c.Difference, c.Asset)
+		if len(increases) > 1 {
+			return canPay + ", but reassigning it also moves other money. Preview that with: " + command
+		}
+		return fmt.Sprintf("%s: %s --apply --reason 'a refund freed allocation %s'", canPay, command, a.Id)
 	}
 	// A reassignment settles first, and only its postings include that.
 	if slices.ContainsFunc(res.GetPostings(), func(p *pb.Recharge) bool { return p.Kind == "payment" && p.Account == a.Account }) {

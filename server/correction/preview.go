@@ -95,12 +95,12 @@ func explainRefusal(err error) error {
 	delete(refusal.Details, "step")
 	delete(refusal.Details, "command")
 	switch {
-	case f.Details["limit"] == "work", f.Details["limit"] == "response":
+	case f.Details["limit"] == "work": // a dry run has the budget of its command
+		return fault.In("the correction is too large to make or to preview", refusal)
+	case f.Details["limit"] == "response":
 		return fault.In("the correction is too large to preview", refusal)
 	case f.Details["cluster_format"] != "":
 		return fault.In("the cluster cannot preview corrections yet", refusal)
-	case f.Details["command"] == "usage.retry" && f.Details["position"] != "":
-		return fault.In("a retry would go on with the other records, but a preview requires that none is refused", refusal)
 	}
 	return refusal
 }

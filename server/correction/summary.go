@@ -13,7 +13,7 @@ import (
 // A Summary says who is charged, who is refunded, and what becomes due.
 type Summary struct {
 	Effects []Effect `json:"effects"`
-	// Incomplete is a sentence that says what the effects leave out, or empty.
+	// Incomplete is a sentence that says what the effects leave out, or empty. Its wording may change.
 	Incomplete string `json:"incomplete,omitempty"`
 }
 
@@ -57,7 +57,10 @@ const (
 // merged responses.
 func Summarize(res Response) Summary {
 	sums := make(tally)
-	postings := Postings(res)
+	var postings []*pb.Recharge
+	if posted, ok := res.(interface{ GetPostings() []*pb.Recharge }); ok {
+		postings = posted.GetPostings()
+	}
 	for _, p := range postings {
 		sums.addPosting(p, "")
 	}
@@ -66,14 +69,6 @@ func Summarize(res Response) Summary {
 		sums.addOlderFields(res, len(postings) > 0)
 	}
 	return Summary{Effects: sums.effects(), Incomplete: explainOmissions(res)}
-}
-
-// Postings returns those that a correction has made.
-func Postings(res Response) []*pb.Recharge {
-	if posted, ok := res.(interface{ GetPostings() []*pb.Recharge }); ok {
-		return posted.GetPostings()
-	}
-	return nil
 }
 
 func explainOmissions(res Response) string {

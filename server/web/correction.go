@@ -43,7 +43,7 @@ func (v *visit) rememberCorrection(response proto.Message) {
 	if !isCorrection {
 		return
 	}
-	whole := correctionTable{correction.Summarize(res), advice.FreedAllocations(v.Context(), v, correction.Postings(res))}
+	whole := correctionTable{correction.Summarize(res), advice.FreedAllocations(v.Context(), v, res)}
 	encoded, _ := json.Marshal(whole) // it has only strings
 	for rows := 16; len(encoded) > maxCorrectionBytes; rows-- {
 		encoded, _ = json.Marshal(whole.shortened(rows))

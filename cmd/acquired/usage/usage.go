@@ -124,6 +124,11 @@ func retryAll(ctx context.Context, c *client.Client, req *pb.RetryUsageRequest) 
 		if err != nil {
 			return nil, cli.HintVisible(err)
 		}
+		if all.DueChanges != nil {
+			for _, b := range page.DueChanges.GetBills() {
+				b.NextSettlement = nil // an earlier page may expect the same money
+			}
+		}
 		req.After, page.Next = page.Next, ""
 		proto.Merge(all, page)
 		if req.After == "" {

@@ -9,6 +9,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
 	"acquired/server/advice"
 	"acquired/server/correction"
 )
@@ -52,6 +53,9 @@ func (x Correction) Command(g *cli.Globals) *cobra.Command {
 }
 
 func (x *Correction) run(cmd *cobra.Command, g *cli.Globals) error {
+	if x.dryRun && cmd.Flags().Changed("request-id") {
+		return cli.Usage("--dry-run previews a new correction, so it cannot be combined with --request-id")
+	}
 	perform := x.correct
 	if x.dryRun || x.PreviewQuery != "" && !x.apply {
 		if cli.IsAsking(cmd.Context()) {
@@ -70,7 +74,9 @@ func (x *Correction) run(cmd *cobra.Command, g *cli.Globals) error {
 		}
 		if g.Output == cli.FormatCSV {
 			warnings = append(warnings, shown.notes()...)
-			return shown.details, nil
+			if !x.dryRun {
+				return shown.details, nil
+			}
 		}
 		return shown, nil
 	})
@@ -90,7 +96,7 @@ func (x *Correction) correct(ctx context.Context, c *client.Client) (*result, er
 		return nil, err
 	}
 	shown := x.resultOf(res)
-	shown.Advice = advice.FreedAllocations(ctx, c, correction.Postings(res))
+	shown.Advice = advice.FreedAllocations(ctx, c, res)
 	return shown, nil
 }
 
@@ -121,7 +127,7 @@ func (x *Correction) preview(ctx context.Context, c *client.Client) (*result, er
 }
 
 // previewWithQuery takes only the effects from a dry run. The query lists all bills of a large correction,
-// and also works with a read-only credential or on an older cluster.
+// and without --dry-run it also works with a read-only credential or on an older cluster.
 func (x *Correction) previewWithQuery(ctx context.Context, c *client.Client) (*result, error) {
 	res := correction.NewResponse(x.PreviewQuery)
 	if err := c.Invoke(ctx, x.PreviewQuery, x.Request, res); err != nil {
@@ -131,12 +137,17 @@ func (x *Correction) previewWithQuery(ctx context.Context, c *client.Client) (*r
 	shown.DryRun, shown.howToApply = true, "add --apply and --reason"
 	if x.dryRun {
 		shown.howToApply = "use --apply and --reason without --dry-run"
+	} else if _, hasAllEffects := res.(*pb.ReassignResponse); hasAllEffects {
+		return shown, nil
 	}
 	tried, err := correction.Preview(ctx, c, x.Verb.Method, withReason(x.Request))
-	if err != nil {
-		shown.Incomplete = "Some effects may be missing: " + err.Error()
-	} else {
+	switch {
+	case err == nil:
 		shown.Summary = correction.Summarize(tried)
+	case x.dryRun:
+		return nil, x.hint(err)
+	default:
+		shown.Incomplete = "Payments and refunds are not shown, because a dry run of the correction failed: " + err.Error()
 	}
 	return shown, nil
 }

@@ -56,6 +56,16 @@ func (r *result) Table(w io.Writer) {
 	}
 }
 
+// Rows returns the effects, for the CSV of a dry run.
+func (r *result) Rows() [][]string {
+	rows := [][]string{{"kind", "account", "project", "amount", "asset", "note"}}
+	return append(rows, cli.Described(r.Effects, cellsOf)...)
+}
+
+func cellsOf(e correction.Effect) []string {
+	return []string{e.Kind, e.Account, e.Project, e.Amount, e.Asset, e.Note}
+}
+
 // notes returns the sentences that follow the table.
 func (r *result) notes() (notes []string) {
 	if r.Incomplete != "" {
@@ -74,7 +84,7 @@ func printEffects(w io.Writer, effects []correction.Effect) {
 	}
 	cli.Row(w, headings...)
 	for _, e := range effects {
-		cells := []string{e.Kind, e.Account, e.Project, e.Amount, e.Asset, e.Note}
+		cells := cellsOf(e)
 		cli.Row(w, cli.Described(cells[:len(headings)], func(cell string) string { return cli.OrDash(cli.Printable(cell)) })...)
 	}
 }
