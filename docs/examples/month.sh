@@ -3,7 +3,6 @@
 # its budget, and one record has failed because it names a project that does not exist.
 set -e
 now=$(date -u +%Y-%m-%dT%H:%M:%SZ)
-open_month=$(acquired usage terms | sed -n 's/^open month  *//p')
 
 # submit ID PROJECT CALLS TIME
 submit() {
@@ -16,10 +15,6 @@ END
 	acquired project payer set /project/physics --account /account/physics --resource /resource --most 600.00 --start 2026-01-01
 	acquired ledger transfer /account/bank /account/physics 2000.00
 	submit e-1 /project/physics 4200 "$now"
-	# On the 1st and 2nd, last month is still open and receives late usage, so use up its budget too.
-	if [ "$open_month" != "${now%-*}" ]; then
-		submit e-0 /project/physics 4000 "$open_month-28T12:00:00Z"
-	fi
 	submit test-1 /project/test 1 "$now" 2>&1 | grep no-project
 	acquired usage settle /project/physics
 } >/dev/null
