@@ -25,4 +25,14 @@ func TestPrepaidStorageIsChargedAndPaidOnTheSameStatement(t *testing.T) {
 		s := must(fsmtest.Ask(w.mia, usage.Statement, req)).Assets[0]
 		equal(t, "payments", s.Payments, s.Charges)
 	}
+
+	whole := &pb.UsageStatementRequest{Project: "/project/physics", MonthUnixNanos: start, LastMonthUnixNanos: w.Position().Time, FromPostings: true}
+	before := must(fsmtest.Ask(w.Operator, usage.Statement, whole)).Assets[0]
+	for _, credit := range []*pb.CreditRequest{{Amount: "0.05", Reason: "outage"}, {Amount: "0.02", Reason: "typo", Undo: true}} {
+		credit.Project, credit.Resource, credit.MonthUnixNanos = whole.Project, before.Lines[0].Resource, start
+		fsmtest.Must(w.Operator, usage.Credit, credit)
+	}
+	after := must(fsmtest.Ask(w.Operator, usage.Statement, whole)).Assets[0]
+	equal(t, "charges after a credit was taken back", after.Charges, before.Charges)
+	equal(t, "corrections", after.Corrections, "-0.03")
 }

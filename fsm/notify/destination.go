@@ -66,10 +66,7 @@ var destinations = kv.NewTable(&Schema, "notify/destination", (*Destination).fie
 func (d *Destination) failedQueue() uint64 { return d.queue + 1 }
 
 func (d *Destination) wants(t Type) bool {
-	if len(d.Events) == 0 {
-		return t != StatementReady
-	}
-	return slices.ContainsFunc(d.Events, t.matches)
+	return len(d.Events) == 0 || slices.ContainsFunc(d.Events, t.matches)
 }
 
 // AllDestinations returns the destinations in the order of their names.
@@ -112,9 +109,6 @@ func checkName(name string) error {
 // parseEvents returns the filters of a destination, without duplicates.
 func parseEvents(tx *command.Tx, filters []string) ([]string, error) {
 	types := types
-	if tx.Format < statementEventFormat {
-		types = types[:slices.Index(types, StatementReady)]
-	}
 	if tx.Format < ManagerEventsFormat {
 		types = types[:slices.Index(types, AllocationEnded)]
 	}

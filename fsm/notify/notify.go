@@ -45,12 +45,7 @@ const (
 	JobsWaiting         Type = "job.waiting"
 	JobEnded            Type = "job.ended"
 	ChangesHeld         Type = "connector.held"
-	// StatementReady goes only to destinations that ask for it, because it mails every project's manager.
-	StatementReady Type = "statement.ready"
 )
-
-// statementEventFormat adds StatementReady.
-const statementEventFormat = 6
 
 // ManagerEventsFormat adds AllocationEnded and ManagerReplaced.
 const ManagerEventsFormat = 5
@@ -61,7 +56,6 @@ var types = []Type{
 	RequestQuestion, RequestAnswered,
 	MemberAdded, MemberInvited,
 	AllocationEnded, ManagerReplaced, RequestExpiring,
-	StatementReady,
 }
 
 // leaderFindsRecipients reports whether the mail goes to whoever has a permission when it is sent: the
@@ -119,14 +113,6 @@ func Enabled(r kv.Reader) bool {
 		return true
 	}
 	return false
-}
-
-// WantsStatements reports whether any destination gets StatementReady.
-func WantsStatements(tx *command.Tx) bool {
-	if tx.Format < statementEventFormat {
-		return false
-	}
-	return slices.ContainsFunc(AllDestinations(tx), func(d Destination) bool { return d.wants(StatementReady) })
 }
 
 // Emit queues the event for every destination that wants it.

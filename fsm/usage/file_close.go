@@ -23,7 +23,7 @@ func filesDue(r kv.Reader, now int64) (nanos int64, ok bool) {
 		_, hasJournal := endOfJournal(r)
 		return now + 1, hasJournal
 	}
-	if files.IsOpening() || files.Announced != "" {
+	if files.IsOpening() {
 		return now + 1, true
 	}
 	return max(now, schema.ClosesAt(r, files.FirstOpen)) + 1, true
@@ -36,14 +36,13 @@ func closeFiles(tx *command.Tx) {
 		return
 	}
 	files := loadOrStartFiles(tx)
-	for announceStatements(tx, &files) && !schema.StepDone(tx) && mayCloseFile(tx, files.FirstOpen) {
+	for !schema.StepDone(tx) && mayCloseFile(tx, files.FirstOpen) {
 		if files.Closing.Began == 0 {
 			files.Closing.Began = tx.Time
 		}
 		if settleForClosing(tx, files.FirstOpen, &files.Closing) && files.SupplyCostCodes(tx) {
 			_, files.FirstOpen = calendar.Month(files.FirstOpen)
 			files.Closing = posting.Closing{}
-			startAnnouncing(tx, &files)
 		}
 		files.Store(tx)
 	}

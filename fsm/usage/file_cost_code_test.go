@@ -28,6 +28,7 @@ func TestPaymentWithoutACostCodeGetsTheOneAtClosing(t *testing.T) {
 	e.Restore(withoutCode)
 	e.wantFile("2026-03", sent)
 	e.wantFile("2026-04", "open: 2026-03 refund physics -40.00 FIRST a backup was restored")
+	e.wantSummary("2026-04", "Total -40.00 Paid -40.00 Paid by")
 	e.verify()
 }
 
@@ -66,5 +67,5 @@ func TestCostCodeReachesEveryPostingOfALongFile(t *testing.T) {
 	if got := strings.Count(describePostings(e.file("2026-03").Rows), "CODE"); got != credits+1 {
 		t.Errorf("%d postings have the code, want %d", got, credits+1)
 	}
-	e.wantSummary("2026-03", "Corrections -6.00", "more corrections, which the monthly file lists store 2026-03 /account/physics -1.00")
+	e.wantSummary("2026-03", "Corrections -6.00", "more corrections store 2026-03 -1.00")
 }

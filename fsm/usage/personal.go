@@ -25,7 +25,7 @@ func personalRules() []personal.TableRule {
 	ofBreakdowns := schema.ReasonRule(func(b *format4.Breakdown) []*string { return []*string{&b.WhyWrittenOff} })
 	rules := []personal.TableRule{
 		tenure.Rule, item.PersonalRule, slurm.PersonalRule,
-		posting.PersonalRule, personal.For(format4.Breakdowns, ofBreakdowns),
+		posting.PersonalRule, posting.NoteRule(), personal.For(format4.Breakdowns, ofBreakdowns),
 	}
 	return slices.Concat(rules, bill.PersonalRules(), daily.PersonalRules(), funds.PersonalRules(), meter.PersonalRules(), sale.PersonalRules())
 }

@@ -59,9 +59,9 @@ func TestSummaryOfAFundedProject(t *testing.T) {
 	e.settle()
 	e.at("2026-05-10T00:00:00Z")
 	e.wantSummary("2026-03", "owes nothing", "Usage 90.24 Corrections -5.00 Total 85.24 Paid 85.24 Paid by",
-		"a mistake j3 store 2026-03 /account/physics -10.00", "!j2")
-	e.wantSummary("2026-04", "owes nothing", "a mistake j2 store 2026-03 /account/physics -",
-		"usage was reported late j4 store 2026-03 /account/physics 2.00", "!outage", "!Not paid", "!Brought forward", "!excess")
+		"a mistake j3 store 2026-03 -10.00", "!j2")
+	e.wantSummary("2026-04", "owes nothing", "a mistake j2 store 2026-03 -",
+		"usage was reported late j4 store 2026-03 2.00", "!outage", "!Not paid", "!Brought forward", "!excess")
 }
 
 func TestSummaryOfADebt(t *testing.T) {
@@ -72,9 +72,10 @@ func TestSummaryOfADebt(t *testing.T) {
 	e.spend(60, "03-05")
 	e.at("2026-09-10T00:00:00Z")
 	e.wantSummary("2026-09", "owes 40.00 USD")
+	e.wantSummary("2026-03", "Not paid in this period 40.00")
 	e.creditMarch("5")
 	fsmtest.Must(e.Operator, usage.PayDebts, &pb.PayDebtsRequest{Project: physics, Account: ownAccount})
-	e.wantSummary("2026-03", "owes nothing", "Total 60.00 Paid 20.00 Not paid in this period 40.00")
+	e.wantSummary("2026-03", "owes nothing", "Total 60.00 Paid 20.00 Settled in other months 40.00")
 	e.wantSummary("2026-09", "Corrections -5.00 Brought forward from earlier months 40.00 Total 35.00 Paid 35.00 Paid by")
 }
 
@@ -136,7 +137,8 @@ func (e *estate) changeFundedBooks(draw *rand.Rand, step int) {
 	case 2, 3:
 		_, _ = fsmtest.Do(e.Operator, usage.Void, &pb.VoidUsageRequest{Resource: store, Ids: []string{fmt.Sprint(draw.IntN(step + 1))}, Reason: reason})
 	case 4:
-		_, _ = fsmtest.Do(e.Operator, usage.Credit, &pb.CreditRequest{Project: physics, Resource: store, MonthUnixNanos: past.UnixNano(), Amount: "0.50", Reason: reason})
+		undo := e.Position().Format >= 6 && draw.IntN(3) == 0
+		_, _ = fsmtest.Do(e.Operator, usage.Credit, &pb.CreditRequest{Project: physics, Resource: store, MonthUnixNanos: past.UnixNano(), Amount: "0.50", Reason: reason, Undo: undo})
 	case 5:
 		_, _ = fsmtest.Do(e.Operator, usage.CorrectPrice, &pb.CorrectPriceRequest{
 			Resource: store, Name: "basic", Metric: "calls", Price: dollars(1 + draw.Int64N(9)), FromUnixNanos: past.UnixNano(), Reason: reason,
@@ -159,12 +161,25 @@ func (e *estate) compareSummariesWithLedger(closed map[string]string, isFunded b
 		summaries := e.summaries(last, last)
 		monthly.add(summaries)
 		if isFunded {
-			e.wantSummary(last, "!fall short", "!Not paid", "!Brought forward", "!excess")
+			e.wantSummary(last, "!USD.", "!USD for", "!Not paid", "!excess")
+		}
+		if e.Position().Format >= 6 {
+			e.wantSummary(last, "!lower price", "!higher price")
+			if isFunded {
+				e.wantSummary(last, "!Brought forward", "!other months")
+			}
+		}
+		figures := summaryFigures{}.add(summaries)
+		for _, a := range ask(e, e.Operator, usage.Statement, &pb.UsageStatementRequest{Project: physics, MonthUnixNanos: month.UnixNano()}).Assets {
+			wantText(e.t, "the corrections of "+last, fmt.Sprint(figures["Corrections"]), fmt.Sprint(centsOf(a.Corrections)))
 		}
 		if e.file(last).Provisional {
 			continue
 		}
-		figures := summaryFigures{}.add(summaries)
+		// The label of the remainder follows what is owed today.
+		figures["Summary in USD: Not paid in this period"] += figures["Summary in USD: Settled in other months"]
+		figures["Summary in USD: Paid in excess"] += figures["Summary in USD: Paid towards other months"]
+		maps.DeleteFunc(figures, func(name string, _ int64) bool { return strings.HasSuffix(name, "other months") })
 		maps.DeleteFunc(figures, func(name string, cents int64) bool { return cents == 0 || strings.HasPrefix(name, "Not charged") })
 		if before, ok := closed[last]; ok {
 			wantText(e.t, "the closed statement of "+last, fmt.Sprint(figures), before)

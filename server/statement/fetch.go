@@ -85,7 +85,13 @@ func FetchPosted(ctx context.Context, usage pb.UsageClient, project string, firs
 		req.LastMonthUnixNanos = last.UnixNano()
 	}
 	whole, err := merge(pagesOf(ctx, usage, req))
-	if needsNewerFormat(err) || errors.Is(err, fault.Exhausted) || errors.Is(err, fault.Invalid) || err == nil && !whole.FromPostings {
+	if errors.Is(err, fault.Exhausted) && !last.IsZero() {
+		whole, err = fetchByMonth(startOfMonth(cmp.Or(first, time.Now())), startOfMonth(last), func(month time.Time) (*pb.UsageStatementResponse, error) {
+			return merge(pagesOf(ctx, usage, &pb.UsageStatementRequest{Project: project, MonthUnixNanos: month.UnixNano(), FromPostings: true}))
+		})
+	}
+	// An older node refuses the field or ignores it. If the request is invalid in another way, Fetch fails too.
+	if needsNewerFormat(err) || errors.Is(err, fault.Invalid) || err == nil && !whole.FromPostings {
 		return Fetch(ctx, usage, project, first, last)
 	}
 	return whole, err
@@ -116,23 +122,27 @@ func fetch(ctx context.Context, usage pb.UsageClient, project string, first, las
 	whole, err := merge(pagesOf(ctx, usage, req))
 	// One project may have too many lines for a range, and an older node ignores the last month.
 	if needsNewerFormat(err) || errors.Is(err, fault.Exhausted) || errors.Is(err, fault.Invalid) || err == nil && whole.LastMonth == "" {
-		return fetchByMonth(ctx, usage, project, first, last)
+		return fetchByMonth(first, last, func(month time.Time) (*pb.UsageStatementResponse, error) {
+			return merge(Pages(ctx, usage, project, month, false))
+		})
 	}
 	return whole, err
 }
 
 // fetchByMonth adds up the statements of the months that have begun.
-func fetchByMonth(ctx context.Context, usage pb.UsageClient, project string, first, last time.Time) (*pb.UsageStatementResponse, error) {
+func fetchByMonth(first, last time.Time, fetchMonth func(time.Time) (*pb.UsageStatementResponse, error)) (*pb.UsageStatementResponse, error) {
 	var sum merger
 	for month := first; !month.After(last); month = month.AddDate(0, 1, 0) {
-		one, err := merge(Pages(ctx, usage, project, month, false))
+		one, err := fetchMonth(month)
 		if errors.Is(err, fault.Invalid) && month.After(first) {
 			break // it has not begun
 		}
 		if err != nil {
 			return nil, err
 		}
-		if month.After(first) {
+		if one.FromPostings {
+			sum.dropOwed()
+		} else if month.After(first) {
 			dropOpeningBalances(one)
 		}
 		sum.add(one)

@@ -75,6 +75,13 @@ func (m *merger) add(part *pb.UsageStatementResponse) {
 	}
 }
 
+// dropOwed prepares for a later month, which repeats what is owed for the earlier ones.
+func (m *merger) dropOwed() {
+	for _, a := range m.assets {
+		a.Overdue, a.RefundDue = "0", "0"
+	}
+}
+
 // result returns the statement, in the order of one that has a single page.
 func (m *merger) result() *pb.UsageStatementResponse {
 	for _, code := range slices.Sorted(maps.Keys(m.assets)) {

@@ -7,26 +7,26 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// Summary is one asset of a statement, as the command line, the console and mail show it. Its wording
+// Summary is one asset of a statement, as the command line and the console show it. Its wording
 // and its tables are for people, and may change.
 type Summary struct {
 	Asset string
 	// Standing says in a sentence or two whether anything is owed.
 	Standing string
 	// Tables begin with the totals. None is empty.
-	Tables []Table
+	Tables []table
 }
 
-// Table is a part of a Summary.
-type Table struct {
+// table is a part of a Summary.
+type table struct {
 	Title string
 	// Columns name the cells of a row. They are empty if a row has only a label.
 	Columns []string
-	Rows    []Row
+	Rows    []tableRow
 }
 
-// Row is an amount with the cells that describe it.
-type Row struct {
+// tableRow is an amount with the cells that describe it.
+type tableRow struct {
 	Cells  []string
 	Amount string
 	// IsTotal marks the sum of the rows above, and IsPerson a row whose only cell is a user's path or login.
@@ -36,18 +36,20 @@ type Row struct {
 // Summarize condenses a statement from [FetchPosted] into one summary for each asset.
 func Summarize(s *pb.UsageStatementResponse) (all []Summary) {
 	for _, a := range s.Assets {
-		tables := []Table{
+		inUsage, reassigned := splitAdjustments(a)
+		tables := []table{
 			totalsTable(s, a),
 			fundsTable(linesOf(a, "payment", "refund")),
 			usageTable("Usage", linesOf(a, chargeKinds...)),
+			correctionsTable("Changes already included in Usage", s.Project, inUsage),
 			correctionsTable("Corrections", s.Project, linesOf(a, "correction")),
-			correctionsTable("Corrections already included above", s.Project, linesOf(a, "adjustment")),
+			correctionsTable("Reassigned between funds", s.Project, reassigned),
 			correctionsTable("Written off", s.Project, linesOf(a, "write-off")),
 			projectsTable(s.Project, linesOf(a, chargeKinds...)),
 			peopleTable(a.ByPerson),
 			usageTable("Not charged, because the project had no funds yet", linesOf(a, "uncharged")),
 		}
-		tables = slices.DeleteFunc(tables, func(t Table) bool { return len(t.Rows) == 0 })
+		tables = slices.DeleteFunc(tables, func(t table) bool { return len(t.Rows) == 0 })
 		all = append(all, Summary{Asset: a.Asset, Standing: standing(s, a), Tables: tables})
 	}
 	return all
@@ -64,6 +66,17 @@ func linesOf(a *pb.UsageAssetStatement, kinds ...string) (lines []*pb.UsageState
 	return lines
 }
 
+func splitAdjustments(a *pb.UsageAssetStatement) (inUsage, reassigned []*pb.UsageStatementLine) {
+	for _, l := range linesOf(a, "adjustment") {
+		if l.Account == "" {
+			inUsage = append(inUsage, l)
+		} else {
+			reassigned = append(reassigned, l)
+		}
+	}
+	return inUsage, reassigned
+}
+
 func standing(s *pb.UsageStatementResponse, a *pb.UsageAssetStatement) string {
 	if !s.FromPostings {
 		return "The monthly files are not available for this statement, so payments count by their date. The closing balance is " +
@@ -75,7 +88,7 @@ func standing(s *pb.UsageStatementResponse, a *pb.UsageAssetStatement) string {
 	}
 	text := "As of today, the project owes nothing" + upTo + "."
 	if !isZero(a.Overdue) {
-		text = "As of today, the project owes " + a.Overdue + " " + a.Asset + upTo + ", because its funds fall short."
+		text = "As of today, the project owes " + a.Overdue + " " + a.Asset + upTo + "."
 	}
 	if !isZero(a.RefundDue) {
 		text += " A refund of " + a.RefundDue + " " + a.Asset + " has yet to be paid out."
@@ -83,48 +96,57 @@ func standing(s *pb.UsageStatementResponse, a *pb.UsageAssetStatement) string {
 	return text
 }
 
-func totalsTable(s *pb.UsageStatementResponse, a *pb.UsageAssetStatement) Table {
-	t := Table{Title: "Summary in " + a.Asset}
-	earlier := settledDebts(s.Month, a)
+func totalsTable(s *pb.UsageStatementResponse, a *pb.UsageAssetStatement) table {
+	t := table{Title: "Summary in " + a.Asset}
+	earlier := broughtForward(s.Month, a)
 	total := addAmounts(a.Charges, a.Corrections, negated(a.WrittenOff), earlier)
 	t.add(a.Charges, "Usage")
 	t.addUnlessZero(a.Corrections, "Corrections")
 	t.addUnlessZero(earlier, "Brought forward from earlier months")
 	t.addUnlessZero(negated(a.WrittenOff), "Written off")
-	t.Rows = append(t.Rows, Row{Cells: []string{"Total"}, Amount: total, IsTotal: true})
+	t.Rows = append(t.Rows, tableRow{Cells: []string{"Total"}, Amount: total, IsTotal: true})
 	t.add(a.Payments, "Paid")
 
 	rest := addAmounts(total, negated(a.Payments))
 	switch {
-	case isNegative(rest):
+	case isNegative(rest) && !isZero(a.RefundDue):
 		t.add(negated(rest), "Paid in excess")
-	case s.FromPostings && s.Provisional && isZero(a.Overdue):
+	case isNegative(rest):
+		t.add(negated(rest), "Paid towards other months")
+	case !s.FromPostings || !isZero(a.Overdue):
+		t.addUnlessZero(rest, "Not paid in this period")
+	case s.Provisional:
 		t.addUnlessZero(rest, "Covered by funds, to be collected")
 	default:
-		t.addUnlessZero(rest, "Not paid in this period")
+		t.addUnlessZero(rest, "Settled in other months")
 	}
 	return t
 }
 
-// settledDebts returns how much of the debts from before a month the statement pays or cancels.
-func settledDebts(month string, a *pb.UsageAssetStatement) string {
+// broughtForward returns how much from before a month the statement pays or cancels, less the earlier
+// overpayments that it refunds.
+func broughtForward(month string, a *pb.UsageAssetStatement) string {
 	lines := linesOf(a, "correction", "write-off", "payment", "refund")
 	lines = slices.DeleteFunc(lines, func(l *pb.UsageStatementLine) bool { return l.Period >= month })
 	settled := "0"
 	for _, ofResource := range groupBy(lines, func(l *pb.UsageStatementLine) []string { return []string{l.Project, l.Resource} }) {
 		change := sumOf(ofResource)
-		if isNegative(change) {
+		refunded := sumOf(slices.DeleteFunc(ofResource, func(l *pb.UsageStatementLine) bool { return l.Kind != "payment" && l.Kind != "refund" }))
+		switch {
+		case isNegative(change) || isNegative(addAmounts(change, negated(refunded))):
 			settled = addAmounts(settled, negated(change))
+		case !isNegative(refunded): // the rest of the change is a new charge
+			settled = addAmounts(settled, negated(refunded))
 		}
 	}
 	return settled
 }
 
-func (t *Table) add(amount string, cells ...string) {
-	t.Rows = append(t.Rows, Row{Cells: cells, Amount: amount})
+func (t *table) add(amount string, cells ...string) {
+	t.Rows = append(t.Rows, tableRow{Cells: cells, Amount: amount})
 }
 
-func (t *Table) addUnlessZero(amount string, cells ...string) {
+func (t *table) addUnlessZero(amount string, cells ...string) {
 	if !isZero(amount) {
 		t.add(amount, cells...)
 	}

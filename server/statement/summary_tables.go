@@ -12,13 +12,13 @@ import (
 )
 
 // fundsTable lists what each allocation and account paid, less its refunds.
-func fundsTable(lines []*pb.UsageStatementLine) Table {
-	t := Table{Title: "Paid by", Columns: []string{"Funds", "Cost code"}}
+func fundsTable(lines []*pb.UsageStatementLine) table {
+	t := table{Title: "Paid by", Columns: []string{"Funds", "Cost code"}}
 	for _, paid := range groupBy(lines, func(l *pb.UsageStatementLine) []string { return []string{fundsOf(l)} }) {
 		amount := addAmounts(negated(sumOf(paid))) // which turns -0.00 into 0.00
 		t.add(amount, fundsOf(paid[0]), listDistinct(paid, (*pb.UsageStatementLine).GetCostCode))
 	}
-	slices.SortFunc(t.Rows, func(a, b Row) int { return slices.Compare(a.Cells, b.Cells) })
+	slices.SortFunc(t.Rows, func(a, b tableRow) int { return slices.Compare(a.Cells, b.Cells) })
 	return t.withoutEmptyColumns()
 }
 
@@ -32,8 +32,8 @@ func fundsOf(l *pb.UsageStatementLine) string {
 func resourceOf(l *pb.UsageStatementLine) string { return strings.TrimPrefix(l.Resource, "/resource/") }
 
 // usageTable has one row for each metric and price, across months, subprojects and people.
-func usageTable(title string, lines []*pb.UsageStatementLine) Table {
-	t := Table{Title: title, Columns: []string{"Resource", "Item", "Quantity", "Price", "Class"}}
+func usageTable(title string, lines []*pb.UsageStatementLine) table {
+	t := table{Title: title, Columns: []string{"Resource", "Item", "Quantity", "Price", "Class"}}
 	key := func(l *pb.UsageStatementLine) []string {
 		return []string{l.Kind, l.Resource, l.Metric, l.Unit, l.Price, l.Class}
 	}
@@ -61,16 +61,16 @@ func roundQuantity(quantity string) string {
 	return exact.FloatString(places)
 }
 
-// correctionsTable has one row for each correction, or two if it charged some funds and refunded others.
-func correctionsTable(title, top string, lines []*pb.UsageStatementLine) Table {
-	t := Table{Title: title, Columns: []string{"Reason", "Jobs", "Subproject", "Resource", "Month", "Funds"}}
+// correctionsTable has one row for each correction, or for each account of a reassignment.
+func correctionsTable(title, top string, lines []*pb.UsageStatementLine) table {
+	t := table{Title: title, Columns: []string{"Reason", "Jobs", "Subproject", "Resource", "Month", "Funds"}}
 	key := func(l *pb.UsageStatementLine) []string {
-		return append([]string{l.Reason, l.Project, l.Resource, l.Period, strconv.FormatBool(isNegative(l.Amount))}, l.Jobs...)
+		return append([]string{l.Reason, l.Project, l.Resource, l.Period, fundsOf(l), strconv.FormatBool(isNegative(l.Amount))}, l.Jobs...)
 	}
 	for _, parts := range groupBy(lines, key) {
 		l := parts[0]
 		subproject := strings.TrimPrefix(strings.TrimPrefix(l.Project, top), "/")
-		t.addUnlessZero(sumOf(parts), reasonOf(l), strings.Join(l.Jobs, ", "), subproject, resourceOf(l), l.Period, listDistinct(parts, fundsOf))
+		t.addUnlessZero(sumOf(parts), reasonOf(l), strings.Join(l.Jobs, ", "), subproject, resourceOf(l), l.Period, fundsOf(l))
 	}
 	return t.withoutEmptyColumns()
 }
@@ -86,8 +86,8 @@ func reasonOf(l *pb.UsageStatementLine) string {
 }
 
 // projectsTable is empty unless a subproject has charges.
-func projectsTable(top string, lines []*pb.UsageStatementLine) Table {
-	t := Table{Title: "Usage by project"}
+func projectsTable(top string, lines []*pb.UsageStatementLine) table {
+	t := table{Title: "Usage by project"}
 	if !slices.ContainsFunc(lines, func(l *pb.UsageStatementLine) bool { return l.Project != top }) {
 		return t
 	}
@@ -98,15 +98,15 @@ func projectsTable(top string, lines []*pb.UsageStatementLine) Table {
 }
 
 // peopleTable is empty unless some charges belong to a person.
-func peopleTable(subtotals []*pb.UsageSubtotal) Table {
-	t := Table{Title: "Usage by person"}
+func peopleTable(subtotals []*pb.UsageSubtotal) table {
+	t := table{Title: "Usage by person"}
 	ofNobody := "0"
 	for _, one := range subtotals {
 		if one.Name == "" {
 			ofNobody = one.Amount
 			continue
 		}
-		t.Rows = append(t.Rows, Row{Cells: []string{one.Name}, Amount: one.Amount, IsPerson: true})
+		t.Rows = append(t.Rows, tableRow{Cells: []string{one.Name}, Amount: one.Amount, IsPerson: true})
 	}
 	if len(t.Rows) > 0 {
 		t.addUnlessZero(ofNobody, "Not linked to a person")
@@ -114,9 +114,9 @@ func peopleTable(subtotals []*pb.UsageSubtotal) Table {
 	return t
 }
 
-func (t Table) withoutEmptyColumns() Table {
+func (t table) withoutEmptyColumns() table {
 	for column := len(t.Columns) - 1; column > 0; column-- {
-		if slices.ContainsFunc(t.Rows, func(r Row) bool { return r.Cells[column] != "" }) {
+		if slices.ContainsFunc(t.Rows, func(r tableRow) bool { return r.Cells[column] != "" }) {
 			continue
 		}
 		t.Columns = slices.Delete(t.Columns, column, column+1)

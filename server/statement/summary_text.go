@@ -9,7 +9,7 @@ import (
 	"unicode"
 )
 
-// String returns the summary as plain text with aligned columns, for a terminal or a mail.
+// String returns the summary as plain text with aligned columns.
 func (s Summary) String() string {
 	var text strings.Builder
 	text.WriteString(s.Standing + "\n")
@@ -20,14 +20,14 @@ func (s Summary) String() string {
 	return strings.TrimSuffix(text.String(), "\n")
 }
 
-func (t Table) writeRows(text *strings.Builder) {
+func (t table) writeRows(text *strings.Builder) {
 	rows := t.Rows
 	if len(t.Columns) > 0 {
-		header := Row{Amount: "AMOUNT"}
+		header := tableRow{Amount: "AMOUNT"}
 		for _, name := range t.Columns {
 			header.Cells = append(header.Cells, strings.ToUpper(name))
 		}
-		rows = append([]Row{header}, rows...)
+		rows = append([]tableRow{header}, rows...)
 	}
 	width := 0
 	for _, row := range rows {

@@ -17,7 +17,7 @@ func Command(g *cli.Globals) *cobra.Command {
 		append([]*cobra.Command{putMailCommand(g), putWebhookCommand(g), setCentreCommand(g)}, cli.Commands(g, verbs)...)...)
 }
 
-const eventHelp = "send only this event type, such as request.waiting, or group, such as request; may be repeated (default: all except statement)"
+const eventHelp = "send only this event type, such as request.waiting, or group, such as request; may be repeated (default: all)"
 
 var hintStatus = cli.HintList("acquired notify status")
 

@@ -35,7 +35,7 @@ func (s shownFile) Table(w io.Writer) {
 	printUsedColumns(w, s.Rows())
 }
 
-// explainMissingCodes returns a warning if accounts got their cost codes only after they paid.
+// explainMissingCodes returns a warning if accounts got their cost codes too late for the file.
 // An account that still has no code is no reason to warn, because codes are optional.
 func explainMissingCodes(ctx context.Context, c *client.Client, req *pb.RechargesRequest, file *pb.RechargesResponse) string {
 	lacksCode := make(map[string]bool)
@@ -54,7 +54,7 @@ func explainMissingCodes(ctx context.Context, c *client.Client, req *pb.Recharge
 	}
 	for _, row := range today.Rows {
 		if lacksCode[row.Account] && row.CostCode != "" {
-			return fmt.Sprintf("some postings have no cost code, because accounts such as %s got theirs after they paid: "+
+			return fmt.Sprintf("some postings have no cost code, because accounts such as %s got theirs too late for this file: "+
 				"also send the finance office the current codes, from acquired usage recharges --month %s -o csv", row.Account, file.Month)
 		}
 	}

@@ -88,9 +88,6 @@ func linkTo(console string, e *notify.Event) string {
 	switch {
 	case e.Request != "":
 		page.Path = "/requests/" + e.Request
-	case e.Type == notify.StatementReady:
-		page.Path = "/statements" + string(e.About[len(tree.Projects):])
-		page.RawQuery = "month=" + e.Detail("month")
 	case tree.IsProject(e.About):
 		page.Path = "/projects" + string(e.About[len(tree.Projects):])
 	case tree.IsResource(e.About):
@@ -112,10 +109,6 @@ func renderEvent(v *command.Reading, d *notify.Destination, m *notify.Message) (
 		if out.name, out.address = notify.ContactOf(v, to, v.Time); !ok || out.address == "" {
 			return nil, false
 		}
-	}
-	if m.Type == notify.StatementReady {
-		out.paragraphs = statementParagraphs(&reader, &m.Event)
-		return out, len(out.paragraphs) > 0
 	}
 	if m.Request == "" {
 		return out, true

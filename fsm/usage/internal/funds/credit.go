@@ -216,7 +216,7 @@ func (c *Capture) chargeAgain(tx *command.Tx, p *CapturedPayment, amount money.A
 	if isAllocation {
 		allocation.UpdateFor(tx, cause)
 	}
-	ledger.Expense{Purpose: c.Purpose, Account: p.Account.Path, Asset: c.Asset, Amount: amount}.Record(tx)
+	ledger.Expense{Purpose: c.Purpose, Account: p.Account.Path, Asset: c.Asset, Amount: amount, Reason: cause.Reason}.Record(tx)
 	cause.PostUnbilled(tx, posting.Posting{
 		Kind: posting.Payment, UsageMonth: c.Key.month, Project: c.Purpose.Project, Resource: c.Purpose.Resource,
 		Account: p.Account, Asset: c.Asset, Amount: amount.Big(), Reason: cause.Reason, Step: step,

@@ -39,6 +39,14 @@ const (
 	reasonRemoved  = "the project was removed"
 )
 
+// DescribeCredit returns the reason of a credit's waiver as statements show it. The stored text is frozen.
+func DescribeCredit(reason string) string {
+	if reason == reasonReduced {
+		return "a credit lapsed, because its charge was reduced"
+	}
+	return reason
+}
+
 func (e *Explanation) fields(f kv.Fields) kv.Fields {
 	return idFields(&e.IDs, f.Text(&e.Reason).Bool(&e.Charges))
 }

@@ -101,10 +101,26 @@ func (s *settlement) postWaivers() {
 		p.UsageMonth, p.Reason = w.usageMonth, w.reason
 		if w.kind == bill.Credited {
 			p.Kind = posting.Credit
+			s.noteCredit(key, amount)
 		}
 		if p.Kind == posting.WriteOff || amount.Sign() < 0 {
 			s.cause.Post(s.tx, p)
 		}
 	}
 	s.waivers = schema.Tally[waiver]{}
+}
+
+// noteCredit records a credit that the command has given or taken back, but not one that has only moved or lapsed.
+func (s *settlement) noteCredit(key bill.WaiverKey, amount *big.Int) {
+	if s.cause == nil || key.Reason != s.cause.Reason {
+		return
+	}
+	note := posting.Note{
+		Kind: posting.CreditChanged, Project: s.Key.Project, Month: key.Month, UsageMonth: s.Key.Month,
+		Resource: s.Row.ResourcePath, Asset: key.Asset, Reason: key.Reason, Amount: schema.Sub(nil, amount),
+	}
+	if s.cause.CreditedJob != "" {
+		note.Jobs = []string{s.cause.CreditedJob}
+	}
+	note.Record(s.tx)
 }

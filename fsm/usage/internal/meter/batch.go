@@ -35,6 +35,8 @@ type Batch struct {
 	snapshots   []billSnapshot
 	watched     map[schema.BillKey]bool
 	ListChanges bool
+	// Reason explains the changes of a batch without a cause, unless they are late usage.
+	Reason string
 	// repriced says that the bills change because a price has.
 	repriced bool
 	// paidOnly says that the records were paid without a bill.

@@ -65,6 +65,7 @@ func (batch *Batch) bookBill(was *billSnapshot) (changes []*pb.BillChange) {
 			batch.scheduleBillAt(schema.BillKey{Month: billedIn, ProjectPlanKey: was.key.ProjectPlanKey}, was.Paths)
 		}
 	}
+	batch.noteCostChange(was, charges, billedIn)
 	var before, after schema.Tally[bill.RowKey]
 	for _, one := range was.charges {
 		before.Add(bill.RowKey{Asset: one.Asset, Uncharged: one.Uncharged}, one.Amount)

@@ -16,6 +16,8 @@ type Cause struct {
 	Reason string
 	// Jobs has the ids of the jobs or records that are being corrected.
 	Jobs []string
+	// CreditedJob is the id by which its user knows a job that is refunded in part.
+	CreditedJob string
 	// RefundTo takes the refunds of frozen and closed accounts. It may be zero.
 	RefundTo project.Paying
 
@@ -65,8 +67,14 @@ func (c *Cause) PostUnbilled(tx *command.Tx, p Posting) {
 	if tx.Format < Format {
 		return
 	}
-	if _, started := LoadFiles(tx); started {
-		c.Post(tx, p)
+	files, started := LoadFiles(tx)
+	if !started {
+		return
+	}
+	c.Post(tx, p)
+	if p.Kind == Refund || p.Kind == Payment && p.Reason != "" {
+		p.FileMonth = max(p.UsageMonth, files.FirstOpen)
+		p.Note(UnbilledChanged).Record(tx)
 	}
 }
 

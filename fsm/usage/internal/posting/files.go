@@ -5,7 +5,6 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -20,9 +19,6 @@ type Files struct {
 	UnpostedBefore command.ID
 	// KeptBefore ends the months whose files a restore has kept. Not even opening postings go into those.
 	KeptBefore int64
-	// Announced is the last project whose statement for the month before FirstOpen was announced. It is
-	// empty unless more are to follow.
-	Announced path.Path
 }
 
 // Closing is the progress of the settlements that precede the closing of a file.
@@ -37,10 +33,10 @@ type Closing struct {
 
 func (s *Files) fields(f kv.Fields) kv.Fields {
 	f = f.Int(&s.FirstOpen, &s.KeptBefore, &s.Closing.Began, &s.Closing.When).With(s.Closing.Bill.Fields, s.UnpostedBefore.Fields)
-	if f.End(s.Closing.uncoded == Key{} && s.Announced == "") {
+	if f.End(s.Closing.uncoded == Key{}) {
 		return f
 	}
-	return f.With(s.Closing.uncoded.Fields).Path(&s.Announced)
+	return f.With(s.Closing.uncoded.Fields)
 }
 
 var filesTable = kv.NewTable(&schema.Tables, "usage/posting_files", (*Files).fields, func(Files) schema.NodeID { return 0 }, kv.Resident)

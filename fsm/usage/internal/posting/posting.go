@@ -112,7 +112,7 @@ func (k Key) AppendKey(b []byte) []byte {
 // Table has the postings of all files.
 var Table = kv.NewTable(&schema.Tables, "usage/posting", (*Posting).fields, Posting.Key, 0)
 
-var _ = facts.Ignore(schema.ChargesReason, Table, filesTable)
+var _ = facts.Ignore(schema.ChargesReason, Table, filesTable, notes, erasedReasons)
 
 // PostOpening records what was paid or written off before there were postings. It goes into the file of
 // its usage month, or its FileMonth if that is later, even if the month is closed.

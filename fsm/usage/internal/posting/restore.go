@@ -13,7 +13,7 @@ const restoreReason = "a backup was restored"
 func (s *Files) KeepFiles(tx *command.Tx, r *command.Restore, from, before int64, allocationOf func(*Posting) string) {
 	s.FirstOpen = max(s.FirstOpen, before)
 	s.KeptBefore = max(s.KeptBefore, before)
-	s.Closing, s.Announced = Closing{}, ""
+	s.Closing = Closing{}
 	s.Store(tx)
 	start, end := Key{fileMonth: from}, Key{fileMonth: before}
 	for saved := range Table.Between(r.Backup, start, end) {

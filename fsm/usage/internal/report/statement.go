@@ -321,15 +321,17 @@ func (s *statement) addExpenses(of tree.Ref, month int64) {
 	}
 }
 
-// lineOfExpense returns a charge or, for a refund, a correction.
+// lineOfExpense returns a charge or, for a refund or a credit that was taken back, a correction.
 func (s *statement) lineOfExpense(e *ledger.Expense, month int64) (statementLine, *big.Int) {
 	l := statementLine{kind: e.Kind, project: string(e.Project.Path), resource: s.told.Of(e.Resource), plan: e.Plan, period: schema.MonthName(month)}
 	if e.Person.Path != "" {
 		l.person = s.nameOfBuyer(e.Person)
 	}
-	if !e.Refund {
-		return l, e.Amount.Big()
+	if e.Refund || e.Reason != "" {
+		l.kind, l.reason = kindCorrection, cmp.Or(e.Reason, "refund for "+e.Kind)
 	}
-	l.kind, l.reason = kindCorrection, cmp.Or(e.Reason, "refund for "+e.Kind)
-	return l, schema.Sub(nil, e.Amount.Big())
+	if e.Refund {
+		return l, schema.Sub(nil, e.Amount.Big())
+	}
+	return l, e.Amount.Big()
 }

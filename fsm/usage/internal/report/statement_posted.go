@@ -12,36 +12,37 @@ import (
 	"acquired/fsm/usage/internal/settle"
 )
 
-// nearbyMonths is how far a statement looks beyond its months, for corrections that were billed in one
-// month and posted to the file of an earlier one, which was still open.
-const nearbyMonths = 3
+// earlierFiles is how far a statement looks back for refunds that were made in its months, but belong to
+// a month that was still open.
+const earlierFiles = 3
 
 // postedProject adds one project to a statement that follows the monthly files.
 type postedProject struct {
 	*statement
 	of tree.Ref
-	// from and before are the statement's months with the nearby ones.
-	from, before int64
-	// unposted starts as the corrections that were billed. Each posting takes its part out.
-	unposted schema.Tally[billedCorrection]
+	// unexplained starts as the corrections that were billed. Each note takes its part out.
+	unexplained schema.Tally[billedCorrection]
+	hasNotes    map[correctedCharge]bool
+	withReasons []posting.Posting
 	// named counts the corrections that have their own lines.
 	named int
 }
 
 func (s *statement) addFromPostings(of tree.Ref) {
-	p := &postedProject{statement: s, of: of, from: s.month, before: min(s.end, s.v.Time)}
-	for range nearbyMonths {
-		p.from, _ = calendar.Month(max(p.from-1, 0))
-		_, p.before = calendar.Month(min(p.before, s.v.Time))
-	}
+	p := &postedProject{statement: s, of: of, hasNotes: make(map[correctedCharge]bool)}
 	p.readBills()
-	for month := p.from; month < p.before; _, month = calendar.Month(month) {
-		p.readExpenses(month)
+	month := s.month
+	for range earlierFiles {
+		month, _ = calendar.Month(max(month-1, 0))
+		p.readNotes(month)
 	}
-	for month := p.from; month < min(p.end, p.before); _, month = calendar.Month(month) {
+	for month = s.month; month < s.end && month <= s.v.Time; _, month = calendar.Month(month) {
+		p.readExpenses(month)
+		p.readNotes(month)
 		p.readFile(month)
 	}
-	p.addUnposted()
+	p.readExpenses(month) // for the last month's prepaid storage
+	p.addUnexplained()
 }
 
 func (s *statement) covers(month int64) bool { return s.month <= month && month < s.end }
@@ -53,8 +54,8 @@ func (p *postedProject) readBills() {
 			continue
 		}
 		p.known = true
-		p.readCredits(&b)
-		if b.Key.Month < p.from && b.Next == 0 { // whatever is owed keeps its bill scheduled
+		p.readWaivers(&b)
+		if b.Key.Month < p.month && b.Next == 0 { // whatever is owed keeps its bill scheduled
 			continue
 		}
 		for _, row := range billRows(p.v, &b, p.told) {
@@ -73,19 +74,31 @@ func (p *postedProject) readBills() {
 	}
 }
 
-func (p *postedProject) readCredits(b *bill.Bill) {
-	for w := range b.WaiversBefore(p.v, p.before) {
-		if w.Key.Kind == bill.Credited {
-			credit := billedCorrection{w.Key.Month, w.Key.Asset, b.ResourcePath, schema.MonthName(b.Key.Month), w.Key.Reason}
-			p.unposted.Add(credit, schema.Sub(nil, w.Amount))
+func (p *postedProject) readWaivers(b *bill.Bill) {
+	period := schema.MonthName(b.Key.Month)
+	addWriteOff := func(month int64, asset, reason string, amount *big.Int) {
+		if p.covers(month) {
+			l := statementLine{kind: kindWriteOff, project: string(p.of.Path), resource: p.told.Of(b.ResourcePath), period: period, reason: reason}
+			p.addAt(month, asset, l, schema.Sub(nil, amount))
 		}
+	}
+	for c := range b.WriteOffsBefore(p.v, p.end) {
+		addWriteOff(c.Key.Month, b.Payer.Asset, c.Reason, c.Amount)
+	}
+	for w := range b.WaiversBefore(p.v, p.end) {
+		if w.Key.Kind != bill.Credited {
+			addWriteOff(w.Key.Month, w.Key.Asset, w.Key.Reason, w.Amount)
+			continue
+		}
+		credited := correctedCharge{w.Key.Month, w.Key.Asset, b.ResourcePath, period}
+		p.unexplained.Add(billedCorrection{credited, w.Key.Reason}, schema.Sub(nil, w.Amount))
 	}
 }
 
 func (p *postedProject) readLines(b *bill.Bill, row billRow) {
 	p.listBill(b.Key, row, func(l statementLine, amount *big.Int) {
 		if l.kind == kindCorrection {
-			p.unposted.Add(billedCorrection{month: b.Key.Month, asset: row.Asset, resource: b.ResourcePath, period: l.period}, amount)
+			p.unexplained.Add(billedCorrection{correctedCharge{b.Key.Month, row.Asset, b.ResourcePath, l.period}, ""}, amount)
 		} else if p.covers(b.Key.Month) {
 			p.asset(row.Asset).add(l, amount)
 		}
@@ -111,42 +124,28 @@ func (p *postedProject) readExpenses(month int64) {
 		if e.Kind == kindStorage { // a month of prepaid storage is paid on the first day of the next
 			usedIn, _ = calendar.Month(e.Day - 1)
 		}
-		switch {
-		case e.Refund:
-			l, amount := p.lineOfExpense(&e, month)
-			p.unposted.Add(billedCorrection{month: month, asset: e.Asset, resource: e.Resource, reason: l.reason}, amount)
-		case p.covers(usedIn):
-			p.asset(e.Asset).add(p.lineOfExpense(&e, usedIn))
+		l, amount := p.lineOfExpense(&e, usedIn)
+		if l.kind == kindCorrection {
+			p.unexplained.Add(billedCorrection{correctedCharge{month, e.Asset, e.Resource, ""}, e.Reason}, amount)
+		} else if p.covers(usedIn) {
+			p.asset(e.Asset).add(l, amount)
 		}
 	}
 }
 
+// readFile adds a month's payments and refunds.
 func (p *postedProject) readFile(month int64) {
-	var corrections []datedPosting
 	for one := range posting.OfProject(p.v, month, p.of.Born) {
-		if p.covers(month) {
-			p.addPosting(one)
+		if one.Kind == posting.WriteOff {
+			continue
 		}
-		if isCorrection(&one) {
-			corrections = append(corrections, dated(p.v, one))
+		row := describePosting(p.v, p.told, one)
+		p.asset(one.Asset).add(statementLine{
+			kind: row.Kind, project: row.Project, resource: row.Resource, period: row.UsageMonth,
+			account: row.Account, costCode: row.CostCode, allocation: row.Allocation,
+		}, schema.Sub(nil, one.Amount))
+		if one.Reason != "" {
+			p.withReasons = append(p.withReasons, one)
 		}
-	}
-	p.addCorrections(corrections)
-}
-
-// addPosting adds a payment, a refund or a write-off.
-func (p *postedProject) addPosting(one posting.Posting) {
-	l := p.lineOfPosting(one)
-	if one.Kind == posting.WriteOff {
-		l.reason = one.Reason
-	}
-	p.asset(one.Asset).add(l, schema.Sub(nil, one.Amount))
-}
-
-func (p *postedProject) lineOfPosting(one posting.Posting) statementLine {
-	row := describePosting(p.v, p.told, one)
-	return statementLine{
-		kind: row.Kind, project: row.Project, resource: row.Resource, period: row.UsageMonth,
-		account: row.Account, costCode: row.CostCode, allocation: row.Allocation,
 	}
 }

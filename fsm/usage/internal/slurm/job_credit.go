@@ -77,6 +77,7 @@ func openRunCredit(tx *command.Tx, r *bill.Record, cause *posting.Cause) (credit
 	if it == nil || !b.FundsOf(it).IsCharged() {
 		return nil, left, isFree
 	}
+	cause.CreditedJob = shownID(r)
 	forRun := funds.Credit{ID: tx.NewID(), Day: funds.CreditedDay(r.Key.End), Record: r.Key.ID}
 	credit = &settle.Credit{Crediting: item.Crediting{Credit: forRun, Only: it}, Cause: cause, Bills: []*item.Bill{b}}
 

@@ -110,7 +110,7 @@ func newSelector(r kv.Reader, req filters, jobs []string) (*selector, error) {
 }
 
 // shownID returns the id by which its user knows the job of a record.
-func shownID(r *bill.Record) string { return cmp.Or(r.Slurm.Task, meter.SlurmJobOf(r.ID)) }
+func shownID(r *bill.Record) string { return meter.ShownID(r) }
 
 // idsOf returns all ids that name a run. Some may be empty or equal.
 func (s *selector) idsOf(r *bill.Record) []string {

@@ -1,0 +1,59 @@
+package meter
+
+import (
+	"cmp"
+
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/item"
+	"acquired/fsm/usage/internal/posting"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// ShownID returns the id by which its user knows a record, or its Slurm job.
+func ShownID(r *bill.Record) string {
+	if !IsSlurmSource(r.Source) {
+		return r.ID
+	}
+	return cmp.Or(r.Slurm.Task, SlurmJobOf(r.ID))
+}
+
+// noteCostChange records how much the command has changed the cost of a bill, and why.
+func (batch *Batch) noteCostChange(was *billSnapshot, charges []bill.Charge, billedIn int64) {
+	if batch.tx.Format < posting.NoteFormat {
+		return
+	}
+	note := posting.Note{
+		Kind: posting.CostChanged, Project: was.key.Project, Month: billedIn, Resource: was.ResourcePath,
+		Reason: cmp.Or(batch.Reason, item.ReasonLate),
+	}
+	if batch.cause != nil {
+		note.Reason = batch.cause.Reason
+	}
+	for _, r := range batch.correctedOn(was.key) {
+		note.Jobs = append(note.Jobs, ShownID(&r))
+	}
+	changes := was.costChanges(charges)
+	for _, of := range changes.Keys {
+		note.Asset, note.UsageMonth, note.Amount = of.asset, of.usageMonth, changes.Sums[of]
+		note.Record(batch.tx)
+	}
+}
+
+type costKey struct {
+	asset      string
+	usageMonth int64
+}
+
+func (was *billSnapshot) costChanges(now []bill.Charge) (changes schema.Tally[costKey]) {
+	for _, c := range now {
+		if !c.Uncharged {
+			changes.Add(costKey{c.Asset, bill.UsageMonth(was.key.Month, c.Late)}, c.Amount)
+		}
+	}
+	for _, c := range was.charges {
+		if !c.Uncharged {
+			changes.Add(costKey{c.Asset, bill.UsageMonth(was.key.Month, c.Late)}, schema.Sub(nil, c.Amount))
+		}
+	}
+	return changes
+}
