@@ -92,7 +92,9 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 		}
 		addFunding(b.Payments(), b.Debts(), &after)
 	}
+	batch.Reason = req.Reason
 	batch.BookCorrections()
+	cause.NoteReassigned(tx)
 	return &pb.ReassignResponse{Index: tx.Index, Changes: fundingChanges(tx, &before, &after), Postings: cause.Describe(tx)}, nil
 }
 
