@@ -71,7 +71,9 @@ func rowsOf(s Shape) [][]string {
 }
 
 // addedColumns are nested fields that are newer than a released column which follows them in JSON.
-var addedColumns = []string{"allocation.renews", "allocation.renewed_by", "allocation.archived", "source.no_guests"}
+var addedColumns = []string{
+	"allocation.renews", "allocation.renewed_by", "allocation.archived", "allocation.standing", "allocation.imported_as", "source.no_guests",
+}
 
 // withAddedColumnsLast keeps the released columns in their positions.
 func withAddedColumnsLast(fields []named) []named {
@@ -89,7 +91,9 @@ func columnOrder(name string) int {
 	if dot := strings.LastIndex(name, "."); dot >= 0 && slices.Contains(addedFields, name[dot+1:]) {
 		return len(addedColumns)
 	}
-	return slices.Index(addedColumns, name)
+	return slices.IndexFunc(addedColumns, func(added string) bool {
+		return name == added || strings.HasPrefix(name, added+".")
+	})
 }
 
 func nameOf(f named) string  { return f.name }
