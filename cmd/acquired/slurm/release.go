@@ -26,7 +26,8 @@ those that still run. Then it puts back the limits and default accounts that the
 the users that it blocked, and returns the reserved money to the projects. Accounts and users that it added stay.
 
 Run it where the connector ran, with Admin and Meter on the resource and Read on the projects; elsewhere it
-only releases the money, and says so. If it is interrupted, run it again.
+only releases the money, and says so. Give it the connector's --top and --missing-billing, if you set them.
+If it is interrupted, run it again.
 
 With a project, it only releases that project's money, which a running connector reserves again. To stop
 enforcing one project, use "slurm enforce --off".`,
@@ -45,13 +46,21 @@ func releaseCommand(g *cli.Globals) *cobra.Command {
 	cmd := release.Command(g)
 	var forget bool
 	cmd.Flags().BoolVar(&forget, "forget", false, "drop the saved settings instead of putting them back, for a Slurm cluster that no longer exists")
+	config := connector.Config{Users: defaultUsers}
+	cmd.Flags().StringVar(&config.Top, "top", defaultTop, "the connector's --top, below which a project pays for subaccounts that have no project")
+	addMissingBillingFlag(cmd.Flags(), &config, "leave it uncharged, with a warning")
 	releaseMoney := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch onlyMoney := len(args) > 1 || cli.IsAsking(cmd.Context()); {
 		case onlyMoney && forget:
 			return cli.Usage("--forget is for a whole cluster, and cannot be part of a request")
+		case (onlyMoney || forget) && (cmd.Flags().Changed("top") || config.MissingBilling != ""):
+			return cli.Usage("--top and --missing-billing are for the last jobs, which are not charged with a project, with --forget or in a request")
 		case !onlyMoney:
-			if err := putSettingsBack(cmd, g, args[0], forget); err != nil {
+			if err := checkRoundFlags(&config, args[0]); err != nil {
+				return err
+			}
+			if err := putSettingsBack(cmd, g, config, forget); err != nil {
 				return cli.HintVisible(err)
 			}
 		}
@@ -60,17 +69,12 @@ func releaseCommand(g *cli.Globals) *cobra.Command {
 	return cmd
 }
 
-func putSettingsBack(cmd *cobra.Command, g *cli.Globals, resource string, forget bool) error {
-	resource, err := cli.ParsePath(resource)
-	if err != nil {
-		return err
-	}
+func putSettingsBack(cmd *cobra.Command, g *cli.Globals, config connector.Config, forget bool) error {
 	c, err := g.Connect(cmd.Context())
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	config := connector.Config{Resource: resource, Top: defaultTop, Users: defaultUsers}
 	err = connector.Release(cmd.Context(), c, config, forget, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)))
 	switch {
 	case accountmap.IsBeforeFormat4(err):

@@ -66,12 +66,16 @@ A second connector for the resource stands by until the first has been silent fo
 	flags.BoolVar(&config.Observe, "observe", false, "only charge and report jobs; reserve nothing, and change nothing in Slurm")
 	flags.BoolVar(&config.Observe, "watch-only", false, "the same as --observe")
 	flags.Lookup("watch-only").Hidden = true
-	flags.Var(&cli.Choice[string]{Value: &config.MissingBilling, Allowed: sacct.MissingBillingPolicies}, "missing-billing",
-		"what a job without billing in its AllocTRES costs: zero, or cpus (default: zero, with a warning)")
+	addMissingBillingFlag(flags, &config, "zero, with a warning")
 	flags.BoolVar(&config.Once, "once", false, "run one round and exit")
 	flags.StringVar(&config.Metrics, "metrics", "", "HOST:PORT on which to serve Prometheus metrics at /metrics")
 	login.Register(flags, "connector")
 	return cmd
+}
+
+func addMissingBillingFlag(flags *pflag.FlagSet, config *connector.Config, byDefault string) {
+	flags.Var(&cli.Choice[string]{Value: &config.MissingBilling, Allowed: sacct.MissingBillingPolicies}, "missing-billing",
+		"what a job without billing in its AllocTRES costs: zero, or cpus (default: "+byDefault+")")
 }
 
 // addRoundFlags adds the flags that decide what a round changes.

@@ -238,18 +238,22 @@ func (c *centre) checkSettings() {
 }
 
 // checkDefaults checks that everybody who can submit to some account can submit to their default one.
+// The account of a project that they have left does not count: it must not become their default.
 func (c *centre) checkDefaults() {
 	c.t.Helper()
-	open := make(map[string][]string)
+	open, hasChoice := make(map[string][]string), setOf()
 	for key, settings := range c.settings() {
 		names := strings.Split(key, " ")
-		if account, user := names[0], names[1]; user != "" && !strings.HasPrefix(settings, "0|") {
+		account, user := names[0], names[1]
+		hasLeft := c.disabled[user] || c.projects[account] != "" && !c.members[account+" "+user]
+		if user != "" && !strings.HasPrefix(settings, "0|") {
 			open[user] = append(open[user], account)
+			hasChoice[user] = hasChoice[user] || !hasLeft
 		}
 	}
 	for line := range strings.Lines(c.sacctmgr("show users format=User,DefaultAccount")) {
 		user, account, _ := strings.Cut(strings.TrimSpace(line), "|")
-		if len(open[user]) > 0 && !slices.Contains(open[user], account) {
+		if hasChoice[user] && !slices.Contains(open[user], account) {
 			c.t.Fatalf("the default account of %s: got %s, want one of %v", user, account, open[user])
 		}
 	}

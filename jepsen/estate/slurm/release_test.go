@@ -1,61 +1,13 @@
 package slurm_test
 
 import (
+	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
 	"acquired/jepsen/estate"
 )
-
-// changingLabs moves two students through adopted accounts. The second is confined to a partition at first.
-func changingLabs(t *testing.T, slurm *estate.Server) {
-	b := newBank(t, slurm, "labs")
-	students := []string{"daemon", "sys"} // no other case uses them
-	b.sacctmgr("add account lab-a,lab-b,lab-c,lab-0")
-	b.sacctmgr("add user daemon account=lab-a")
-	b.sacctmgr("add user sys account=lab-a partition=main")
-	b.sacctmgr("add user daemon account=lab-0") // which has no project
-	b.sacctmgr("add user daemon,sys account=lab-b,lab-c")
-	for _, lab := range []string{"lab-a", "lab-b", "lab-c"} {
-		b.do("project create /project/" + lab + " --manager /user/games")
-		b.do("slurm bind /project/" + lab + " " + lab + " --cluster test")
-		b.do("slurm enforce /project/" + lab + " --members-only --cluster test")
-	}
-	for _, student := range students {
-		b.do("identity create /user/" + student)
-		b.do("project member add /project/lab-a /user/" + student)
-	}
-	b.fail(b.runLine("--once")) // they are the only users, so blocking them in the other labs needs confirmation
-	b.do("slurm confirm " + resource)
-	b.once("")
-
-	labs := []string{"lab-a", "lab-b", "lab-c", "lab-a", "lab-c"}
-	for i, lab := range labs[1:] {
-		for _, student := range students {
-			b.do("project member add /project/" + lab + " /user/" + student)
-			b.do("project member rm /project/" + labs[i] + " /user/" + student)
-			b.once("")
-			b.wantDefault(student, lab)
-		}
-	}
-	b.do("slurm release " + resource)
-	for _, student := range students {
-		b.wantDefault(student, "lab-a")
-	}
-}
-
-// wantDefault checks which account a job gets if it names none.
-func (s site) wantDefault(user, account string) {
-	s.t.Helper()
-	wantEqual(s.t, "the default account of "+user, s.sacctmgr("show user "+user+" format=DefaultAccount"), account)
-	await(s.t, func() error {
-		id, err := s.try("runuser", "-u", user, "--", "sbatch", "--parsable", "--hold", "--wrap", "true")
-		if err != nil {
-			return err
-		}
-		defer s.run("scancel", id)
-		return differs("the account of a job of "+user, s.run("squeue", "-h", "-j", id, "-o", "%a"), account)
-	})
-}
 
 // lastJobs releases a cluster just after some jobs have ended, while another one runs.
 func lastJobs(t *testing.T, slurm *estate.Server) {
@@ -76,4 +28,79 @@ func lastJobs(t *testing.T, slurm *estate.Server) {
 	seconds := b.elapsed("last,last-sub", 3)
 	b.once("--observe")
 	b.wantPaid(3, float64(seconds))
+}
+
+// releaseFlags releases after an observing connector, first without its flags and then with them.
+func releaseFlags(t *testing.T, slurm *estate.Server) {
+	b := newFundedBank(t, slurm, "flags", 100_000)
+	b.sacctmgr("add account flags-top")
+	b.sacctmgr("add account flags parent=flags-top")
+	b.sacctmgr("add account flags-sub parent=flags")
+	b.sacctmgr("add user games account=flags,flags-sub")
+	b.do("slurm bind /project/flags flags --cluster test")
+	runJobs := func(total int) {
+		b.submit("flags-sub", 1, "sleep 1")
+		unbilled := b.submit("flags", 1, "sleep 1")
+		b.elapsed("flags,flags-sub", total)
+		b.sql("update test_job_table set tres_alloc='1=125,4=1' where id_job=" + unbilled) // 125 cores, and no billing
+	}
+	b.once("--observe")
+	runJobs(2)
+	wantContains(t, b.do("slurm release "+resource), "jobs may be left to charge", "--missing-billing", "--top")
+	wantEqual(t, "records", len(b.records()), 0)
+
+	b.once("--observe --missing-billing cpus")
+	runJobs(4)
+	b.do("slurm release " + resource + " --top flags-top --missing-billing cpus")
+	b.wantPaid(4, float64(b.elapsed("flags,flags-sub", 4)))
+
+	b.once("--observe --missing-billing cpus --since -1d")
+	b.sql("update test_job_table set time_start=time_start-600, time_end=time_end-600 where account='flags'")
+	if said := b.do("slurm release " + resource); strings.Contains(said, "--missing-billing") {
+		t.Errorf("got a warning of jobs that the connector has charged:\n%s", said)
+	}
+
+	b.once("--observe")
+	elsewhere := b.command("slurm release " + resource)
+	elsewhere.Env = append(elsewhere.Env, "PATH="+t.TempDir())
+	said, err := elsewhere.CombinedOutput()
+	wantEqual(t, "the error", err, nil)
+	wantContains(t, string(said), "this host does not have Slurm's commands")
+}
+
+// releaseWithoutRead releases as somebody who may Read a project, but not its subproject.
+func releaseWithoutRead(t *testing.T, slurm *estate.Server) {
+	b := newFundedBank(t, slurm, "unread", 100_000)
+	key := filepath.Join(t.TempDir(), "key")
+	b.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)
+	for _, line := range []string{
+		"project create /project/unread/lab --manager /user/games", "acl clause / --op View --everyone", "acl create /role/itsec --parents",
+		"identity create /user/omar --role /role/itsec", "identity ssh-key add /user/omar " + key + ".pub",
+		"acl clause " + resource + " --op Meter --to /role/itsec", "acl clause " + resource + " --op Admin --to /role/itsec",
+		"acl clause /project/unread/lab --op Read --nobody", "identity login /user/omar --key " + key + " --context-file " + key + ".context",
+	} {
+		b.do(line)
+	}
+	b.setUp("")
+	b.awaitState("COMPLETED", b.submit("unread.lab", 1, "sleep 1"), b.submit(b.name, 1, "sleep 1"))
+	seconds := b.elapsed("unread,unread.lab", 2)
+
+	said := b.do("--context " + key + ".context slurm release " + resource)
+	wantEqual(t, "records", len(b.records()), 1)
+	wantContains(t, said, "jobs may be left to charge", "Read")
+	b.once("--observe")
+	b.wantPaid(2, float64(seconds))
+}
+
+// releaseInterrupted kills a release when it starts to search for late jobs, which can take long.
+func releaseInterrupted(t *testing.T, slurm *estate.Server) {
+	b := newFundedBank(t, slurm, "exit", 100_000)
+	since := time.Now().UTC().AddDate(0, 0, -3).Format(time.DateOnly)
+	b.setUp("--since " + since)
+	release := b.command("slurm release " + resource)
+	release.Env = append(release.Env, "PATH="+wrap(t, "sacct", `case "$*" in *starttime=`+since+`*) kill -9 $PPID ;; esac`))
+	wantEqual(t, "the release was killed", release.Run() != nil, true)
+	wantEqual(t, "the limits", b.sacctmgr("show associations account=exit format=GrpTRESMins"), "")
+	wantEqual(t, "money is still reserved", b.held() > 0, true)
+	wantContains(t, b.do("slurm release "+resource), "Released the reservations of 1 project")
 }

@@ -175,8 +175,7 @@ func (r *round) recordOf(row []string) *pb.UsageRecord {
 		key := associationKey{run.Account, run.User, run.Partition}
 		r.refunds[key] = add(r.refunds[key], max(0, unused))
 	}
-	if run.NoBilling && r.releasing { // recording it as free would keep --missing-billing cpus from charging it
-		r.skippedNoBilling = true
+	if r.releasing && r.leaveOutIfUnsure(&run) {
 		return nil
 	}
 	record := run.Record(unknownAccounts, r.Resource, r.Plan, factor)

@@ -88,8 +88,8 @@ type round struct {
 	// refunds has gate.refund for the association of each job.
 	refunds map[associationKey]int64
 	charged int
-	// skippedNoBilling reports whether a release has left out a job for which Slurm records no billing.
-	skippedNoBilling bool
+	// leftOut has the end of the latest run that a release has not charged, by the reason.
+	leftOut map[string]time.Time
 	// added reports whether the round has added accounts or users.
 	added bool
 }
@@ -362,7 +362,7 @@ func (r *round) allow(ctx context.Context, req *pb.AllowRequest) (*pb.AllowRespo
 	if r.firstPage.ModeAccepted {
 		req.Mode = r.mode
 	}
-	if r.releasing { // it lacks the connector's flags, so a later connector must read the same jobs again
+	if r.releasing { // it may lack the connector's flags, so a later connector must read the same jobs again
 		req.Position, req.Mode = nil, ""
 	}
 	sent := time.Now()

@@ -45,6 +45,8 @@ type project struct {
 	members map[string]member
 	// undecided has the names that may or may not be those of members.
 	undecided map[string]bool
+	// unixUsers caches unixUsersOf.
+	unixUsers map[string]bool
 }
 
 // site is what a layout needs to know of Slurm and of the connector.

@@ -3,31 +3,55 @@ package connector
 import (
 	"cmp"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 )
 
-// planDefaults gives a user another default account while the present one blocks them, because a plain
-// sbatch would fail.
+// defaultRank is how well an account suits a user as their default. It does not depend on funds, so that
+// a user's jobs do not move to another project when a grant is used up.
+type defaultRank int
+
+const (
+	// rankUnsuitable: the user is blocked, or is not a member of the project that would pay.
+	rankUnsuitable defaultRank = iota
+	rankNoProject
+	rankObserved
+	rankEnforced
+)
+
+// planDefaults gives a user another default account while their own blocks them, because a plain sbatch
+// would fail. It revises that choice when an account has a higher rank.
 func (r *round) planDefaults(c *changes) {
-	moved, changed := r.planDefaultsBack(c)
-	var open map[string]string
+	displaced, restored := r.planDefaultsBack(c)
 	for _, key := range r.saved.keys() {
-		user, o := key.user, r.saved.originals[key]
-		isBlocked := o.hasBlock() && o.held != heldBlock && r.layout.wishFor(r.accounts.find(key)) == wantBlocked
-		if !isBlocked || changed[user] || r.defaults[user] != key.account {
-			continue
+		o := r.saved.originals[key]
+		_, isMoved := displaced[key.user]
+		isBlocked := o.hasBlock() && r.layout.wishFor(r.accounts.find(key)) == wantBlocked
+		if isBlocked && !isMoved && !restored[key.user] && r.defaults[key.user] == key.account {
+			displaced[key.user] = key
 		}
-		if open == nil {
-			open = r.bestOpenAccounts()
-		}
-		if open[user] == "" {
-			continue
-		}
-		r.saved.edit(cmp.Or(moved[user], key)).settings[defaultAccount] = key.account + " " + open[user]
-		changed[user] = true
-		c.defaults = append(c.defaults, newDefault(user, open[user], "instead of "+key.account))
 	}
+	ranksByUser := r.rankAccounts(displaced)
+	for _, user := range slices.Sorted(maps.Keys(ranksByUser)) {
+		ranks, present := ranksByUser[user], r.defaults[user]
+		best := slices.MaxFunc(slices.Sorted(maps.Keys(ranks)), func(a, b string) int {
+			return cmp.Or(cmp.Compare(ranks[a], ranks[b]), cmp.Compare(r.spendableIn(a), r.spendableIn(b)))
+		})
+		if ranks[best] > ranks[present] && !r.isBlockUndecided(present, user) {
+			r.saved.edit(displaced[user]).settings[defaultAccount] = present + " " + best
+			c.defaults = append(c.defaults, newDefault(user, best, "instead of "+present))
+		}
+	}
+}
+
+// isBlockUndecided reports whether a user's block waits for confirmation, or their membership is unknown.
+func (r *round) isBlockUndecided(account, user string) bool {
+	a := r.accounts[account]
+	return a != nil && slices.ContainsFunc(a.users[user], func(each *association) bool {
+		o := r.saved.originals[each.key]
+		return o.hasBlock() && o.held == heldBlock || r.layout.wishFor(each) == wantUnchanged
+	})
 }
 
 // planDefaultsBack restores the default accounts that no longer block their users. It returns the original
@@ -60,27 +84,28 @@ func newDefault(user, account, detail string) *Change {
 	return newChange(actionDefault, associationKey{account: account, user: user}, detail, defaultAccount+"="+account)
 }
 
-// bestOpenAccounts returns the best default account for each user who can submit to any.
-func (r *round) bestOpenAccounts() map[string]string {
-	best := make(map[string]string)
-	for _, name := range slices.Sorted(maps.Keys(r.accounts)) {
-		for user, associations := range r.accounts[name].users {
-			if !slices.ContainsFunc(associations, r.isOpenAfterRound) {
+// rankAccounts returns the rank of each account to which these users can submit, by user and account.
+func (r *round) rankAccounts(users map[string]associationKey) map[string]map[string]defaultRank {
+	ranks := make(map[string]map[string]defaultRank)
+	for name, a := range r.accounts {
+		for user, associations := range a.users {
+			if _, isWanted := users[user]; !isWanted || !slices.ContainsFunc(associations, r.isOpenAfterRound) {
 				continue
 			}
-			if best[user] == "" || r.compareAsDefault(name, best[user]) > 0 {
-				best[user] = name
+			if ranks[user] == nil {
+				ranks[user] = make(map[string]defaultRank)
 			}
+			ranks[user][name] = r.rankAsDefault(name, user)
 		}
 	}
-	return best
+	return ranks
 }
 
-// isOpenAfterRound reports whether an existing association accepts jobs once the round has blocked and unblocked users.
+// isOpenAfterRound reports whether an association accepts jobs once the round has added, blocked and unblocked users.
 func (r *round) isOpenAfterRound(user *association) bool {
 	o, wish := r.saved.originals[user.key], r.layout.wishFor(user)
 	switch {
-	case user.planned || wish == wantBlocked:
+	case wish == wantBlocked:
 		return false
 	case wish == wantAsFound && o.hasBlock():
 		return !slices.ContainsFunc(blockLimits[:], func(limit string) bool { return o.settings[limit] == "0" })
@@ -88,19 +113,37 @@ func (r *round) isOpenAfterRound(user *association) bool {
 	return !slices.Contains(user.jobs[:], 0)
 }
 
-// compareAsDefault is positive if the account a makes a better default than b.
-func (r *round) compareAsDefault(a, b string) int {
-	return cmp.Or(cmp.Compare(r.rankAsDefault(a), r.rankAsDefault(b)), cmp.Compare(r.fundsOf(a), r.fundsOf(b)))
+func (r *round) rankAsDefault(account, user string) defaultRank {
+	switch p := r.layout.chargedFor(account); {
+	case p == nil:
+		return rankNoProject
+	case p.account == account && p.members[user].name != "":
+		return rankEnforced
+	case r.unixUsersOf(p)[user]:
+		return rankObserved
+	}
+	return rankUnsuitable
 }
 
-func (r *round) rankAsDefault(account string) int {
-	switch p := r.layout.owners[account]; {
-	case p == nil: // its jobs may go uncharged
-		return 0
-	case p.limited && r.fundsOf(account) == 0: // its jobs wait
-		return 1
-	case !p.enforced: // the user may have left this project too
-		return 2
+// unixUsersOf returns the lower-case Unix names of the members who may submit, even if the project is only observed.
+func (r *round) unixUsersOf(p *project) map[string]bool {
+	if p.unixUsers != nil || p.Barred != "" {
+		return p.unixUsers
 	}
-	return 3
+	p.unixUsers = make(map[string]bool)
+	for _, m := range r.membersOf(p.RosterProject) {
+		if m.UnixName != "" || r.names.rivalOf(m.Principal) == "" {
+			name := cmp.Or(m.UnixName, path.Base(m.Principal))
+			p.unixUsers[strings.ToLower(name)] = true
+		}
+	}
+	return p.unixUsers
+}
+
+// spendableIn returns the funds of an account, but at least 1 if its jobs start without any.
+func (r *round) spendableIn(account string) uint64 {
+	if p := r.layout.chargedFor(account); p != nil && p.limited {
+		return r.fundsOf(p.account)
+	}
+	return max(1, r.fundsOf(account))
 }

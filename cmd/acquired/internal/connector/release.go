@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"os/exec"
 	"strings"
 	"time"
@@ -26,10 +27,11 @@ func Release(ctx context.Context, cluster *client.Client, config Config, forget 
 	if err != nil || saved.cluster == "" {
 		return err
 	}
-	if _, err := exec.LookPath("sacctmgr"); err != nil && !forget && len(saved.originals) > 0 {
+	if !hasSlurm() && !forget && len(saved.originals) > 0 {
 		return ErrNotHere
 	}
-	config.Plan = saved.plan
+	config.Plan, config.Observe = saved.plan, true
+	config.Interval = math.MaxInt64 // no later round would continue the rescan
 	c, err := newConnector(config, cluster, log)
 	if err != nil {
 		return err
@@ -39,17 +41,11 @@ func Release(ctx context.Context, cluster *client.Client, config Config, forget 
 	if err := r.takeOver(ctx, saved.connector); err != nil {
 		return err
 	}
-	if !forget {
-		c.chargeLastJobs(ctx)
-	}
-	if err := r.renewLease(ctx); err != nil {
-		return err
-	}
 	if r.saved, err = readSaved(ctx, cluster, &pb.SavedAssociationsRequest{Resource: resource}); err != nil {
 		return err
 	}
-	if !forget && len(r.saved.originals) > 0 {
-		if err := r.putAllBack(ctx); err != nil {
+	if !forget {
+		if err := r.chargeAndPutBack(ctx); err != nil {
 			return err
 		}
 	}
@@ -61,6 +57,33 @@ func Release(ctx context.Context, cluster *client.Client, config Config, forget 
 	}
 	_, err = cluster.Usage.SaveAssociations(ctx, &pb.SaveAssociationsRequest{Resource: resource, Connector: r.name, Disconnect: true})
 	return err
+}
+
+func hasSlurm() bool {
+	_, err := exec.LookPath("sacctmgr")
+	return err == nil
+}
+
+// chargeAndPutBack leaves the search for late jobs until the users are unblocked, because it can take minutes.
+func (r *round) chargeAndPutBack(ctx context.Context) error {
+	last := &lastRound{round: r.newRound()}
+	uncharged := last.begin(ctx)
+	if err := r.renewLease(ctx); err != nil {
+		return err
+	}
+	if len(r.saved.originals) > 0 {
+		if err := r.putAllBack(ctx); err != nil {
+			return err
+		}
+	}
+	if uncharged == nil {
+		uncharged = last.finish(ctx)
+	}
+	if uncharged != nil {
+		remedy := "run acquired slurm run " + r.Resource + " --observe --once, with the connector's host, login and flags"
+		r.log.WarnContext(ctx, "jobs may be left to charge: "+remedy, "reason", uncharged)
+	}
+	return r.renewLease(ctx)
 }
 
 // takeOver takes the lease. It waits for a connector on another host, which may have been stopped just now.
@@ -99,10 +122,8 @@ func (r *round) putAllBack(ctx context.Context) error {
 	if r.database, err = readDatabase(ctx, r.cluster); err != nil {
 		return err
 	}
-	for name := range r.accounts {
-		r.saved.setManaged(name, false)
-	}
-	r.layout = newLayout(nil, site{accounts: r.accounts, saved: r.saved})
+	// The layout sees no managed account. The marks stay stored, so that a repeated release charges the same projects.
+	r.layout = newLayout(nil, site{accounts: r.accounts, saved: newSavedSettings()})
 	c := &changes{}
 	r.forgetDeleted()
 	r.planUnblocks(c)

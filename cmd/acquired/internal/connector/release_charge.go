@@ -4,42 +4,49 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
+	"maps"
+	"slices"
 	"time"
+
+	"acquired/cmd/acquired/slurm/sacct"
 )
 
 // recordingWait is how long a release waits for jobs that have ended to reach Slurm's database.
 const recordingWait = 30 * time.Second
 
-// chargeLastJobs charges what the connector's next round and rescan would have. A failure is only a warning,
+// Why a release leaves a job uncharged.
+const (
+	reasonNoProject = "some jobs are in accounts without a project: if they have one, give the connector's --top, and check that you may Read it"
+	reasonNoBilling = "the cost of jobs without billing depends on --missing-billing"
+)
+
+// lastRound charges what the connector's next round and rescan would have. A failure is only a warning,
 // because the site must be able to get its settings back, and the jobs can still be charged afterwards.
-func (c *connector) chargeLastJobs(ctx context.Context) {
-	config := c.Config
-	config.Observe = true
-	config.Interval = math.MaxInt64 // no later round would continue the rescan
-	observer, err := newConnector(config, c.client, c.log)
-	if err == nil {
-		err = observer.chargeEnded(ctx)
-	}
-	if err != nil {
-		remedy := "once they have ended, run acquired slurm run " + c.Resource + " --observe --once, with the connector's host and flags"
-		c.log.WarnContext(ctx, "jobs may be left to charge: "+remedy, "reason", err)
-	}
+type lastRound struct {
+	*round
+	// chargedUntil is the time up to which the connector has seen the runs.
+	chargedUntil time.Time
 }
 
-// chargeEnded returns an error if it leaves any job uncharged that has started.
-func (c *connector) chargeEnded(ctx context.Context) error {
-	if err := c.checkRights(ctx); err != nil {
+// begin charges the recent jobs.
+func (r *lastRound) begin(ctx context.Context) error {
+	if !hasSlurm() {
+		return ErrNotHere
+	}
+	if err := r.checkRights(ctx); err != nil {
 		return err
 	}
-	r := c.newRound()
-	r.releasing = true
+	r.releasing, r.leftOut = true, make(map[string]time.Time)
 	if _, err := r.read(ctx); err != nil {
 		return err
 	}
-	if err := r.chargeOnceRecorded(ctx); err != nil {
-		return err
-	}
+	r.chargedUntil = time.Unix(0, r.position.UntilUnixNanos).Add(-incompleteFor)
+	return r.chargeOnceRecorded(ctx)
+}
+
+// finish charges the jobs that Slurm recorded late. It returns an error if any job that has started is left uncharged.
+func (r *lastRound) finish(ctx context.Context) error {
+	r.log.InfoContext(ctx, "Slurm has its settings back: searching up to 40 days for late jobs, before the money is released")
 	if err := r.rescan(ctx); err != nil {
 		return err
 	}
@@ -48,15 +55,50 @@ func (c *connector) chargeEnded(ctx context.Context) error {
 	}
 	var reasons []error
 	if running, ended := r.countUncharged(); running+ended > 0 {
-		reasons = append(reasons, fmt.Errorf("still running or not yet in sacct, and so not charged: %s", count(running+ended, "job")))
+		reasons = append(reasons, fmt.Errorf("still running or not yet in sacct, and so not charged: %s; wait for that first", count(running+ended, "job")))
 	}
 	if r.backlog {
 		reasons = append(reasons, errors.New("slurmdbd is behind slurmctld"))
 	}
-	if r.skippedNoBilling {
-		reasons = append(reasons, errors.New("the cost of jobs without billing depends on --missing-billing"))
+	if slices.ContainsFunc(r.jobs, func(j job) bool { return r.isUncharged(&j) && !r.layout.knowsPayer(j.key.account) }) {
+		r.leftOut[reasonNoProject] = r.at
+	}
+	for _, reason := range slices.Sorted(maps.Keys(r.leftOut)) {
+		if r.leftOut[reason].After(r.chargedUntil) {
+			reasons = append(reasons, errors.New(reason))
+		}
 	}
 	return errors.Join(reasons...)
+}
+
+// leaveOutIfUnsure reports whether the connector, with its flags and permissions, might charge a run
+// differently. A wrong record would keep it from doing so.
+func (r *round) leaveOutIfUnsure(run *sacct.Run) bool {
+	var reason string
+	switch {
+	case !r.layout.knowsPayer(run.Account):
+		reason = reasonNoProject
+	case run.NoBilling && r.MissingBilling == "":
+		reason = reasonNoBilling
+	default:
+		return false
+	}
+	r.leftOut[reason] = later(r.leftOut[reason], run.End)
+	return true
+}
+
+// knowsPayer reports whether chargedFor finds a project without passing a managed account, whose own
+// project may be hidden from the caller.
+func (l *layout) knowsPayer(account string) bool {
+	for _, name := range l.accounts.lineage(account) {
+		if l.owners[name] != nil || l.former[name] != nil {
+			break
+		}
+		if l.saved.isManaged(name) {
+			return false
+		}
+	}
+	return l.chargedFor(account) != nil
 }
 
 // chargeOnceRecorded repeats chargeRecent until sacct has had all jobs that the snapshot shows as ended.
