@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,6 +22,9 @@ import (
 
 // poolDirectory has the account of each cluster from which allocations are granted.
 const poolDirectory = "/account/centre/pool"
+
+// poolResourcesFormat is the first format in which grants inherit the resources of their pool.
+const poolResourcesFormat = 5
 
 // setup is what "slurm init" creates.
 type setup struct {
@@ -69,7 +73,11 @@ the next day on.`,
 				}
 			}
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				return &s, cli.HintVisible(s.create(ctx, c))
+				if err := s.create(ctx, c); err != nil {
+					return nil, cli.HintVisible(err)
+				}
+				cli.Warn(cmd, s.poolWarning(ctx, c))
+				return &s, nil
 			})
 		},
 	}
@@ -104,4 +112,17 @@ func (s *setup) create(ctx context.Context, c *client.Client) error {
 	plan := pricing.Plan{UsagePlan: &pb.UsagePlan{Metrics: resource.Metrics}}
 	s.example = plan.Example(plan.Metrics[0], s.Asset)
 	return resource.Create(ctx, provision.API{ACL: c.Acl, Ledger: c.Ledger, Claim: c.Claim, Usage: c.Usage})
+}
+
+// poolWarning returns a warning if the caller can see that grants from the pool pay for every resource.
+func (s *setup) poolWarning(ctx context.Context, c *client.Client) string {
+	problem := "grants from " + s.Pool + " also pay for other resources: to restrict new ones, run "
+	namesResources := func(m *pb.Metadatum) bool { return m.Key == ledger.PoolResourcesKey }
+	if pool, err := c.Ledger.Account(ctx, &pb.AccountRequest{Path: s.Pool}); err == nil && !slices.ContainsFunc(pool.Metadata, namesResources) {
+		return problem + "acquired ledger account set " + s.Pool + " --metadata " + ledger.PoolResourcesKey + "=" + s.Resource
+	}
+	if status, err := c.Cluster.Status(ctx, &pb.StatusRequest{}); err == nil && status.Format < poolResourcesFormat {
+		return problem + "acquired cluster upgrade"
+	}
+	return ""
 }
