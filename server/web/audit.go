@@ -18,10 +18,10 @@ type auditPage struct {
 }
 
 const (
-	// maxAuditFetches keeps a search fast once it has something to show.
+	// maxAuditFetches bounds the work of one page.
 	maxAuditFetches = 3
-	// maxEmptyAuditFetches is how many more calls a search makes to find its first line.
-	maxEmptyAuditFetches = 30
+	// maxAuditSearchFetches replaces it when an administrator or auditor searches for a text or a refusal.
+	maxAuditSearchFetches = 30
 )
 
 func audit(v *visit) (err error) {
@@ -55,24 +55,23 @@ func audit(v *visit) (err error) {
 			return l.PrincipalNow == "" || l.PrincipalNow == page.Principal
 		})
 	}
-	if page.Text != "" || page.OnlyRefused {
-		fetch = skipToFirstLine(fetch)
+	fetches, err := page.maxFetches(v)
+	if err != nil {
+		return err
 	}
-	if page.Lines, err = scanList(v, "cursor", rows, maxAuditFetches, fetch); err != nil {
+	if page.Lines, err = scanList(v, "cursor", rows, fetches, fetch); err != nil {
 		return err
 	}
 	return v.show("audit", "Audit log", "", page)
 }
 
-// skipToFirstLine passes over the empty pages with which a search begins.
-func skipToFirstLine(fetch fetchFunc[*pb.AuditLine]) fetchFunc[*pb.AuditLine] {
-	skipsLeft := maxEmptyAuditFetches
-	return func(cursor string, limit uint32) ([]*pb.AuditLine, string, error) {
-		lines, next, err := fetch(cursor, limit)
-		for ; err == nil && len(lines) == 0 && next != "" && skipsLeft > 0; skipsLeft-- {
-			lines, next, err = fetch(next, limit)
-		}
-		skipsLeft = 0
-		return lines, next, err
+func (p *auditPage) maxFetches(v *visit) (int, error) {
+	if p.Text == "" && !p.OnlyRefused {
+		return maxAuditFetches, nil
 	}
+	user, err := v.audience()
+	if err != nil || !user.Oversees {
+		return maxAuditFetches, err
+	}
+	return maxAuditSearchFetches, nil
 }

@@ -3,6 +3,7 @@
 package web_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 	"acquired/server/provision"
 	"acquired/server/servertest"
 )
@@ -73,12 +75,38 @@ func TestAuditSearchLooksPastTheConnectorsLines(t *testing.T) {
 	}
 }
 
-// BenchmarkAuditSearch finds lines that are two months old.
+// Lines about requests cost the most to search, so these take several calls.
+func TestAuditSearchContinuesAfterARecentMatch(t *testing.T) {
+	t.Parallel()
+	cluster := startBusyCentre(t, 0)
+	var attempts errgroup.Group
+	attempts.SetLimit(200)
+	for _, user := range []string{"/user/member", "/user/director"} {
+		c := cluster.As(user)
+		for range 700 {
+			attempts.Go(func() error {
+				if _, err := c.Request.SetPolicy(t.Context(), &pb.SetRequestPolicyRequest{RequireReason: new("always")}); !errors.Is(err, fault.Denied) {
+					return fmt.Errorf("got %v, want a denial", err)
+				}
+				return nil
+			})
+		}
+	}
+	check(t)(nil, attempts.Wait())
+	check(t)(cluster.Operator().Ledger.OpenAccount(t.Context(), &pb.OpenAccountRequest{Path: "/account/new-telescope", Asset: "EUR"}))
+	for _, user := range []string{"admin", "director"} {
+		logIn(t, cluster, "/user/"+user).get("/audit?q=telescope").want(t, http.StatusOK, "open /account/new-telescope", "open /account/telescope")
+	}
+	// Others cannot make one page read that much.
+	logIn(t, cluster, "/user/member").get("/audit?q=telescope").want(t, http.StatusOK, "cursor=")
+}
+
+// BenchmarkAuditSearch finds lines that are two months old. A member searches for a text that most hidden lines have.
 func BenchmarkAuditSearch(b *testing.B) {
 	cluster := startBusyCentre(b, 62)
-	for _, user := range []string{"admin", "director"} {
+	for user, searches := range map[string]map[string]string{"admin": buriedLines, "director": buriedLines, "member": {"q=e": "Audit log"}} {
 		browser := logIn(b, cluster, "/user/"+user)
-		for query, want := range buriedLines {
+		for query, want := range searches {
 			b.Run(user+"/"+query, func(b *testing.B) {
 				browser.t = b
 				before := cpuTime(b)
