@@ -53,6 +53,8 @@ type Verb struct {
 	WholeSeconds bool
 	// Warning is called after the call has succeeded, and returns a warning or "". nil has none.
 	Warning func(ctx context.Context, c *client.Client, request, answer proto.Message) string
+	// CheckPage refuses an answer, or one page of it, before anything is printed; nil refuses none.
+	CheckPage func(page proto.Message) error
 	// Verify refuses an answer, after it is printed, that says that something is wrong; nil
 	// refuses none.
 	Verify func(answer proto.Message) error
@@ -98,7 +100,7 @@ func (v Verb) With(g *Globals, filled proto.Message) *cobra.Command {
 				ctx = client.WithRequestID(ctx, once.Resolve())
 			}
 			err := list.gather(request, answer, func(page proto.Message) error {
-				return c.Invoke(ctx, v.Method, request.Interface(), page)
+				return v.invoke(ctx, c, request.Interface(), page)
 			})
 			if err == nil && v.Warning != nil {
 				warning = v.Warning(cmd.Context(), c, request.Interface(), answer.Interface())
@@ -130,6 +132,13 @@ func (v Verb) With(g *Globals, filled proto.Message) *cobra.Command {
 		list.Register(cmd.Flags())
 	}
 	return cmd
+}
+
+func (v Verb) invoke(ctx context.Context, c *client.Client, request, page proto.Message) error {
+	if err := c.Invoke(ctx, v.Method, request, page); err != nil || v.CheckPage == nil {
+		return err
+	}
+	return v.CheckPage(page)
 }
 
 // Fill makes a command that fills the message from its arguments and flags, and then

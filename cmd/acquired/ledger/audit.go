@@ -161,7 +161,10 @@ func auditCommand(g *cli.Globals, request *pb.AuditRequest, v cli.Verb) *cobra.C
 		if answer := answer.(*pb.AuditResponse); answer.DroppedUntilUnixNanos != 0 {
 			warnDropped(cmd, answer)
 		}
-		if (request.Text != "" || request.Refused) && !answer.(*pb.AuditResponse).Searched {
+		return nil
+	}
+	v.CheckPage = func(page proto.Message) error {
+		if (request.Text != "" || request.Refused) && !page.(*pb.AuditResponse).Searched {
 			return fault.Conflict.New("the node runs an older release, which ignores --text and --refused: upgrade it")
 		}
 		return nil
