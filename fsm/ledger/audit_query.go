@@ -162,7 +162,7 @@ func auditPage(v *command.Reading, req *pb.AuditRequest, position command.ID) *p
 	limit, _ := command.Lines(req.Limit)
 	principal := searchedNode(v, auditedPrincipal(req))
 	res, shown := &pb.AuditResponse{Searched: isSearch(req)}, auditSeenBy(v, req)
-	search := newAuditSearch(req)
+	search := newAuditSearch(req, shown)
 	if req.WithChain {
 		res.Chain = &pb.AuditChain{Auditor: shown.auditor}
 	}

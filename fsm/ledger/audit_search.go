@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"golang.org/x/text/unicode/norm"
+
 	"acquired/fsm/audit"
 	pb "acquired/proto/acquired/v1"
 )
@@ -25,12 +27,14 @@ type auditSearch struct {
 	// wanted is the text in lower case, and lowered a buffer for the texts that it is compared with.
 	wanted, lowered []byte
 	cost            int
+	// checksEntries reports whether the caller's permissions are checked for each entry of a line.
+	checksEntries bool
 }
 
 func isSearch(req *pb.AuditRequest) bool { return req.Text != "" || req.Refused }
 
-func newAuditSearch(req *pb.AuditRequest) *auditSearch {
-	return &auditSearch{req: req, wanted: appendLower(nil, req.Text)}
+func newAuditSearch(req *pb.AuditRequest, shown *auditSeen) *auditSearch {
+	return &auditSearch{req: req, wanted: appendLower(nil, req.Text), checksEntries: shown.all && !shown.auditor}
 }
 
 // isExhausted reports whether the page must end. A search does not go by the looks that it has taken,
@@ -44,7 +48,7 @@ func (s *auditSearch) isExhausted(looks int) bool {
 
 // examine counts the cost of a stored line, and reports whether it can match.
 func (s *auditSearch) examine(l *audit.Line) bool {
-	s.cost += searchCost(l)
+	s.cost += s.costOf(l)
 	if s.req.Refused && l.Kind == "" {
 		return false
 	}
@@ -62,10 +66,10 @@ func (s *auditSearch) examine(l *audit.Line) bool {
 	return s.isInAny(l.Command, l.What, details, l.Message)
 }
 
-// searchCost estimates the work of searching and showing a line.
-func searchCost(l *audit.Line) int {
+// costOf estimates the work of searching and showing a line.
+func (s *auditSearch) costOf(l *audit.Line) int {
 	looks := len(l.Accounts) + len(l.Changes)
-	if refersToJournal(l) || !l.IsSalted() { // otherwise the text grows with the entries
+	if s.checksEntries || refersToJournal(l) || !l.IsSalted() { // otherwise the text grows with the entries
 		looks += int(l.Entries)
 	}
 	if strings.HasPrefix(l.Command, "request.") {
@@ -86,13 +90,13 @@ func (s *auditSearch) isInAny(texts ...string) bool {
 	})
 }
 
-// appendLower appends strings.ToLower(text), without an allocation for ASCII.
+// appendLower appends the text in lower case and NFC, without an allocation for ASCII.
 func appendLower(b []byte, text string) []byte {
 	start := len(b)
 	b = append(b, text...)
 	for i, c := range b[start:] {
 		if c >= utf8.RuneSelf {
-			return append(b[:start], strings.ToLower(text)...)
+			return append(b[:start], strings.ToLower(norm.NFC.String(text))...)
 		}
 		if c-'A' <= 'Z'-'A' {
 			b[start+i] = c + 'a' - 'A'

@@ -70,3 +70,40 @@ func TestAuditSearchRefusesALongText(t *testing.T) {
 		t.Errorf("got %v, want an invalid fault", err)
 	}
 }
+
+func TestAuditSearchIgnoresHowAccentsAreEncoded(t *testing.T) {
+	t.Parallel()
+	m := newBooks(t)
+	spellings := []string{"caf\u00e9", "cafe\u0301"}
+	for i, text := range spellings {
+		payment := of(fmt.Sprint("t", i), "/account/bank", "/account/b", "1")
+		payment.Description = text
+		fsmtest.Must(m.Operator, ledger.Transfer, &pb.TransferRequest{Transfers: []*pb.Transfer{payment}})
+	}
+	for _, text := range spellings {
+		if lines := auditInPages(t, m.Operator, &pb.AuditRequest{Text: text}); len(lines) != len(spellings) {
+			t.Errorf("%+q: got %d lines, want %d", text, len(lines), len(spellings))
+		}
+	}
+}
+
+// A reader's permissions are checked for each entry of a line, and an auditor's are not.
+func TestAuditSearchCountsTheEntriesThatItChecks(t *testing.T) {
+	t.Parallel()
+	m, _ := auditedBooks(t)
+	reader := m.Principal("/user/reader", "/role/auditor")
+	// The long lists nearly fill the budget of one page for everybody.
+	for line, size := range slices.Concat(slices.Repeat([]int{1000}, 64), slices.Repeat([]int{4}, 500)) {
+		var list []*pb.Transfer
+		for i := range size {
+			list = append(list, of(fmt.Sprint("t", line, "-", i), "/account/bank", "/account/b", "1"))
+		}
+		fsmtest.Must(m.Operator, ledger.Transfer, &pb.TransferRequest{Transfers: list})
+	}
+	for caller, wantMore := range map[*fsmtest.Client]bool{m.Operator: false, reader: true} {
+		res, err := fsmtest.Ask(caller, ledger.Audit, &pb.AuditRequest{Refused: true})
+		if hasMore := res.GetCursor() != ""; err != nil || hasMore != wantMore {
+			t.Errorf("more pages: got %v, %v, want %v", hasMore, err, wantMore)
+		}
+	}
+}
