@@ -150,7 +150,7 @@ func (s void) predict(m *model) bool {
 			m.recount(r.bill.project, machine)
 		}
 		changed = append(changed, m.remove(r)...)
-		m.separateBefore(r, existing, slices.Concat(changed, []*bill{r.bill}))
+		m.separateBefore(r, existing, append(slices.Clone(changed), r.bill))
 		recounted := m.recount(r.bill.project, r.bill.resource)
 		current := m.showingCorrections(slices.Concat(changed, recounted))
 		if r.peak != 0 {
