@@ -245,6 +245,15 @@ func phraseFor(m proto.Message) string {
 			return "refund the whole cost of job {id}"
 		}
 	case *pb.RefundSlurmJobsRequest:
+		if m.Undo && m.Amount == "" {
+			return "take back all partial refunds of the Slurm job {jobs}"
+		}
+		if m.Undo {
+			return "take back {amount} of the refunds of the Slurm job {jobs}"
+		}
+		if m.Amount != "" {
+			return "refund {amount} of the Slurm job {jobs}"
+		}
 		if len(m.Jobs) == 0 {
 			return "refund all Slurm jobs that ran between {from_unix_nanos} and {until_unix_nanos}"
 		}

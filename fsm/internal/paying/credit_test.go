@@ -1,6 +1,7 @@
 package paying
 
 import (
+	"strings"
 	"testing"
 
 	"acquired/fsm/fsmtest"
@@ -23,8 +24,10 @@ var slurmBill = billName{lab, slurm, march}
 
 func refundOf(job string, amount cents) step { return refundSlurmJob{void{ID: job}, amount} }
 
+// wantPaid checks the payments in USD.
 func (r *run) wantPaid(a, b, c cents) {
 	want := map[string]cents{accountPath("usd-a"): a, accountPath("usd-b"): b, accountPath("usd-c"): c}
+	want[accountPath("eur-a")] = r.centre.paid[accountPath("eur-a")]
 	wantAmounts(r.centre, "the payments", r.centre.paid, want)
 }
 
@@ -40,19 +43,23 @@ func afterThreeJobs(t *testing.T, format uint32, history func(*run)) {
 	}
 }
 
+func forMonth(amount cents) credit { return credit{Bill: slurmBill, Asset: "USD", Amount: amount} }
+
+var forLastDay = credit{Bill: slurmBill, Asset: "USD", Amount: 400, Day: firstDay}
+
+// creditCase has the steps that follow threeJobs, and what usd-a, usd-b and usd-c have then paid.
+type creditCase struct {
+	steps   []step
+	refused step
+	a, b, c cents
+}
+
 func TestCreditsAndPartialRefunds(t *testing.T) {
-	forMonth := func(amount cents) credit { return credit{Bill: slurmBill, Asset: "USD", Amount: amount} }
-	forLastDay := credit{Bill: slurmBill, Asset: "USD", Amount: 400, Day: firstDay}
-	for name, test := range map[string]struct {
-		steps   []step
-		refused step
-		a, b, c cents
-	}{
+	testCredits(t, map[string]creditCase{
 		"a refund returns the rest of a job":      {[]step{refundOf("1", 200), refundOf("1", 0)}, refundOf("1", 1), 501, 1003, 0},
 		"parts add up to the cost of a job":       {[]step{refundOf("1", 200), refundOf("1", 301)}, refundOf("1", 1), 502, 1003, 0},
 		"a part survives another job's refund":    {[]step{refundOf("1", 200), refundOf("2", 0)}, nil, 301, 1003, 0},
 		"a part moves with its job":               {[]step{refundOf("1", 200), moveSlurmJob{void{ID: "1"}, solo}}, nil, 501, 1003, 301},
-		"a part is undone with its day":           {[]step{refundOf("3", 400), undoCredit(forLastDay)}, nil, 1003, 1003, 0},
 		"a month's credit survives a refund":      {[]step{forMonth(500), refundOf("3", 0)}, nil, 503, 0, 0},
 		"a day's credit falls with its day":       {[]step{forLastDay, refundOf("3", 0)}, nil, 1003, 0, 0},
 		"a month's credit makes room for a day's": {[]step{forMonth(1003), forLastDay}, nil, 603, 0, 0},
@@ -61,7 +68,45 @@ func TestCreditsAndPartialRefunds(t *testing.T) {
 		"a credit of everything spares later jobs": {
 			[]step{forMonth(0), importJob{use{ID: "4", Project: lab, Quantity: 10}}, refundOf("1", 0)}, nil, 0, 1003, 0,
 		},
-	} {
+	})
+}
+
+func TestCreditsFollowTheirCharges(t *testing.T) {
+	laterJob := importJob{use{ID: "4", Project: lab, Quantity: 10}}
+	lowerPrice := correctPrice{Resource: slurm, Metric: "amount", Asset: "USD", Month: march, Price: 500}
+	inEuros := setPayer{Project: lab, Accounts: []string{"eur-a"}, Budget: unlimited, Start: march + 3*day}
+	withGPU := func(steps ...step) []step {
+		return append([]step{addGPUPlan{}, wait{day}, gpuJob{use{ID: "9", Quantity: 6}}}, steps...)
+	}
+	testCredits(t, map[string]creditCase{
+		"a part falls with its job's price":    {[]step{refundOf("1", 400), lowerPrice}, refundOf("1", 1), 250, 500, 0},
+		"a credited job is not refunded again": {[]step{forMonth(0), laterJob, refundOf("3", 0)}, nil, 0, 1003, 0},
+		"a later job is refunded":              {[]step{forMonth(0), laterJob, refundOf("4", 0)}, nil, 0, 0, 0},
+		"a part counts towards everything":     {[]step{refundOf("1", 200), forMonth(0), refundOf("1", 0)}, nil, 0, 0, 0},
+		"a month's credit stays in its asset":  {[]step{forMonth(500), inEuros, reassign{Bill: slurmBill}}, nil, 503, 0, 0},
+		"it moves to another plan":             {withGPU(forMonth(500), unmodelled{refundOf("9", 0)}), nil, 1003, 503, 0},
+		"it makes room in another plan":        {withGPU(forMonth(600), unmodelled{refundOf("9", 200)}), nil, 1003, 803, 0},
+	})
+}
+
+func TestCreditsAreTakenBack(t *testing.T) {
+	undoOf := func(job string, amount cents) step { return undoRefund{void{ID: job}, amount} }
+	diverted := forMonth(900)
+	diverted.RefundTo = "usd-c"
+	testCredits(t, map[string]creditCase{
+		"the excess, after a refund":  {[]step{forMonth(1800), refundOf("3", 0), undoCredit(forMonth(1620))}, nil, 823, 0, 0},
+		"all, after a refund":         {[]step{forMonth(1800), refundOf("3", 0), undoCredit(forMonth(1800))}, nil, 1003, 0, 0},
+		"of one job":                  {[]step{refundOf("1", 300), refundOf("2", 200), undoOf("1", 0)}, undoOf("1", 0), 803, 1003, 0},
+		"of one job, in part":         {[]step{refundOf("1", 300), undoOf("1", 270)}, undoOf("1", 31), 973, 1003, 0},
+		"of a day, and not its jobs":  {[]step{refundOf("3", 400)}, undoCredit(forLastDay), 1003, 603, 0},
+		"and the month's returns":     {[]step{forMonth(1003), forLastDay, undoCredit(forLastDay)}, nil, 1003, 0, 0},
+		"and the month's is complete": {[]step{forMonth(2006), refundOf("3", 400), undoOf("3", 0)}, nil, 0, 0, 0},
+		"from the fallback account":   {[]step{freeze{"usd-b"}, diverted, undoCredit(forMonth(810))}, nil, 1003, 1003, -90},
+	})
+}
+
+func testCredits(t *testing.T, cases map[string]creditCase) {
+	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			afterThreeJobs(t, system.Format, func(r *run) {
 				r.takeAll(test.steps)
@@ -84,22 +129,74 @@ func TestBillsOfFormat5AreCorrectedByTheNewRules(t *testing.T) {
 	})
 }
 
-func TestAMonthsCreditMovesToAnotherPlan(t *testing.T) {
+func TestUndoDoesNotGuessAmongCreditsOfFormat5(t *testing.T) {
+	afterThreeJobs(t, itemsFormat, func(r *run) {
+		outage := credit{Bill: slurmBill, Asset: "USD", Amount: 200, Day: firstDay - 3*day}
+		r.takeAll([]step{outage, forMonth(400), upgradeItems{}})
+		if r.take(undoCredit(forMonth(400))) || r.take(undoCredit(forMonth(0))) {
+			r.Fatalf("the last step is accepted")
+		}
+		r.takeAll([]step{undoCredit(forLastDay), forMonth(400), refundOf("3", 0)})
+		r.wantPaid(403, 0, 0)
+	})
+}
+
+func TestUndoDoesNotChargeARefundedJobAgain(t *testing.T) {
+	afterThreeJobs(t, system.Format, func(r *run) {
+		mistyped := credit{Bill: billName{lab, cluster, march}, Asset: "USD", Amount: 50}
+		r.takeAll([]step{startJob{"j", lab, 6}, wait{day}, endJob{"j", 6}, mistyped, refundJob{ID: "j"}, undoCredit(mistyped)})
+		r.wantPaid(1003, 1003, 0)
+	})
+}
+
+func TestACreditMovesFromABillToPrepaidStorage(t *testing.T) {
+	afterThreeJobs(t, system.Format, func(r *run) {
+		r.takeAll([]step{prepay{"d", lab, 10 * day}, wait{14 * day}, removeDrive{"d"}})
+		prepaid := total(r.model.purchases, (*purchase).paid)
+		r.takeAll([]step{
+			credit{Bill: billName{lab, storage, march}, Asset: "USD", Amount: 5},
+			setPayer{Project: lab, Accounts: []string{"eur-a"}, Budget: unlimited, Start: march},
+			reassign{Bill: billName{lab, storage, march}},
+		})
+		r.wantPaid(1003, 1003+prepaid-5, 0)
+	})
+}
+
+func TestAPartialRefundIsListedInTheAssetOfItsJob(t *testing.T) {
+	inEuros := func(project string) step {
+		return setPayer{Project: project, Accounts: []string{"eur-a"}, Budget: unlimited, Start: march}
+	}
+	for _, steps := range [][]step{nil, {inEuros(solo), moveSlurmJob{void{ID: "3"}, solo}}, {inEuros(lab), reassign{Bill: slurmBill}}} {
+		afterThreeJobs(t, system.Format, func(r *run) {
+			r.take(refundOf("3", 400))
+			r.takeAll(steps)
+			job := ask(r.centre, usage.SlurmJobs(func(uint64) *usage.Queue { return nil }), &pb.SlurmJobsRequest{Resource: slurm, Job: "3", All: true}).Jobs[0]
+			want := (r.centre.parse(job.Cost) * 400 / 1003).String()
+			if job.RefundedPart != want || !strings.HasSuffix(job.Note, want+" "+job.Asset+" refunded: a faulty node") {
+				r.Fatalf("the job is listed as %v, want %s refunded", job, want)
+			}
+		})
+	}
+}
+
+func TestAPartialRefundFreesTheMembersCap(t *testing.T) {
 	afterThreeJobs(t, system.Format, func(r *run) {
 		c := r.centre
-		metric := &pb.UsageMetric{Name: "amount", Function: "sum", Per: 1, Prices: []*pb.UsagePrice{{Asset: "USD", Amount: "1"}}}
-		gpu := &pb.UsagePlan{Resource: slurm, Name: "gpu", Metrics: []*pb.UsageMetric{metric}, Revenue: []string{accountPath(incomeIn("USD"))}, WithoutPrice: "fail"}
-		fsmtest.Must(c.Operator, usage.PutPlan, &pb.PutPlanRequest{Plan: gpu})
+		fsmtest.Must(c.Operator, usage.SetMemberCap, &pb.SetMemberCapRequest{Project: lab, Amount: "100", Asset: "USD"})
 		r.take(wait{day})
-		now := r.model.now.nanos()
-		fsmtest.Must(c.Operator, usage.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{{
-			Id: "gpu", Project: lab, Resource: slurm, Plan: "gpu", Instance: "one",
-			StartUnixNanos: now, EndUnixNanos: now, Measures: []*pb.UsageMeasure{measure("amount", 6)},
-		}}})
-		r.take(credit{Bill: slurmBill, Asset: "USD", Amount: 500})
-		if err := do(c, usage.Void, &pb.VoidUsageRequest{Resource: slurm, Ids: []string{"gpu"}, Reason: "wrong"}); err != nil {
+		job := newRecord(runOf("4"), lab, slurm, span{r.model.now, r.model.now}, measure("amount", 10))
+		job.Source, job.Consumer = "slurm/hpc", manager
+		if err := c.importCharged(job); err != nil {
 			r.Fatalf("%v", err)
 		}
-		r.wantPaid(1003, 503, 0)
+		wantUsedAfter := func(s step, want string) {
+			r.take(unmodelled{s})
+			if got := ask(c, usage.MemberCaps, &pb.MemberCapsRequest{Project: lab, Member: manager}).Members[0].Used; got != want {
+				r.Fatalf("the member has used %s, want %s", got, want)
+			}
+		}
+		wantUsedAfter(refundOf("4", 400), "6.03")
+		wantUsedAfter(undoRefund{void{ID: "4"}, 100}, "7.03")
+		wantUsedAfter(refundOf("4", 0), "0.00")
 	})
 }

@@ -2,7 +2,6 @@ package paying
 
 import (
 	"cmp"
-	"slices"
 )
 
 // This file follows the section "Credits" of docs/reference/payments.md.
@@ -18,6 +17,13 @@ type creditPart struct {
 	amount        cents
 	// refunds has what each payment of a purchase got back.
 	refunds []cents
+	// inPlaceOf is the number of the month's credit that made room for it, or 0.
+	inPlaceOf int
+	// refundedTo has the substitutes that got the refunds of a purchase.
+	refundedTo map[*account]*account
+	// of and asset are set once it has left its charge.
+	of    subject
+	asset string
 }
 
 func amountOfPart(p *creditPart) cents { return p.amount }
@@ -34,18 +40,10 @@ func (it *item) creditable() cents { return max(0, it.cost) - it.credited - it.w
 func (m *model) creditItems(b *bill, asset string, c creditPart) (given cents) {
 	items := reversed(filter(b.itemsIn(asset), c.isFor))
 	give := func(it *item, amount cents, ofDebt bool) {
-		if amount == 0 {
-			return
-		}
-		part := find(it.credits, func(p *creditPart) bool { return p.number == c.number && p.ofDebt == ofDebt })
-		if part == nil {
-			part = &creditPart{number: c.number, day: c.day, moves: c.moves, ofDebt: ofDebt}
-			it.credits = append(it.credits, part)
-		}
-		part.amount += amount
-		m.addCredit(b, it, amount)
+		m.giveCredit(b, it, c, amount, ofDebt)
 		given += amount
 	}
+	c.inPlaceOf = 0
 	for _, it := range items {
 		give(it, min(c.amount-given, it.due()), true)
 	}
@@ -54,36 +52,84 @@ func (m *model) creditItems(b *bill, asset string, c creditPart) (given cents) {
 	}
 	for _, it := range filter(items, func(*item) bool { return c.day != 0 }) {
 		yielding := total(filter(it.credits, (*creditPart).yields), amountOfPart)
-		displaced := m.reduceCredits(b, it, min(c.amount-given, yielding, total(b.itemsIn(asset), (*item).creditable)))
-		for _, other := range displaced {
+		for _, other := range m.reduceCredits(b, it, min(c.amount-given, yielding)) {
+			c.inPlaceOf = other.number
 			give(it, other.amount, other.ofDebt)
-		}
-		for _, other := range displaced {
-			m.creditItems(b, asset, other)
 		}
 	}
 	return given
 }
 
-// reduceCredits takes an amount off the credits of an item, and returns the parts that move elsewhere.
+func (m *model) giveCredit(b *bill, it *item, c creditPart, amount cents, ofDebt bool) {
+	if amount == 0 {
+		return
+	}
+	c.amount, c.ofDebt = 0, ofDebt
+	part := find(it.credits, func(p *creditPart) bool { return latestFirst(p, &c) == 0 })
+	if part == nil {
+		part = &c
+		it.credits = append(it.credits, part)
+	}
+	part.amount += amount
+	b.lastCredit = c.number
+	m.addCredit(b, it, amount)
+}
+
+// reduceCredits takes an amount off the credits of an item, and returns the parts that become spare.
 func (m *model) reduceCredits(b *bill, it *item, amount cents) (moving []creditPart) {
 	m.addCredit(b, it, -amount)
 	for _, p := range sorted(it.credits, func(x, y *creditPart) int {
 		return cmp.Or(falseFirst(!x.moves, !y.moves), cmp.Compare(x.day, y.day), latestFirst(x, y))
 	}) {
 		taken := *p
-		taken.amount = min(amount, p.amount)
+		taken.amount, taken.of, taken.asset = min(amount, p.amount), b.subject, it.funds.asset
 		p.amount -= taken.amount
 		amount -= taken.amount
 		if p.moves && taken.amount > 0 {
 			moving = append(moving, taken)
 		}
 	}
+	b.spare = append(b.spare, moving...)
 	return moving
 }
 
+// giveSpareCredits gives them again, and keeps the rest as unused.
+func (m *model) giveSpareCredits(b *bill) {
+	for len(b.spare) > 0 {
+		c := b.spare[0]
+		b.spare = b.spare[1:]
+		c.amount -= m.creditItems(b, c.asset, c)
+		if c.day == 0 {
+			purchases := m.purchasesIn(c.of, c.asset)
+			paid := total(purchases, (*purchase).paid)
+			if !m.creditPurchases(purchases, c) {
+				m.failedRefunds++
+			}
+			c.amount -= paid - total(purchases, (*purchase).paid)
+		}
+		m.unusedCredits = append(m.unusedCredits, &c)
+	}
+}
+
+// lowerCreditOfEverything takes a voided record's cost off such a credit, if that was given after it.
+func (m *model) lowerCreditOfEverything(r *record) {
+	b, it := r.bill, r.item
+	parts := sorted(filter(it.credits, func(p *creditPart) bool { return !p.moves && p.amount > 0 }), latestFirst)
+	if len(parts) == 0 || parts[0].number <= r.creditsBefore {
+		return
+	}
+	price := m.price(b.roundingKey(it, line{"amount", b.month}).priceKey)
+	fall := max(0, min(price.times(r.amount, unitOf(b.resource, "amount")), it.settledCost-it.cost))
+	for _, p := range parts {
+		taken := min(fall, p.amount)
+		p.amount -= taken
+		fall -= taken
+		m.addCredit(b, it, -taken)
+	}
+}
+
 func latestFirst(x, y *creditPart) int {
-	return cmp.Or(cmp.Compare(y.number, x.number), falseFirst(x.ofDebt, y.ofDebt))
+	return cmp.Or(cmp.Compare(y.number, x.number), cmp.Compare(y.inPlaceOf, x.inPlaceOf), falseFirst(x.ofDebt, y.ofDebt))
 }
 
 // creditPurchases gives a credit, starting with the last purchase. It reports whether the money could move.
@@ -95,6 +141,10 @@ func (m *model) creditPurchases(all []*purchase, c creditPart) bool {
 			continue
 		}
 		part.refunds = divide(part.amount, p.amounts())
+		part.ofDebt, part.refundedTo = false, make(map[*account]*account)
+		for _, payment := range filter(p.payments, func(h *hold) bool { return !h.account.isOpen() }) {
+			part.refundedTo[payment.account] = m.refundTo
+		}
 		if !m.refundPurchases([]*purchase{p}, part.amount) {
 			return false
 		}
@@ -125,67 +175,20 @@ func (m *model) purchasesIn(of subject, asset string) []*purchase {
 // moveCredits moves up to an amount of a refunded purchase's credits to the others.
 func (m *model) moveCredits(from *purchase, amount cents) (moved cents, ok bool) {
 	others := m.purchasesIn(from.subject, from.of.asset)
-	for _, p := range reversed(filter(from.credits, (*creditPart).yields)) {
+	for _, p := range reversed(from.credits) {
 		part := *p
-		part.amount = min(amount-moved, p.amount, total(others, (*purchase).paid))
+		part.amount, part.of, part.asset = min(amount-moved, p.amount), from.subject, from.of.asset
 		p.take(part.amount)
+		moved += part.amount
+		if !p.moves {
+			continue
+		}
+		unused := part
+		unused.amount = max(0, part.amount-total(others, (*purchase).paid))
+		m.unusedCredits = append(m.unusedCredits, &unused)
 		if !m.creditPurchases(others, part) {
 			return 0, false
 		}
-		moved += part.amount
 	}
 	return moved, true
-}
-
-// chargeAgain collects what a credit has refunded of a purchase, and reports whether the accounts can pay.
-func (m *model) chargeAgain(p *purchase, amounts []cents) bool {
-	for i, amount := range amounts {
-		from := p.payments[i].account
-		if amount == 0 {
-			continue
-		}
-		if a := m.allocationOf(from); a != nil {
-			m.takeBack(a, amount)
-		}
-		if from.send(m.revenue(from.asset), amount) < amount {
-			return false
-		}
-		p.payments[i].amount += amount
-		m.post(p.subject, from, amount)
-		m.enter(p.project, from.asset, charges, amount)
-		m.passRemainderOf(from)
-	}
-	return true
-}
-
-// undoCredits takes back up to an amount of the credits for a day or, with 0, for the month.
-func (m *model) undoCredits(of subject, asset string, forDay hours, amount cents) (undone cents, ok bool) {
-	var parts []*creditPart
-	undo := make(map[*creditPart]func(cents) bool)
-	for _, p := range m.purchasesIn(of, asset) {
-		for _, part := range p.credits {
-			undo[part] = func(amount cents) bool { return m.chargeAgain(p, part.take(amount)) }
-		}
-		parts = append(parts, p.credits...)
-	}
-	b := cmp.Or(m.findBill(of), &bill{})
-	for _, it := range b.itemsIn(asset) {
-		for _, part := range it.credits {
-			undo[part] = func(amount cents) bool {
-				part.amount -= amount
-				m.addCredit(b, it, -amount)
-				return true
-			}
-		}
-		parts = append(parts, it.credits...)
-	}
-	slices.SortStableFunc(parts, latestFirst)
-	for _, part := range filter(parts, func(p *creditPart) bool { return p.day == forDay }) {
-		taken := min(amount-undone, part.amount)
-		if !undo[part](taken) {
-			return 0, false
-		}
-		undone += taken
-	}
-	return undone, true
 }

@@ -16,6 +16,8 @@ type record struct {
 	voided              bool
 	bill                *bill
 	item                *item
+	// creditsBefore is how many credits had been given when it was counted.
+	creditsBefore int
 }
 
 type bill struct {
@@ -34,6 +36,12 @@ type bill struct {
 	unpaidSales []funds
 	// isCorrected says that the days of each grant are rounded by themselves.
 	isCorrected bool
+	// spare has the credits that have left their items.
+	spare    []creditPart
+	diverted []*divertedRefund
+	// lastCredit was given, and undone were taken back, since the last settlement.
+	lastCredit int
+	undone     []int
 }
 
 type item struct {
@@ -152,6 +160,7 @@ func (s span) days() span {
 // count adds a record to the bill of its end.
 func (m *model) count(p *group, resource string, r *record) {
 	r.bill = m.openBill(subject{p, resource, r.last.month()})
+	r.creditsBefore = len(m.credits)
 	m.records = append(m.records, r)
 	if resource == machine && r.id == "" && m.isClosed(r.bill.month) {
 		return // a late stop only changes the gauge

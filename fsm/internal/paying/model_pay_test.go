@@ -141,14 +141,13 @@ func (b *bill) keep(covers []*cover, amount cents) cents {
 
 // trim releases what covers more than the items cost.
 func (m *model) trim(b *bill) {
-	displaced := make(map[*item][]creditPart)
 	for _, it := range b.items {
 		cost := max(0, it.cost)
 		switch {
 		case cost < it.settledCost:
 			m.changes++
 			if it.credited > cost {
-				displaced[it] = m.reduceCredits(b, it, it.credited-cost)
+				m.reduceCredits(b, it, it.credited-cost)
 			}
 			rest := b.keep(m.coversInOrder(b, it), cost-it.credited)
 			m.addWriteOff(b, it, min(0, rest-it.writtenOff))
@@ -158,12 +157,8 @@ func (m *model) trim(b *bill) {
 		it.settledCost = cost
 		it.limitOwed()
 	}
-	for _, it := range b.items {
-		for _, part := range displaced[it] {
-			m.creditItems(b, it.funds.asset, part)
-		}
-	}
-	if len(displaced) > 0 {
+	if len(b.spare) > 0 {
+		m.giveSpareCredits(b)
 		m.trim(b)
 	}
 }
@@ -209,6 +204,7 @@ func (s *settlement) run() {
 		s.writeOffDebts(s.bill)
 	}
 	s.payRefunds()
+	s.bill.lastCredit, s.bill.undone = 0, nil
 	for _, a := range s.allocations {
 		if s.sent[a.account]+s.takenBack[a.account] > 0 {
 			s.passRemainder(a)
@@ -235,7 +231,10 @@ func (s *settlement) payRefunds() {
 		s.refund(b.subject, a, b.reuse(a, s.sent[a]))
 	}
 	for _, a := range accounts {
-		b.reuse(a, s.refund(b.subject, a, b.released[a]))
+		refunded := b.reuse(a, s.refund(b.subject, a, b.released[a]))
+		if refunded > 0 && !a.isOpen() {
+			b.diverted = append(b.diverted, &divertedRefund{b.lastCredit, a, s.refundTo, refunded})
+		}
 	}
 	b.owed = maps.Clone(b.released)
 	s.leftRefundOwed = s.leftRefundOwed || len(b.released) > 0
@@ -294,7 +293,7 @@ func (s *settlement) payInTurn(it *item, from source) {
 	}
 	for i, a := range from.accounts() {
 		s.payCommitted(it, from, i, it.due())
-		hasMoney := a.free() > 0 || s.bill.released[a] > 0 || from.allocation != nil || s.isTrial
+		hasMoney := a.free() > 0 || s.bill.released[a] > 0 || from.allocation != nil || s.isTrial || len(s.bill.divertedFrom(a)) > 0
 		if it.due() > 0 && hasMoney {
 			s.payFree(it, from, i, min(it.due(), s.budgetLeft(from.payer, s.bill)))
 		}
@@ -349,8 +348,7 @@ func (s *settlement) payFree(it *item, from source, i int, amount cents) (paid c
 	if from.allocation != nil {
 		s.takeBack(from.allocation, amount-reused)
 	}
-	sent := account.send(revenue, amount-reused)
-	s.post(s.bill.subject, account, sent)
+	sent := s.collect(account, amount-reused)
 	if sent > 0 {
 		s.sent[account] += sent
 	}

@@ -126,8 +126,7 @@ func (s *settlement) moveOddCent(from source) bool {
 		return false
 	case isRefunded(taker):
 		b.reuse(taker, 1)
-	case s.sent[taker] > 0 && taker.send(s.revenue(taker.asset), 1) == 1:
-		s.post(b.subject, taker, 1)
+	case s.sent[taker] > 0 && s.collect(taker, 1) == 1:
 		s.sent[taker]++
 	default:
 		return false

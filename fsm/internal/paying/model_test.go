@@ -22,6 +22,9 @@ type model struct {
 	sales        []*sale
 	purchases    []*purchase
 	credits      []credit
+	// unusedCredits have found no charge. failedRefunds counts those that a purchase could not take.
+	unusedCredits []*creditPart
+	failedRefunds int
 	// bills are in the order of their projects, months and resources.
 	bills     []*bill
 	corrected map[priceKey]mills

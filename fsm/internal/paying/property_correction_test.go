@@ -1,6 +1,8 @@
 package paying
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"testing"
 )
@@ -14,22 +16,21 @@ func drawResource(s *script, how funding) string {
 }
 
 // TestPropertyUnrelatedMoneyStays compares a history with and without one more correction. The accounts that paid
-// only for other days must not notice it, even if they are frozen. An allocation that has run out, and a credit
-// for the whole month, relate the days to each other, so they appear only in the next test.
+// only for other days must not notice it, even if they are frozen. If it frees a month's credit, an allocation or a
+// budget, they may get that money or pay their debts with it, and nothing else.
 func TestPropertyUnrelatedMoneyStays(t *testing.T) {
 	testProperty(t, func(s *script) comparison {
-		how := pick(s.drawer, byDates, byDates, backdated, withGap, datedAllocation, inTurn)
-		f := drawFundedMonth(s, how, drawResource(s, how))
-		if how == withGap {
-			f.add(pick[step](s.drawer, writeOff{Bill: f.bill()}, payDebts{Project: lab, Account: "usd-b"}))
+		f := drawCorrectedMonth(s)
+		if f.how == withGap {
+			f.add(f.drawForDebts())
 		}
-		for range s.IntN(3) {
-			f.add(f.drawForDay().step)
+		if s.oneIn(3) {
+			f.add(f.drawMonthCredit(f.creditable() / 2))
 		}
 		last := f.drawForDay()
-		unrelated := f.unrelatedTo(last)
+		unrelated, frees := f.unrelatedTo(last), f.freesMoney(last)
 		var freezes []step
-		for _, name := range filter(unrelated, func(string) bool { return s.oneIn(2) }) {
+		for _, name := range filter(unrelated, func(string) bool { return !frees && s.oneIn(2) }) {
 			freezes = append(freezes, freeze{name})
 		}
 		f.add(either{second: append(freezes, last.step)})
@@ -38,18 +39,57 @@ func TestPropertyUnrelatedMoneyStays(t *testing.T) {
 			if len(with.skipped) > len(without.skipped) {
 				with.t.Fatalf("the correction is refused: %+v", with.skipped)
 			}
-			for _, name := range unrelated {
-				if got, want := with.paid[accountPath(name)], without.paid[accountPath(name)]; got != want {
-					with.t.Fatalf("unrelated money has moved: %s has paid %s, want %s", name, got, want)
-				}
+			paidOff := sum(slices.Collect(maps.Values(without.owed))) - sum(slices.Collect(maps.Values(with.owed)))
+			if paidOff < 0 && !f.mayRaise(last.step) {
+				with.t.Fatalf("the debts have risen: %v, want %v", with.owed, without.owed)
 			}
-			if how != withGap || f.resource != machine { // a higher level in the gap is due
-				wantAmounts(with.centre, "the debts with and without the correction", with.owed, without.owed)
+			for _, name := range unrelated {
+				more := with.paid[accountPath(name)] - without.paid[accountPath(name)]
+				if more != 0 && !frees {
+					with.t.Fatalf("unrelated money has moved: %s has paid %s more", name, more)
+				}
+				if more > max(0, paidOff) {
+					with.t.Fatalf("a refund has charged another grant: %s has paid %s more", name, more)
+				}
 			}
 			counts[nameOf(last.step)]++
 			counts["frozen"] += len(freezes)
 		}
 	}, "frozen", "void", "credit", "refundSlurmJob")
+}
+
+// drawCorrectedMonth returns a month with any funding, and up to two corrections.
+func drawCorrectedMonth(s *script) *fundedMonth {
+	how := pick(s.drawer, byDates, funding(s.IntN(int(fundings))), funding(s.IntN(int(fundings))))
+	f := drawFundedMonth(s, how, drawResource(s, how))
+	for range s.IntN(3) {
+		f.add(f.drawForDay().step)
+	}
+	return f
+}
+
+// freesMoney reports whether the days of a correction have something that other days can use.
+func (f *fundedMonth) freesMoney(c dayCorrection) bool {
+	var credits []*creditPart
+	for _, p := range filter(f.m.purchases, func(p *purchase) bool { return c.includes(p.lastUse) }) {
+		credits = append(credits, p.credits...)
+	}
+	for _, it := range cmp.Or(f.bill().find(f.m), &bill{}).items {
+		if c.includes(it.time.last) {
+			credits = append(credits, it.credits...)
+		}
+	}
+	isAllocated := f.how == smallAllocation && slices.Contains(f.payersOf(c.days), f.m.allocations[0].account.name)
+	isOverBudget := f.how == smallBudget && slices.ContainsFunc(f.m.bills, func(b *bill) bool { return b.due() > 0 })
+	return isAllocated || isOverBudget || slices.ContainsFunc(credits, (*creditPart).yields)
+}
+
+func (c dayCorrection) includes(at hours) bool { return c.days.first <= at && at < c.days.last+day }
+
+// mayRaise reports whether a correction can add charges. Voiding a level restores the one before it.
+func (f *fundedMonth) mayRaise(s step) bool {
+	_, isVoid := s.(void)
+	return isVoid && f.resource == machine
 }
 
 // unrelatedTo returns the accounts that have paid, but not for the days of a correction.
@@ -67,31 +107,29 @@ func (f *fundedMonth) unrelatedTo(c dayCorrection) []string {
 // TestPropertyIndependentCorrectionsCommute makes two corrections in either order.
 func TestPropertyIndependentCorrectionsCommute(t *testing.T) {
 	testProperty(t, func(s *script) comparison {
-		how := pick(s.drawer, byDates, byDates, backdated, withGap, datedAllocation, inTurn, smallAllocation)
-		f := drawFundedMonth(s, how, drawResource(s, how))
-		if s.oneIn(2) {
-			f.add(f.drawForDay().step)
+		f := drawCorrectedMonth(s)
+		var one, other step
+		for other == nil {
+			one, other = f.drawIndependent()
 		}
-		one := f.drawForDay()
-		other := f.drawIndependentOf(one, how)
-		f.add(either{first: []step{one.step, other}, second: []step{other, one.step}})
+		f.add(either{first: []step{one, other}, second: []step{other, one}})
 
 		return func(first, second outcome, counts map[string]int) {
-			if len(first.skipped) != len(second.skipped) {
+			if describe(first.skipped) != describe(second.skipped) {
 				second.t.Fatalf("the order decides what is refused: %+v or %+v", first.skipped, second.skipped)
 			}
-			if len(f.sharing) > 2 || f.resource == cluster {
+			if f.resource == cluster || f.how == smallBudget {
 				counts["odd cents among shares"] += exchangeOddCents(first, second, f.sharing)
 			}
 			wantSameMoney(first, second)
-			counts[nameOf(one.step)]++
+			counts[nameOf(one)]++
 			counts[nameOf(other)]++
 			counts["refused"] += len(first.skipped)
 		}
 	}, "void", "credit", "refundSlurmJob")
 }
 
-// exchangeOddCents applies a documented limit: in a purchase, or among more than two shares, the order can decide
+// exchangeOddCents applies a documented limit: in a purchase, or when shares divide a budget, the order can decide
 // who has the odd cent of each correction. It moves those to where the first run has them, and returns their number.
 func exchangeOddCents(first, second outcome, sharing []string) (moved int) {
 	const corrections = 2
@@ -107,57 +145,80 @@ func exchangeOddCents(first, second outcome, sharing []string) (moved int) {
 	return moved
 }
 
-// drawIndependentOf returns a correction of other days, or one of the whole month. It adds the steps that this requires.
-func (f *fundedMonth) drawIndependentOf(one dayCorrection, how funding) step {
-	// Voiding a level can raise the cost. That competes for money that runs out, and a credit does not move to it.
-	_, isVoid := one.step.(void)
-	mayRise := isVoid && f.resource == machine
-	if mayRise && how.runsOut() {
-		return settle{Project: lab}
+// drawIndependent returns two corrections, and adds the steps that they require. The second is nil if the draw has
+// to be repeated, because one would add charges that compete for the other's money.
+func (f *fundedMonth) drawIndependent() (one, other step) {
+	first, second := f.drawForDay(), f.drawForDay()
+	one = first.step
+	raises := f.mayRaise(one)
+	switch kind := f.IntN(10); {
+	case (raises || f.mayRaise(second.step)) && f.how.runsOut() && kind > 0:
+		return nil, nil
+	case kind < 8 && f.how == withGap && first.days.last < f.handover:
+		return one, f.drawForDebts()
+	case kind == 0 && f.resource != cluster:
+		return f.drawMonthCredit(f.creditable() / 2), f.drawForMonth(false)
+	case kind < 3 && !raises:
+		return one, f.drawMonthCredit(f.creditableBeside(first))
+	case kind == 3 && f.resource != cluster:
+		return one, f.drawForMonth(!f.how.runsOut())
+	case kind < 6 && !raises && !f.how.runsOut():
+		mistyped := f.drawMonthCredit(f.creditable())
+		f.add(mistyped)
+		mistyped.Amount = pick(f.drawer, 0, mistyped.Amount, mistyped.Amount*9/10)
+		return one, undoCredit(mistyped)
+	case second.days.last < first.days.first || first.days.last < second.days.first || areOfTwoJobs(one, second.step):
+		return one, second.step
 	}
-	for range maxRounds {
-		other := f.drawForDay()
-		_, isOtherVoid := other.step.(void)
-		competes := isOtherVoid && f.resource == machine && how.runsOut()
-		switch kind := f.IntN(8); {
-		case kind < 3 && !mayRise:
-			return f.drawMonthCredit(one)
-		case kind == 3 && f.resource != cluster:
-			return f.drawPrice(how)
-		case kind > 3 && kind != 6 && how == withGap && one.days.last < f.handover:
-			return pick[step](f.drawer, writeOff{Bill: f.bill()}, payDebts{Project: lab, Account: "usd-b"})
-		case kind == 5 && how == byDates && f.resource != cluster:
-			f.add(setPayer{Project: lab, Accounts: []string{"usd-c"}, Budget: unlimited, Start: f.handover})
-			return reassign{Bill: f.bill()}
-		case kind == 6 && !how.runsOut():
-			mistyped := f.drawMonthCredit(one)
-			f.add(mistyped)
-			return undoCredit{Bill: mistyped.Bill}
-		case !competes && (other.days.last < one.days.first || one.days.last < other.days.first):
-			return other.step
+	return nil, nil
+}
+
+func areOfTwoJobs(one, other step) bool {
+	a, isRefund := one.(refundSlurmJob)
+	b, isOtherRefund := other.(refundSlurmJob)
+	return isRefund && isOtherRefund && a.ID != b.ID
+}
+
+func (f *fundedMonth) drawForDebts() step {
+	return pick[step](f.drawer, writeOff{Bill: f.bill()}, payDebts{Project: lab, Account: "usd-b"})
+}
+
+// drawForMonth returns a reassignment or a price correction.
+func (f *fundedMonth) drawForMonth(mayRaise bool) step {
+	if f.how == byDates && f.oneIn(2) {
+		f.add(setPayer{Project: lab, Accounts: []string{"usd-c"}, Budget: unlimited, Start: f.handover})
+		return reassign{Bill: f.bill()}
+	}
+	return f.drawPrice(mayRaise)
+}
+
+func (f *fundedMonth) creditable() cents { return f.creditableBeside(dayCorrection{}) }
+
+// creditableBeside returns how much can still be credited after a correction. A larger credit is refused.
+func (f *fundedMonth) creditableBeside(c dayCorrection) cents {
+	purchases := filter(f.m.purchases, func(p *purchase) bool { return !c.includes(p.lastUse) })
+	items := filter(cmp.Or(f.bill().find(f.m), &bill{}).items, func(it *item) bool { return !c.includes(it.time.last) })
+	left := total(purchases, (*purchase).paid) + total(items, (*item).creditable)
+	for _, s := range f.history {
+		if refund, ok := s.(refundSlurmJob); ok { // the model has no partial refunds
+			left -= refund.Amount
 		}
 	}
-	return settle{Project: lab}
+	return left
 }
 
-// drawMonthCredit returns a credit that is smaller than what a correction leaves of the month.
-func (f *fundedMonth) drawMonthCredit(beside dayCorrection) credit {
-	isOtherDay := func(at hours) bool { return at < beside.days.first || at >= beside.days.last+day }
-	left := total(filter(f.m.purchases, func(p *purchase) bool { return isOtherDay(p.lastUse) }), (*purchase).paid)
-	if b := f.bill().find(f.m); b != nil {
-		left += total(filter(b.items, func(it *item) bool { return isOtherDay(it.time.last) }), func(it *item) cents { return it.cost })
-	}
-	return credit{Bill: f.bill(), Asset: "USD", Amount: max(1, left*cents(f.quantity(60))/100)}
+func (f *fundedMonth) drawMonthCredit(most cents) credit {
+	percent := pick(f.drawer, 99, f.quantity(99), f.quantity(30))
+	return credit{Bill: f.bill(), Asset: "USD", Amount: max(1, most*cents(percent)/100)}
 }
 
-// drawPrice raises a price only if the funds cannot run out.
-func (f *fundedMonth) drawPrice(how funding) step {
+func (f *fundedMonth) drawPrice(mayRaise bool) step {
 	s := correctPrice{Resource: f.resource, Metric: "amount", Asset: "USD", Month: march}
 	if f.resource == machine {
 		s.Metric = "level"
 	}
 	s.Price = listPrices[priceKey{s.Resource, s.Metric, s.Asset, "", 0}] - mills(f.quantity(300))
-	if !how.runsOut() && f.oneIn(2) {
+	if mayRaise && f.oneIn(2) {
 		s.Price += 600
 	}
 	return s

@@ -9,11 +9,13 @@ import (
 // All prices have fractions of a cent.
 type fundedMonth struct {
 	*script
+	how      funding
 	resource string
 	// handover is when the second grant begins.
 	handover hours
 	// sharing has the accounts of the payer with shares, if there is one.
-	sharing []string
+	sharing     []string
+	hasTwoPlans bool
 }
 
 // funding is a way in which the grants follow each other.
@@ -30,14 +32,18 @@ const (
 	inTurn
 	// smallAllocation runs out, and leaves the rest to the payers.
 	smallAllocation
+	// smallBudget leaves the last days due.
+	smallBudget
+	fundings
 )
 
 // runsOut reports whether a further charge competes for the money that a refund frees.
-func (how funding) runsOut() bool { return how == inTurn || how == smallAllocation }
+func (how funding) runsOut() bool { return how >= inTurn }
 
 func drawFundedMonth(s *script, how funding, resource string) *fundedMonth {
-	f := &fundedMonth{script: s, resource: resource, handover: march + hours(8+s.IntN(12))*day}
-	for _, account := range []string{"usd-a", "usd-b", "eur-a"} {
+	f := &fundedMonth{script: s, how: how, resource: resource, handover: march + hours(8+s.IntN(12))*day}
+	f.hasTwoPlans = resource == slurm && !how.runsOut() && s.oneIn(2)
+	for _, account := range []string{"usd-a", "usd-b", "usd-c", "eur-a"} {
 		f.add(deposit{account, 5000 * dollar})
 	}
 	before, after := f.drawFunds(how)
@@ -86,6 +92,8 @@ func (f *fundedMonth) drawFunds(how funding) (before, after []step) {
 	case inTurn:
 		both := setPayer{Project: lab, Accounts: []string{"usd-a", "usd-b"}, Budget: unlimited, Start: march}
 		return []step{drain{"usd-a", f.amount(200)}, both}, nil
+	case smallBudget:
+		second.Budget = 100*dollar + f.amount(200)
 	case smallAllocation:
 		allocation.Amount, allocation.End = f.amount(200), may
 		return []step{allocation, first, second}, nil
@@ -106,6 +114,9 @@ func (f *fundedMonth) addQueuedJobs() {
 func (f *fundedMonth) addRecords() {
 	f.add(setPayer{Project: solo, Accounts: []string{"eur-a"}, Budget: unlimited, Start: march})
 	f.add(setPayer{Project: solo, Accounts: []string{"eur-b"}, Budget: unlimited, Start: f.handover})
+	if f.hasTwoPlans {
+		f.add(addGPUPlan{})
+	}
 	for end := april - hour; f.m.now < end; {
 		f.add(wait{end - f.m.now})
 	}
@@ -122,6 +133,9 @@ func (f *fundedMonth) addRecords() {
 			f.add(unsettled{pick[step](f.drawer, u, u, importUse{u})})
 		}
 	}
+	for n := 0; f.hasTwoPlans && n < 3; n++ {
+		f.add(unsettled{gpuJob{use{ID: strconv.Itoa(200 + n), Ago: hours(f.IntN(24)) * day, Quantity: f.quantity(40)}}})
+	}
 	settled := []step{settle{Project: lab}}
 	f.add(either{first: settled, second: settled}) // so that shortening a history keeps it
 }
@@ -137,8 +151,8 @@ func (f *fundedMonth) bill() billName { return billName{lab, f.resource, march} 
 // drawForDay returns a correction of one record, job or day.
 func (f *fundedMonth) drawForDay() dayCorrection {
 	if f.resource == cluster {
-		p := pick(f.drawer, filter(f.m.purchases, func(p *purchase) bool { return p.paid() > 0 })...)
-		return dayCorrection{refundJob{ID: p.of.id, Amount: pick(f.drawer, 0, 0, p.paid()/3)}, span{p.lastUse, p.lastUse}.days()}
+		p := pick(f.drawer, filter(f.m.purchases, func(p *purchase) bool { return p.cost() > 0 })...)
+		return dayCorrection{refundJob{ID: p.of.id, Amount: pick(f.drawer, 0, 0, p.cost()/3)}, span{p.lastUse, p.lastUse}.days()}
 	}
 	records := filter(f.m.recordsOf(f.m.project(lab), f.resource), func(r *record) bool { return r.id != "" })
 	if len(records) == 0 {
@@ -152,7 +166,7 @@ func (f *fundedMonth) drawForDay() dayCorrection {
 	case hasRoom && f.oneIn(5):
 		return dayCorrection{credit{Bill: f.bill(), Asset: "USD", Amount: f.amount(1), Day: r.last}, days}
 	case f.resource == slurm && r.item.writtenOff == 0 && f.oneIn(4):
-		return dayCorrection{refundSlurmJob{whole, f.amount(1)}, days}
+		return dayCorrection{refundSlurmJob{whole, cents(f.quantity(33) * r.amount)}, days}
 	case f.resource == slurm:
 		return dayCorrection{pick[step](f.drawer, refundSlurmJob{void: whole}, moveSlurmJob{whole, solo}, undoImport{whole}), days}
 	case f.resource != machine:
@@ -167,7 +181,7 @@ func (f *fundedMonth) drawForDay() dayCorrection {
 
 // payersOf returns the accounts that have paid for some days, or are to pay if their cost rises.
 func (f *fundedMonth) payersOf(days span) (names []string) {
-	isWithinDays := func(at hours) bool { return days.first <= at && at < days.last+day }
+	isWithinDays := dayCorrection{days: days}.includes
 	for _, p := range f.m.purchases {
 		for _, payment := range p.payments {
 			if isWithinDays(p.lastUse) {
@@ -200,3 +214,6 @@ func (f *fundedMonth) payersOfItem(b *bill, it *item) (names []string) {
 	}
 	return names
 }
+
+// cost returns what was paid, less the refunds that are no credits.
+func (p *purchase) cost() cents { return p.paid() + total(p.credits, amountOfPart) }

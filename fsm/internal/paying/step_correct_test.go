@@ -35,8 +35,11 @@ func (m *model) substitute(name string) bool {
 // correct makes a change, and reports whether it leaves no account with a larger refund owed.
 // With a substitute account, it must leave none at all.
 func (m *model) correct(change func()) bool {
-	before := m.refundsOwed()
+	before, failed := m.refundsOwed(), m.failedRefunds
 	change()
+	if m.failedRefunds > failed {
+		return false
+	}
 	for key, owed := range m.refundsOwed() {
 		if owed > before[key] {
 			return false
@@ -152,6 +155,7 @@ func (s void) predict(m *model) bool {
 		changed = append(changed, m.remove(r)...)
 		m.separateBefore(r, existing, append(slices.Clone(changed), r.bill))
 		recounted := m.recount(r.bill.project, r.bill.resource)
+		m.lowerCreditOfEverything(r)
 		current := m.showingCorrections(slices.Concat(changed, recounted))
 		if r.peak != 0 {
 			changed = append(changed, r.bill)
@@ -312,6 +316,7 @@ func (s credit) predict(m *model) bool {
 			given += part.amount
 		}
 		if b != nil {
+			m.giveSpareCredits(b)
 			m.pay(b)
 		}
 	})
@@ -342,7 +347,8 @@ func (s undoCredit) predict(m *model) bool {
 		m.trim(b)
 	}
 	for _, asset := range filter(assets, func(asset string) bool { return s.Asset == "" || asset == s.Asset }) {
-		amount, ok := m.undoCredits(s.Bill.subject(m), asset, s.Day.midnight(), cmp.Or(s.Amount, unlimited))
+		isNamed := func(g givenPart) bool { return g.day == s.Day.midnight() }
+		amount, ok := m.undoCredits(b, m.givenCredits(s.Bill.subject(m), asset), isNamed, cmp.Or(s.Amount, unlimited))
 		undone, charged = undone+amount, charged && ok
 	}
 	if b != nil {

@@ -47,6 +47,45 @@ func (s refundSlurmJob) apply(c *centre, _ *model) error {
 
 func (s refundSlurmJob) predict(m *model) bool { return s.Amount > 0 || s.void.predict(m) }
 
+// undoRefund takes back an amount of a job's partial refunds or, without an amount, all of them.
+type undoRefund refundSlurmJob
+
+func (s undoRefund) apply(c *centre, _ *model) error {
+	return do(c, usage.RefundSlurmJobs, &pb.RefundSlurmJobsRequest{Resource: slurm, Jobs: []string{s.ID}, Amount: optional(s.Amount), Undo: true, Reason: "a typo"})
+}
+
+func (undoRefund) predict(*model) bool { return true }
+
+// gpuJob imports a job of the lab in a second plan, at 1.00 USD a unit. The model does not see it.
+type gpuJob struct{ use }
+
+func (s gpuJob) apply(c *centre, m *model) error {
+	used := s.span(m)
+	return c.importCharged(&pb.UsageRecord{
+		Source: "slurm/hpc", Id: runOf(s.ID), Project: lab, Resource: slurm, Plan: "gpu", Instance: "one",
+		StartUnixNanos: used.first.nanos(), EndUnixNanos: used.last.nanos(), Measures: []*pb.UsageMeasure{measure("amount", s.Quantity)},
+	})
+}
+
+func (gpuJob) fits(*model) bool    { return true }
+func (gpuJob) predict(*model) bool { return true }
+
+// addGPUPlan must come before the time of a gpuJob.
+type addGPUPlan struct{}
+
+func (addGPUPlan) apply(c *centre, _ *model) error {
+	metric := &pb.UsageMetric{Name: "amount", Function: "sum", Per: 1, Prices: []*pb.UsagePrice{{Asset: "USD", Amount: "1"}}}
+	gpu := &pb.UsagePlan{Resource: slurm, Name: "gpu", Metrics: []*pb.UsageMetric{metric}, Revenue: []string{accountPath(incomeIn("USD"))}, WithoutPrice: "fail"}
+	return do(c, usage.PutPlan, &pb.PutPlanRequest{Plan: gpu})
+}
+
+func (addGPUPlan) predict(*model) bool { return true }
+
+// unmodelled is a step for something that the model does not have.
+type unmodelled struct{ step }
+
+func (unmodelled) predict(*model) bool { return true }
+
 type moveSlurmJob struct {
 	void
 	To string

@@ -85,16 +85,7 @@ func credit(tx *command.Tx, req *pb.CreditRequest) (*pb.CreditResponse, error) {
 	if tx.Format >= item.CorrectionFormat {
 		c.credit.ID = tx.NewID()
 	}
-	if err := c.findCharges(req); err != nil {
-		return nil, err
-	}
-	give := c.giveOnItems
-	if tx.Format < item.Format {
-		give = c.giveFormat4
-	} else if req.Undo {
-		give = c.undo
-	}
-	if err := give(req); err != nil {
+	if err := c.apply(req); err != nil {
 		return nil, err
 	}
 	res, told := &pb.CreditResponse{Index: tx.Index, Postings: cause.Describe(tx)}, acl.NamesFor(tx, &tx.Caller, tx.Time)
@@ -106,6 +97,19 @@ func credit(tx *command.Tx, req *pb.CreditRequest) (*pb.CreditResponse, error) {
 		res.Credits = append(res.Credits, one)
 	}
 	return res, nil
+}
+
+func (c *crediting) apply(req *pb.CreditRequest) error {
+	if req.Undo {
+		return c.undo(req)
+	}
+	if err := c.findCharges(req); err != nil {
+		return err
+	}
+	if c.tx.Format < item.Format {
+		return c.giveFormat4(req)
+	}
+	return c.giveOnItems(req)
 }
 
 func (c *crediting) findCharges(req *pb.CreditRequest) error {
@@ -156,7 +160,7 @@ func (c *crediting) amountsFor(req *pb.CreditRequest, all []bill.Debt) ([]bill.D
 
 // giveRest refunds the latest payments of jobs and storage with what the bills have left of a credit.
 func (c *crediting) giveRest(d bill.Debt, rest *big.Int) error {
-	refunds, err := c.credit.Refund(c.tx, c.captures, d.Asset, rest, c.cause)
+	refunds, _, err := c.credit.Refund(c.tx, c.captures, d.Asset, rest, c.cause)
 	if err != nil {
 		return err
 	}

@@ -155,7 +155,15 @@ func (c *Capture) apportion(amount *big.Int) schema.Amounts {
 
 // Refund returns an amount, which is at most what was paid, to the accounts in proportion to their
 // payments. If it returns an error, the command must be refused.
-func (c *Capture) Refund(tx *command.Tx, amount money.Amount, cause *posting.Cause) (credits []*pb.Credited, err error) {
+func (c *Capture) Refund(tx *command.Tx, amount money.Amount, cause *posting.Cause) ([]*pb.Credited, error) {
+	return c.refund(tx, amount, cause, &CapturedCredit{})
+}
+
+// refund notes in a credit what it has paid, even if it fails.
+func (c *Capture) refund(tx *command.Tx, amount money.Amount, cause *posting.Cause, of *CapturedCredit) (credits []*pb.Credited, err error) {
+	for range c.Payments {
+		of.Refunds = append(of.Refunds, new(big.Int))
+	}
 	c.Payments = slices.Clone(c.Payments)
 	for i, share := range c.apportion(amount.Big()) {
 		p, part := &c.Payments[i], money.FromBig(share)
@@ -165,6 +173,10 @@ func (c *Capture) Refund(tx *command.Tx, amount money.Amount, cause *posting.Cau
 		to, err := c.payBack(tx, cause, p, part)
 		if err != nil {
 			return nil, err
+		}
+		of.Refunds[i] = share
+		if to != p.Account {
+			of.diverted = append(of.diverted, DivertedRefund{of.ID, p.Account, to, part})
 		}
 		p.Amount = schema.SubOrZero(p.Amount, part)
 		if p.Of.Find(tx) != nil {

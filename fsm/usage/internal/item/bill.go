@@ -41,8 +41,11 @@ type Bill struct {
 	released fill.Balances
 	// waivers are the changes of credits and write-offs that Settle has yet to record.
 	waivers schema.Tally[waiver]
-	// spareCredits no longer fit the bill, and are for all plans.
-	spareCredits []displacedCredit
+	// spareCredits no longer fit their items.
+	spareCredits []spareCredit
+	// lastCredit was last given to an item by this command, and undoneCredits were taken back by it.
+	lastCredit    command.ID
+	undoneCredits []command.ID
 	// cachedTimeline is read when it is first needed.
 	cachedTimeline *funds.Timeline
 }

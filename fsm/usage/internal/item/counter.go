@@ -103,7 +103,7 @@ func (c *Counter) Remove(r *bill.Record, version *plan.Version) {
 		}
 	}
 	if exists {
-		it.voidCredits(r.Key.ID)
+		it.noteRemoval(r, version)
 		c.put(it)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
-	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -22,17 +21,27 @@ type CreditPart struct {
 	// OfDebt says that it cancelled a debt, and did not replace a payment.
 	OfDebt bool
 	Amount *big.Int
-	// isVoid says that its record has left the item since the last settlement.
-	isVoid bool
+	// InPlaceOf is the month's credit that made room for it, or zero.
+	InPlaceOf command.ID
+	// of describes the Record, if there is one. Rows share it.
+	of *creditedRecord
 }
 
 func (p *CreditPart) fields(f kv.Fields) kv.Fields {
-	return schema.BigField(&p.Amount, f.With(p.Credit.Fields).Bool(&p.OfDebt).Bool(&p.isVoid))
+	f = schema.BigField(&p.Amount, f.With(p.Credit.Fields, p.InPlaceOf.Fields).Bool(&p.OfDebt))
+	if p.Record == (command.ID{}) {
+		return f
+	}
+	if f.Reading() {
+		p.of = &creditedRecord{}
+	}
+	return f.With(p.of.sums.fields).Text(&p.of.reason)
 }
 
 // LatestFirst reverses the order in which parts are given.
 func LatestFirst(a, b CreditPart) int {
-	return cmp.Or(funds.LatestFirst(a.Credit, b.Credit), schema.CompareBool(a.OfDebt, b.OfDebt))
+	byDisplaced := funds.LatestFirst(funds.Credit{ID: a.InPlaceOf}, funds.Credit{ID: b.InPlaceOf})
+	return cmp.Or(funds.LatestFirst(a.Credit, b.Credit), byDisplaced, schema.CompareBool(a.OfDebt, b.OfDebt))
 }
 
 // CreditParts returns the item's credits. Those that are not listed form one part.
@@ -54,29 +63,21 @@ func (it *Item) sumCredits(matches func(CreditPart) bool) *big.Int {
 	return sum
 }
 
-// CreditOf returns how much of a counted record has been credited by itself.
-func CreditOf(r kv.Reader, key schema.BillKey, record *bill.Record) bill.Debt {
-	h := HeaderOf(r, key)
-	it, exists := items.Get(r, h.KeyOf(record))
-	if !exists {
-		return bill.Debt{Amount: new(big.Int)}
-	}
-	own := &h.Funds[it.Funds]
-	amount := it.sumCredits(func(p CreditPart) bool { return p.Record == record.Key.ID })
-	return bill.Debt{Asset: own.Asset, Scale: own.Scale, Amount: amount}
-}
-
 // ChangeCredit adds an amount, which may be negative, to a part of a credit. Beyond what is due, it replaces payments.
 func (b *Bill) ChangeCredit(it *Item, part CreditPart, by *big.Int, reason string) {
 	b.setWaiver(it, bill.Credited, schema.Add(it.Credited, by), reason)
 	if by.Sign() == 0 || !part.IsRecorded() || b.IsDividing { // the conversion moves credits between items
 		return
 	}
+	if by.Sign() > 0 {
+		b.lastCredit = part.ID
+	}
 	it.credits = slices.Clone(it.credits)
-	i := slices.IndexFunc(it.credits, func(p CreditPart) bool { return p.ID == part.ID && p.OfDebt == part.OfDebt })
+	i := slices.IndexFunc(it.credits, func(p CreditPart) bool { return LatestFirst(p, part) == 0 })
 	if i < 0 {
 		i = len(it.credits)
-		it.credits = append(it.credits, CreditPart{Credit: part.Credit, OfDebt: part.OfDebt})
+		part.Amount = nil
+		it.credits = append(it.credits, part)
 	}
 	it.credits[i].Amount = schema.Add(it.credits[i].Amount, by)
 	if it.credits[i].Amount.Sign() == 0 {
@@ -84,68 +85,42 @@ func (b *Bill) ChangeCredit(it *Item, part CreditPart, by *big.Int, reason strin
 	}
 }
 
-// displacedCredit is an amount of a credit that has to leave its item.
-type displacedCredit struct {
-	CreditPart
-	from *Item
-}
-
-// reduceCredits takes an amount off an item's credits, starting with those that can move furthest. It returns
-// those that can move.
-func (b *Bill) reduceCredits(it *Item, amount *big.Int) (displaced []displacedCredit) {
+// reduceCredits takes an amount off an item's credits, starting with those that can move furthest. Those that can
+// move become spare, and it returns them.
+func (b *Bill) reduceCredits(it *Item, amount *big.Int) (spare []CreditPart) {
 	parts := it.CreditParts()
 	slices.SortStableFunc(parts, func(x, y CreditPart) int {
 		return cmp.Or(schema.CompareBool(!x.Moves, !y.Moves), cmp.Compare(x.Day, y.Day), LatestFirst(x, y))
 	})
+	for _, p := range b.lowerCredits(it, parts, amount) {
+		if p.Moves {
+			b.spareCredits = append(b.spareCredits, spareCredit{b.looseCredit(it, p), it.UsageMonth()})
+			spare = append(spare, p)
+		}
+	}
+	return spare
+}
+
+// lowerCredits takes up to an amount off some of an item's credits, in order, and returns what each has lost.
+func (b *Bill) lowerCredits(it *Item, parts []CreditPart, amount *big.Int) (lost []CreditPart) {
 	for _, p := range parts {
 		p.Amount = schema.Min(p.Amount, amount)
-		b.ChangeCredit(it, p, schema.Sub(nil, p.Amount), reasonReduced)
-		amount = schema.Sub(amount, p.Amount)
-		if p.Moves && p.Amount.Sign() > 0 {
-			displaced = append(displaced, displacedCredit{p, it})
+		if p.Amount.Sign() > 0 {
+			b.ChangeCredit(it, p, schema.Sub(nil, p.Amount), reasonReduced)
+			amount = schema.Sub(amount, p.Amount)
+			lost = append(lost, p)
 		}
 	}
-	return displaced
+	return lost
 }
 
-// voidCredits marks the credits of a record that leaves the item. The next settlement removes and posts them.
-func (it *Item) voidCredits(record command.ID) {
-	it.credits = slices.Clone(it.credits)
-	for i := range it.credits {
-		if it.credits[i].Record == record {
-			it.credits[i].isVoid = true
-		}
-	}
+func (it *Item) creditsWith(matches func(CreditPart) bool) []CreditPart {
+	parts := slices.DeleteFunc(slices.Clone(it.credits), func(p CreditPart) bool { return !matches(p) })
+	slices.SortFunc(parts, LatestFirst)
+	return parts
 }
 
-func (b *Bill) removeVoidCredits() {
-	for _, it := range b.Items {
-		for _, p := range it.credits {
-			if p.isVoid {
-				b.ChangeCredit(it, p, schema.Sub(nil, p.Amount), reasonReduced)
-			}
-		}
-	}
-}
-
-// moveCredit covers items of some bills with a displaced credit. It returns what is left.
-func (b *Bill) moveCredit(d displacedCredit, to ...*Bill) *big.Int {
-	giving := Crediting{Credit: d.Credit, Reason: reasonReduced}
-	return giving.Cover(to, b.FundsOf(d.from).Asset, d.Amount)
-}
-
-// HasSpareCredit reports whether the bill has just lost a credit that the month's other bills may take.
-func (b *Bill) HasSpareCredit() bool { return len(b.spareCredits) > 0 }
-
-// PassSpareCredits gives them to the trimmed bills of other plans, which must then be settled.
-func (b *Bill) PassSpareCredits(tx *command.Tx, to []*Bill, cause *posting.Cause) {
-	for _, d := range b.spareCredits {
-		rest := b.moveCredit(d, to...)
-
-		// This offsets the posting of its loss.
-		p := b.NewPosting(posting.Credit, b.FundsOf(d.from).Asset, schema.Sub(d.Amount, rest))
-		p.UsageMonth, p.Reason = d.from.UsageMonth(), reasonReduced
-		cause.Post(tx, p)
-	}
-	b.spareCredits = nil
+// HasCredits reports whether an item lists a credit, or has just lost one.
+func (b *Bill) HasCredits() bool {
+	return b.HasSpareCredit() || slices.ContainsFunc(b.Items, func(it *Item) bool { return len(it.credits) > 0 })
 }

@@ -14,8 +14,9 @@ import (
 type Crediting struct {
 	funds.Credit
 	Reason string
-	// Only is the item of the credited record, or nil.
-	Only *Item
+	// only is the item of the Record, and of describes that. Both are nil in other credits.
+	only *Item
+	of   *creditedRecord
 	// Covered lists the debts that were cancelled and the payments that were replaced, in order.
 	Covered []CoveredAmount
 }
@@ -29,8 +30,8 @@ type CoveredAmount struct {
 }
 
 func (c *Crediting) isFor(it *Item) bool {
-	if c.Only != nil {
-		return it == c.Only
+	if c.only != nil {
+		return it == c.only
 	}
 	return c.Day == 0 || it.EndsOn(c.Day)
 }
@@ -51,7 +52,7 @@ func (c *Crediting) roomIn(it *Item) *big.Int {
 
 // Room returns how much of a bill the credit can cover.
 func (c *Crediting) Room(b *Bill) (room []bill.Debt) {
-	whole := b.SumByAsset((*Item).paidOrDue)
+	whole := b.SumByAsset(func(it *Item) *big.Int { return schema.Add(it.paidOrDue(), c.yielding(it)) }) // less negative costs
 	for _, d := range b.SumByAsset(c.roomIn) {
 		d.Amount = schema.Min(d.Amount, bill.DebtIn(whole, d.Asset))
 		if d.Amount.Sign() > 0 {
@@ -66,7 +67,7 @@ func (c *Crediting) Cover(bills []*Bill, asset string, amount *big.Int) (rest *b
 	var newestFirst []CoveredAmount
 	for _, b := range bills {
 		for _, it := range slices.Backward(b.ItemsIn(asset)) {
-			if c.roomIn(it).Sign() > 0 {
+			if c.roomIn(it).Sign() > 0 && c.IsForPlan(b.Key.Plan) {
 				newestFirst = append(newestFirst, CoveredAmount{Bill: b, Item: it})
 			}
 		}
@@ -92,27 +93,16 @@ func (c *Crediting) Cover(bills []*Bill, asset string, amount *big.Int) (rest *b
 }
 
 func (c *Crediting) give(one CoveredAmount) {
-	one.Bill.ChangeCredit(one.Item, CreditPart{Credit: c.Credit, OfDebt: one.OfDebt}, one.Amount, c.Reason)
+	one.Bill.ChangeCredit(one.Item, CreditPart{Credit: c.Credit, OfDebt: one.OfDebt, of: c.of}, one.Amount, c.Reason)
 	c.Covered = append(c.Covered, one)
 }
 
-// displace takes the place of the month's credits on an item, and moves these to the bill's other items. It
-// returns how much of the amount that was.
+// displace takes the place of the month's credits on an item, which become spare. It returns how much of the
+// amount that was.
 func (c *Crediting) displace(b *Bill, it *Item, amount *big.Int) *big.Int {
 	amount = schema.Min(amount, c.yielding(it))
-	if amount.Sign() == 0 {
-		return amount
-	}
-	asset := b.FundsOf(it).Asset
-	amount = schema.Min(amount, bill.DebtIn(b.SumByAsset((*Item).paidOrDue), asset))
-	displaced := b.reduceCredits(it, amount)
-	for _, d := range displaced {
-		b.ChangeCredit(it, CreditPart{Credit: c.Credit, OfDebt: d.OfDebt}, d.Amount, c.Reason)
-	}
-	for _, d := range displaced {
-		moving := Crediting{Credit: d.Credit, Reason: reasonReduced}
-		moving.Cover([]*Bill{b}, asset, d.Amount)
-		c.Covered = append(c.Covered, moving.Covered...)
+	for _, spare := range b.reduceCredits(it, amount) {
+		b.ChangeCredit(it, CreditPart{Credit: c.Credit, OfDebt: spare.OfDebt, InPlaceOf: spare.ID, of: c.of}, spare.Amount, c.Reason)
 	}
 	return amount
 }

@@ -52,6 +52,9 @@ type Header struct {
 
 	// isCorrected says that the items of each grant are rounded by themselves.
 	isCorrected bool
+	// UnusedCredits have found no charge to cover. diverted has the refunds of credits that went to a substitute.
+	UnusedCredits []LooseCredit
+	diverted      []funds.DivertedRefund
 }
 
 func (h *Header) fields(f kv.Fields) kv.Fields {
@@ -66,7 +69,8 @@ func (h *Header) fields(f kv.Fields) kv.Fields {
 	if f.End(!h.isCorrected) {
 		return f
 	}
-	return f.Bool(&h.isCorrected)
+	f = kv.List(f.Bool(&h.isCorrected), &h.UnusedCredits, funds.MaxCredits, (*LooseCredit).fields)
+	return kv.List(f, &h.diverted, funds.MaxCredits, (*funds.DivertedRefund).Fields)
 }
 
 func chargeFields(c *bill.Charge, f kv.Fields) kv.Fields {

@@ -42,6 +42,8 @@ type Item struct {
 	starts, cuts Quantities
 	// credits is replaced on every change, because rows share it.
 	credits []CreditPart
+	// removed has the sums of the records that have left a credit of everything since the last settlement.
+	removed Quantities
 }
 
 func (it *Item) fields(f kv.Fields) kv.Fields {
@@ -49,7 +51,7 @@ func (it *Item) fields(f kv.Fields) kv.Fields {
 	if f.End(len(it.cuts) == 0 && len(it.credits) == 0) {
 		return f
 	}
-	return kv.List(f.With(it.cuts.fields), &it.credits, schema.MaxStored, (*CreditPart).fields)
+	return kv.List(f.With(it.cuts.fields, it.removed.fields), &it.credits, schema.MaxStored, (*CreditPart).fields)
 }
 
 // sumFields are those that the totals of a bill store too.
@@ -167,7 +169,7 @@ func (it *Item) hasPaymentsOf(other *Item) bool {
 func (it *Item) isStoredAs(row *Item) bool {
 	return it.Funds == row.Funds && it.Time == row.Time && slices.Equal(it.recordIDs, row.recordIDs) &&
 		slices.Equal(it.Quantities, row.Quantities) && slices.Equal(it.levels, row.levels) &&
-		slices.Equal(it.cuts, row.cuts) && slices.Equal(it.credits, row.credits) &&
+		slices.Equal(it.cuts, row.cuts) && slices.Equal(it.credits, row.credits) && slices.Equal(it.removed, row.removed) &&
 		isEqual(it.Carried, row.Carried) && isEqual(it.SettledCost, row.SettledCost) &&
 		isEqual(it.Credited, row.Credited) && isEqual(it.WrittenOff, row.WrittenOff) && it.hasPaymentsOf(row)
 }

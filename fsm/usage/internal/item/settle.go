@@ -38,6 +38,8 @@ type account struct {
 	changes []paymentChange
 	// captured was paid from holds, and transferred from free money.
 	captured, transferred *big.Int
+	// fromOthers is the part of transferred that substitutes have paid back.
+	fromOthers *big.Int
 	// fellShort says that the ledger moved less than was asked for.
 	fellShort bool
 	// refunded has gone to refundedTo, which is the account or its substitute.
@@ -63,43 +65,41 @@ func (b *Bill) forFill() fill.Bill {
 	return in
 }
 
-// accept takes over a result of package fill, and returns the credits that have to move.
-func (b *Bill) accept(result fill.Bill) (displaced []displacedCredit) {
+// accept takes over a result of package fill.
+func (b *Bill) accept(result fill.Bill) {
 	for i, it := range b.Items {
 		covers := result.Items[i].Covers
 		if !isEqual(it.Credited, covers.Credited) {
-			displaced = append(displaced, b.reduceCredits(it, schema.Sub(it.Credited, covers.Credited))...)
+			b.reduceCredits(it, schema.Sub(it.Credited, covers.Credited))
 		}
 		b.setWaiver(it, bill.WrittenOff, covers.WrittenOff, reasonReduced)
 		it.Covers = covers
 	}
 	b.released = result.Released
-	return displaced
 }
 
 // Trim releases what covers more than the items cost. It moves no money.
 func (b *Bill) Trim() {
-	b.removeVoidCredits()
+	b.limitRecordCredits()
 	if slices.ContainsFunc(b.Items, func(it *Item) bool { return it.HasFallen() || it.Due().Sign() < 0 }) {
 		b.trimItems()
 	}
+	// With several plans, the newest charges may be on another bill.
+	if b.HasSpareCredit() && len(bill.InMonth(b.r, b.Key.Project, b.Key.Resource, "", b.Key.Month)) <= 1 {
+		b.keepSpareCredits()
+	}
 }
 
-// trimItems moves a credit that no longer fits its item to where it would have gone at the lower cost.
 func (b *Bill) trimItems() {
 	b.FindEligible()
-	displaced := b.accept(fill.Trim(b.forFill()))
-	if len(displaced) == 0 {
-		return
-	}
-	for _, d := range displaced {
-		kv.MeterOf(b.r).Charge(len(b.Items))
-		d.Amount = b.moveCredit(d, b)
-		if d.Amount.Sign() > 0 && d.Plan == "" {
-			b.spareCredits = append(b.spareCredits, d)
-		}
-	}
 	b.accept(fill.Trim(b.forFill()))
+}
+
+// keepSpareCredits moves them to the bill's own items, as far as there is room.
+func (b *Bill) keepSpareCredits() {
+	if len(b.moveSpareCredits([]*Bill{b}, nil)) > 0 {
+		b.trimItems()
+	}
 }
 
 // Settle collects what is due and refunds what was paid too much, as far as the accounts allow. It stores
@@ -112,8 +112,10 @@ func (b *Bill) Settle(tx *command.Tx, cause *posting.Cause) error {
 }
 
 func (b *Bill) beginSettlement(tx *command.Tx, cause *posting.Cause) *settlement {
-	b.removeVoidCredits()
+	b.limitRecordCredits()
 	b.trimItems()
+	b.keepSpareCredits()
+	b.leaveSpareCreditsUnused()
 	s := &settlement{Bill: b, tx: tx, cause: cause, accounts: b.findAccounts()}
 	s.money = s.findMoney()
 	s.captured = fill.Zeros(len(s.money.Holds))

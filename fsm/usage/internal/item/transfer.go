@@ -63,6 +63,9 @@ func (s *settlement) findMoney() fill.Money {
 			found.Free[a.Paying] = money.Max.Big()
 		case !s.isRevenueBlocked(a.asset): // or else an ended one would reclaim and return its remainder every hour
 			found.Free[a.Paying] = s.mostFromAllocation(a.allocation)
+			for _, d := range s.divertedFrom(a) {
+				found.Free[a.Paying] = schema.Add(found.Free[a.Paying], d.Amount.Big())
+			}
 		}
 	}
 	found.Holds = s.findHolds()
@@ -113,6 +116,7 @@ func (s *settlement) collect(from *account, amount *big.Int) {
 	if !hasRevenue {
 		return
 	}
+	rest = s.collectDiverted(from, revenue, rest)
 	if from.allocation != nil {
 		a, _ := funds.FindAllocation(s.tx, from.allocation.ID)
 		a.Reclaim(s.tx, rest)
@@ -171,6 +175,7 @@ func (s *settlement) payRefunds() (refusal error) {
 		if err == nil {
 			s.countStep(a)
 			a.refunded, a.refundedTo = amount, to
+			s.noteDiverted(a)
 			s.Refunded = append(s.Refunded, bill.Payment{PaidBy: bill.PaidBy{Account: to}, Asset: a.asset, Amount: amount})
 			delete(s.released, a.Paying)
 			continue

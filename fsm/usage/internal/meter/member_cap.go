@@ -203,3 +203,17 @@ func refundForCap(tx *command.Tx, purchase string, amount money.Amount) {
 		c.add(tx, parts.Neg(parts))
 	}
 }
+
+// SetRefundForCap makes a record that a cap has counted count with its cost, less all its partial refunds.
+func SetRefundForCap(tx *command.Tx, r *bill.Record, refunded bill.Debt) {
+	c, ok := cappedRecords.Get(tx, r.Key)
+	if !ok || !c.isCurrent(tx) || funds.Caps.Ref(tx, schema.NodeID(c.of.Project)).Asset != refunded.Asset {
+		return
+	}
+	batch, s := NewBatch(tx), bill.AllSeries.Ref(tx, r.Series)
+	cost := batch.costIn(refunded.Asset, s, &batch.Versions(s.Resource, s.Plan)[r.Version-1], r)
+	cost = schema.AtLeastZero(schema.Sub(cost, new(big.Int).Mul(refunded.Amount, schema.Pow10(9))))
+	addUse(tx, c.of, schema.Sub(cost, c.cost))
+	c.cost = cost
+	cappedRecords.Put(tx.Tx, c)
+}

@@ -84,7 +84,7 @@ func (it Item) Refundable(r kv.Reader, cost, groupCost money.Amount) money.Amoun
 	for i, row := range it.refunds(r) {
 		left = schema.MinAmount(left, schema.SubOrZero(wholeUnits(costs[i]), wholeUnits(row.total)))
 	}
-	return limitRefund(r, captures, left)
+	return limitRefund(captures, left)
 }
 
 // Refund returns an amount, which must be Refundable, to the accounts that paid. If it returns an
@@ -112,21 +112,16 @@ func (it Item) refundVoided(tx *command.Tx, cost money.Amount, cause *posting.Ca
 		refundedItems.Put(tx.Tx, row)
 	}
 	amount := schema.SubOrZero(wholeUnits(after), wholeUnits(before))
-	amount = limitRefund(tx, funds.CapturesOf(tx, it.Purchase), amount)
+	amount = limitRefund(funds.CapturesOf(tx, it.Purchase), amount)
 	return refundPurchase(tx, it.Purchase, amount, cause)
 }
 
 // limitRefund returns how much of an amount the captures of a purchase can refund: what they have paid, and
-// the credits that can move to other purchases.
-func limitRefund(r kv.Reader, captures []funds.Capture, amount money.Amount) money.Amount {
+// the credits that then leave them.
+func limitRefund(captures []funds.Capture, amount money.Amount) money.Amount {
 	var most money.Amount
 	for _, c := range captures {
-		most = schema.AddAmounts(most, c.Paid())
-	}
-	for _, c := range captures {
-		if most.Cmp(amount) < 0 { // it reads the whole month
-			most = schema.AddAmounts(most, c.MovableCredit(r))
-		}
+		most = schema.AddAmounts(most, c.Paid(), c.Credited())
 	}
 	return schema.MinAmount(amount, most)
 }

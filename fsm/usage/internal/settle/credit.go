@@ -3,6 +3,7 @@ package settle
 import (
 	"cmp"
 	"math/big"
+	"slices"
 
 	"acquired/fsm/command"
 	"acquired/fsm/money"
@@ -53,22 +54,31 @@ func ParseCredit(text string, scale uint8) (money.Amount, error) {
 func (c *Credit) Give(tx *command.Tx, asset string, amount *big.Int) (rest *big.Int, err error) {
 	c.Reason, c.Covered = c.Cause.Reason, nil
 	rest = c.Cover(c.Bills, asset, amount)
-	for _, one := range c.Covered {
+	return rest, c.book(tx, c.Covered)
+}
+
+// book posts the cancelled debts, and notes the replaced payments.
+func (c *Credit) book(tx *command.Tx, covered []item.CoveredAmount) error {
+	for _, one := range covered {
+		asset := one.Bill.FundsOf(one.Item).Asset
 		switch {
 		case one.Amount.Sign() > 0 && len(one.Item.CreditParts()) > funds.MaxCredits:
-			return nil, fault.Exhausted.New("a day of %s already has %d credits, which is the limit: undo some", one.Bill.Row.ProjectPath, funds.MaxCredits)
+			return fault.Exhausted.New("a day of %s already has %d credits, which is the limit: undo some", one.Bill.Row.ProjectPath, funds.MaxCredits)
 		case one.OfDebt:
 			c.postCancelled(tx, billAsset{one.Bill, asset}, one.Item.UsageMonth(), one.Amount)
-		default:
+		case slices.Contains(c.Bills, one.Bill):
 			c.unrefunded.Add(billAsset{one.Bill, asset}, one.Amount)
 		}
 	}
-	return rest, nil
+	return nil
 }
 
 // Settle pays the refunds. If it returns an error, the command must be refused.
 func (c *Credit) Settle(tx *command.Tx) error {
-	ShareSpareCredits(tx, c.Bills, c.Cause)
+	moved, err := shareAmong(tx, c.Bills, c.Cause)
+	if err = cmp.Or(err, c.book(tx, moved)); err != nil {
+		return err
+	}
 	for _, b := range c.Bills {
 		b.Explain(item.Explanation{Reason: c.Cause.Reason, IDs: c.Cause.Jobs})
 		if err := Items(tx, b, c.Cause); err != nil {
@@ -100,29 +110,40 @@ func (c *Credit) report(account path.Path, asset string, amount *big.Int) {
 	}
 }
 
-// ShareSpareCredits must be called before Items by a command that has opened and trimmed several bills of a month.
-// Otherwise Items would open them a second time.
-func ShareSpareCredits(tx *command.Tx, opened []*item.Bill, cause *posting.Cause) {
-	for _, b := range opened {
-		b.PassSpareCredits(tx, opened, cause)
-	}
-}
-
-// passSpareCredits gives what a settled bill has lost of the month's credits to the bills of the resource's other plans.
-func passSpareCredits(tx *command.Tx, b *item.Bill, cause *posting.Cause) (refusal error) {
-	if !b.HasSpareCredit() {
-		return nil
-	}
-	var others []*item.Bill
-	for _, row := range bill.InMonth(tx, b.Key.Project, b.Key.Resource, "", b.Key.Month) {
-		if row.Key != b.Key {
-			others = append(others, OpenToCredit(tx, &row))
-		}
-	}
-	b.PassSpareCredits(tx, others, cause)
-	ShareSpareCredits(tx, others, cause)
-	for _, other := range others {
-		refusal = cmp.Or(refusal, Items(tx, other, cause))
+// ShareSpareCredits gives the credits that no longer fit a bill's items to all charges of its resource and month.
+// It settles the other bills.
+func ShareSpareCredits(tx *command.Tx, b *item.Bill, cause *posting.Cause) (refusal error) {
+	if b.HasCredits() {
+		b.Trim()
+		_, refusal = shareAmong(tx, []*item.Bill{b}, cause)
+		b.Trim()
 	}
 	return refusal
+}
+
+// shareAmong must be called before Items by a command that has opened and trimmed several bills of a month.
+// Otherwise Items would open them a second time. It returns what the credits now cover.
+func shareAmong(tx *command.Tx, opened []*item.Bill, cause *posting.Cause) (moved []item.CoveredAmount, refusal error) {
+	all := slices.Clone(opened)
+	for slices.ContainsFunc(all, (*item.Bill).HasSpareCredit) {
+		b := all[slices.IndexFunc(all, (*item.Bill).HasSpareCredit)]
+		var month []*item.Bill
+		for _, row := range bill.InMonth(tx, b.Key.Project, b.Key.Resource, "", b.Key.Month) {
+			i := slices.IndexFunc(all, func(other *item.Bill) bool { return other.Key == row.Key })
+			if i < 0 {
+				i = len(all)
+				all = append(all, OpenToCredit(tx, &row))
+			}
+			month = append(month, all[i])
+		}
+		covered, err := b.PassSpareCredits(tx, month, cause)
+		moved, refusal = append(moved, covered...), cmp.Or(refusal, err)
+	}
+	for _, other := range all[len(opened):] {
+		if cause != nil {
+			other.Explain(item.Explanation{Reason: cause.Reason, IDs: cause.Jobs})
+		}
+		refusal = cmp.Or(refusal, other.Settle(tx, cause))
+	}
+	return moved, refusal
 }

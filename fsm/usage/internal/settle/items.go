@@ -38,9 +38,10 @@ func Items(tx *command.Tx, b *item.Bill, cause *posting.Cause) (refusal error) {
 }
 
 func settleBill(tx *command.Tx, b *item.Bill, cause *posting.Cause) (refusal error) {
-	refusal = b.Settle(tx, cause)
+	refusal = ShareSpareCredits(tx, b, cause)
+	refusal = cmp.Or(refusal, b.Settle(tx, cause))
 	if len(b.Debts()) == 0 {
 		deleteSaleDebt(tx, b.Key)
 	}
-	return cmp.Or(refusal, passSpareCredits(tx, b, cause))
+	return refusal
 }

@@ -21,7 +21,11 @@ var (
 	// RefundSlurmJobs voids the records of Slurm jobs.
 	RefundSlurmJobs = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.refund_slurm_jobs", mayRefundSlurmJobs, refundSlurmJobs),
 		func(req *pb.RefundSlurmJobsRequest) *command.Note {
-			return schema.NoteAbout("refund "+describeSlurmJobs(req)+": "+req.Reason, req.Resource)
+			verb := "refund "
+			if req.Undo {
+				verb = "undo the refund of "
+			}
+			return schema.NoteAbout(verb+describeSlurmJobs(req)+": "+req.Reason, req.Resource)
 		}))
 	// MoveSlurmJobs charges Slurm jobs to another project.
 	MoveSlurmJobs = command.Since(4, command.Audited(command.Define(&schema.Commands, "usage.move_slurm_jobs", mayMoveSlurmJobs, moveSlurmJobs),
@@ -64,6 +68,9 @@ func mayRefundSlurmJobs(r kv.Reader, req *pb.RefundSlurmJobsRequest) ([]command.
 	}
 	if req.Amount != "" && len(req.Jobs) != 1 {
 		return nil, fault.Invalid.New("an amount refunds part of one job: name exactly one")
+	}
+	if req.Undo && (len(req.Jobs) != 1 || req.RefundTo != "") {
+		return nil, fault.Invalid.New("--undo takes back the partial refund of one job: name exactly one, and leave out --refund-to")
 	}
 	return adminOfSlurm(r, req)
 }
@@ -126,7 +133,7 @@ func refundSlurmJobs(tx *command.Tx, req *pb.RefundSlurmJobsRequest) (*pb.Correc
 	if err != nil {
 		return nil, err
 	}
-	if req.Amount != "" {
+	if req.Amount != "" || req.Undo {
 		return refundPart(tx, req, runs, next != "")
 	}
 	res := &pb.CorrectSlurmJobsResponse{Index: tx.Index, NextStep: next}

@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/daily"
 	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
@@ -49,6 +50,14 @@ func (l *jobListing) describeEnded(r *bill.Record, s *bill.Series) *pb.SlurmJob 
 		shown.Note = "free: Slurm gave it no billing, its QOS is free, or its node failed"
 	case r.Slurm.Moved:
 		shown.Note = "moved to this project by an administrator"
+	}
+	refund := item.PartialRefundOf(l.v, schema.BillKey{Month: r.BillMonth(), ProjectPlanKey: s.PlanKey()}, r)
+	if refund.Amount.Sign() > 0 && r.Void.When == 0 {
+		shown.RefundedPart = schema.FormatSigned(refund.Amount, refund.Scale)
+		if shown.Note != "" {
+			shown.Note += "; "
+		}
+		shown.Note += refund.String() + " refunded: " + refund.Reason
 	}
 	return shown
 }

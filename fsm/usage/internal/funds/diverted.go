@@ -1,0 +1,47 @@
+package funds
+
+import (
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/money"
+	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// DivertedRefund is money of a credit that went to another account than the one that had paid.
+type DivertedRefund struct {
+	Credit   command.ID
+	Paid, To project.Paying
+	Amount   money.Amount
+}
+
+// Fields is its [kv.Layout].
+func (d *DivertedRefund) Fields(f kv.Fields) kv.Fields {
+	return f.With(d.Credit.Fields, d.Paid.Fields, d.To.Fields).Amount(&d.Amount)
+}
+
+// Collect moves up to an amount of it back to the revenue account, and returns how much that was. The caller makes
+// the posting, and must read the allocation of the account that had paid again.
+func (d *DivertedRefund) Collect(tx *command.Tx, step, description string, revenue project.Paying, amount money.Amount) money.Amount {
+	amount = schema.MinAmount(amount, d.Amount)
+	if amount.IsZero() {
+		return amount
+	}
+	moved := TransferUpTo(tx, step, description, d.To, revenue, amount)
+	d.Amount = schema.SubOrZero(d.Amount, moved)
+	if allocation, ok := AllocationOfAccount(tx, d.Paid.ID); ok {
+		allocation.uncountRefundTo(d.To, moved)
+		allocation.Store(tx)
+	}
+	return moved
+}
+
+// uncountRefundTo reverses countRefundTo.
+func (a *Allocation) uncountRefundTo(to project.Paying, amount money.Amount) {
+	if to == a.Source {
+		ofReturned := schema.MinAmount(amount, a.Returned)
+		a.Returned = schema.SubOrZero(a.Returned, ofReturned)
+		amount = schema.SubOrZero(amount, ofReturned)
+	}
+	a.Granted = schema.AddAmounts(a.Granted, amount)
+}

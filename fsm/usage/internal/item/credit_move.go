@@ -1,0 +1,108 @@
+package item
+
+import (
+	"cmp"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/posting"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// A credit that has to leave its item is spare, until it is given again. The part that finds no charge is unused. The
+// bill keeps that amount, so that taking the credit back does not charge it.
+
+// LooseCredit is an amount of a credit that covers no item.
+type LooseCredit struct {
+	funds.Credit
+	bill.Debt
+}
+
+func (c *LooseCredit) fields(f kv.Fields) kv.Fields {
+	return schema.BigField(&c.Amount, f.With(c.Credit.Fields).Text(&c.Asset).Uint8(&c.Scale))
+}
+
+func (b *Bill) looseCredit(from *Item, p CreditPart) LooseCredit {
+	own := b.FundsOf(from)
+	return LooseCredit{p.Credit, bill.Debt{Asset: own.Asset, Scale: own.Scale, Amount: p.Amount}}
+}
+
+type spareCredit struct {
+	LooseCredit
+	// usageMonth is that of the item that it has left.
+	usageMonth int64
+}
+
+// ChangeUnusedCredit adds an amount, which may be negative, to what is unused of a credit.
+func (b *Bill) ChangeUnusedCredit(c LooseCredit, by *big.Int) {
+	b.UnusedCredits = slices.Clone(b.UnusedCredits)
+	c.Amount = by
+	if i := slices.IndexFunc(b.UnusedCredits, func(old LooseCredit) bool { return old.ID == c.ID && old.Asset == c.Asset }); i >= 0 {
+		c.Amount = schema.Add(b.UnusedCredits[i].Amount, by)
+		b.UnusedCredits = slices.Delete(b.UnusedCredits, i, i+1)
+	}
+	if c.Amount.Sign() > 0 && len(b.UnusedCredits) < funds.MaxCredits {
+		b.UnusedCredits = append(b.UnusedCredits, c)
+	}
+}
+
+// HasSpareCredit reports whether the bill has just lost a credit that the month's other charges may take.
+func (b *Bill) HasSpareCredit() bool { return len(b.spareCredits) > 0 }
+
+// moveSpareCredits gives them to some trimmed bills, and leaves the rest spare. left is told what
+// goes to another bill.
+func (b *Bill) moveSpareCredits(to []*Bill, left func(spareCredit, *big.Int)) (covered []CoveredAmount) {
+	for i := 0; i < len(b.spareCredits); i++ { // a day's credit can make one of the month spare
+		kv.MeterOf(b.r).Charge(len(b.Items))
+		spare := b.spareCredits[i]
+		giving := Crediting{Credit: spare.Credit, Reason: reasonReduced}
+		rest := giving.Cover(to, spare.Asset, spare.Amount)
+		b.spareCredits[i].Amount = rest
+		for _, one := range giving.Covered {
+			if one.Bill != b {
+				left(spare, one.Amount)
+			}
+		}
+		covered = append(covered, giving.Covered...)
+	}
+	b.spareCredits = slices.DeleteFunc(b.spareCredits, func(c spareCredit) bool { return c.Amount.Sign() == 0 })
+	return covered
+}
+
+func (b *Bill) leaveSpareCreditsUnused() {
+	for _, spare := range b.spareCredits {
+		b.ChangeUnusedCredit(spare.LooseCredit, spare.Amount)
+	}
+	b.spareCredits = nil
+}
+
+// PassSpareCredits gives them to the month's trimmed bills, which must then be settled, and then to its purchases.
+// A correction must be refused if it returns an error.
+func (b *Bill) PassSpareCredits(tx *command.Tx, to []*Bill, cause *posting.Cause) (covered []CoveredAmount, refusal error) {
+	offsetLoss := func(spare spareCredit, amount *big.Int) {
+		p := b.NewPosting(posting.Credit, spare.Asset, amount)
+		p.UsageMonth, p.Reason = spare.usageMonth, reasonReduced
+		cause.Post(tx, p)
+	}
+	covered = b.moveSpareCredits(to, offsetLoss)
+
+	var captures []funds.Capture
+	if slices.ContainsFunc(b.spareCredits, func(c spareCredit) bool { return c.Day == 0 }) {
+		captures = funds.Credit{}.CapturesFor(tx, b.Key.Project, b.Key.Resource, b.Key.Month)
+		funds.SortCaptures(captures)
+	}
+	for i, spare := range b.spareCredits {
+		if spare.Day == 0 {
+			_, rest, err := spare.Refund(tx, captures, spare.Asset, spare.Amount, cmp.Or(cause, &posting.Cause{Reason: reasonReduced}))
+			offsetLoss(spare, schema.Sub(spare.Amount, rest))
+			b.spareCredits[i].Amount = rest
+			refusal = cmp.Or(refusal, err)
+		}
+	}
+	b.leaveSpareCreditsUnused()
+	return covered, refusal
+}

@@ -1,0 +1,143 @@
+package item
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/plan"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// Two kinds of credit are for certain records, and fall with their cost: the partial refund of one record, and a
+// credit of all that had been counted.
+
+// creditedRecord is a record with a partial refund.
+type creditedRecord struct {
+	// sums is empty once the record has left the item.
+	sums   Quantities
+	reason string
+}
+
+func sumsOf(r *bill.Record, version *plan.Version) (sums Quantities) {
+	for i := range version.Metrics {
+		if m := &version.Metrics[i]; m.Function == plan.Sum && r.Quantities[i].Sign() != 0 {
+			sums.addInPlace(r.LineOf(m), r.Quantities[i])
+		}
+	}
+	return sums
+}
+
+// CreditingFor returns a new partial refund for a record of the bill.
+func (b *Bill) CreditingFor(tx *command.Tx, r *bill.Record, reason string) Crediting {
+	return Crediting{
+		Credit: funds.Credit{ID: tx.NewID(), Day: funds.CreditedDay(r.Key.End), Record: r.Key.ID},
+		only:   b.Find(b.KeyOf(r)),
+		of:     &creditedRecord{sumsOf(r, &b.Versions[r.Version-1]), reason},
+	}
+}
+
+// PartialRefund is how much of a counted record has been credited by itself.
+type PartialRefund struct {
+	bill.Debt
+	Tariff plan.Tariff
+	// Reason is the latest one.
+	Reason string
+}
+
+// PartialRefundOf returns that of a record, which may be 0.
+func PartialRefundOf(r kv.Reader, key schema.BillKey, record *bill.Record) (refund PartialRefund) {
+	refund.Amount = new(big.Int)
+	h := headers.Ref(r, key)
+	if h == nil || !h.isCorrected {
+		return refund
+	}
+	it := items.Ref(r, h.KeyOf(record))
+	if it == nil {
+		return refund
+	}
+	own := &h.Funds[it.Funds]
+	refund.Tariff, refund.Asset, refund.Scale = own.Tariff, own.Asset, own.Scale
+	for _, p := range it.credits {
+		if p.Record == record.Key.ID {
+			refund.Amount.Add(refund.Amount, p.Amount)
+			refund.Reason = p.of.reason
+		}
+	}
+	return refund
+}
+
+func (p CreditPart) isOfEverything() bool { return !p.Moves && p.of == nil }
+
+// noteRemoval tells the credits that a record leaves the item. The next settlement lowers and posts them.
+func (it *Item) noteRemoval(r *bill.Record, version *plan.Version) {
+	it.credits = slices.Clone(it.credits)
+	wasCredited := false
+	for i, p := range it.credits {
+		if p.Record == r.Key.ID {
+			it.credits[i].of = &creditedRecord{}
+		}
+		wasCredited = wasCredited || p.isOfEverything() && r.Key.ID.Before(p.ID)
+	}
+	if wasCredited {
+		for _, q := range sumsOf(r, version) {
+			it.removed.Add(q.LineID, q.Quantity)
+		}
+	}
+}
+
+func (b *Bill) costOf(sums Quantities, in plan.Tariff) *big.Int {
+	cost := new(big.Int)
+	for _, line := range b.Lines {
+		if quantity := sums.Of(line.ID()); quantity != nil {
+			cost.Add(cost, line.CostOf(quantity, in))
+		}
+	}
+	return cost
+}
+
+// limitRecordCredits lowers the credits whose records have left, or cost less.
+func (b *Bill) limitRecordCredits() {
+	for _, it := range b.Items {
+		if len(it.credits)+len(it.removed) == 0 {
+			continue
+		}
+		before := it.Credited
+		b.limitPartialRefunds(it)
+		// The cost has not fallen if the record was counted again.
+		fall := schema.Min(b.costOf(it.removed, b.FundsOf(it).Tariff), schema.Sub(it.SettledCost, it.Cost))
+		b.lowerCredits(it, it.creditsWith(CreditPart.isOfEverything), schema.Sub(fall, schema.Sub(before, it.Credited)))
+		it.removed = nil
+	}
+}
+
+func (b *Bill) limitPartialRefunds(it *Item) {
+	refunded := make(map[command.ID]*big.Int)
+	for _, p := range it.credits {
+		if p.of == nil {
+			continue
+		}
+		kv.MeterOf(b.r).Charge(workOfQuantity)
+		refunded[p.Record] = schema.Add(refunded[p.Record], p.Amount)
+		excess := schema.Sub(refunded[p.Record], b.costOf(p.of.sums, b.FundsOf(it).Tariff))
+		for _, lost := range b.lowerCredits(it, []CreditPart{p}, excess) {
+			if len(p.of.sums) > 0 {
+				b.ChangeUnusedCredit(b.looseCredit(it, lost), lost.Amount)
+			}
+		}
+	}
+}
+
+// convertPartialRefunds gives the records of an item that has changed its asset the same fraction of their new cost.
+func (b *Bill) convertPartialRefunds(it, old *Item) {
+	from, to := b.FundsOf(old).Tariff, b.FundsOf(it).Tariff
+	for _, p := range old.credits {
+		if p.of != nil && from.Asset != to.Asset {
+			giving := Crediting{Credit: p.Credit, Reason: p.of.reason, only: it, of: p.of}
+			giving.Cover([]*Bill{b}, to.Asset, schema.MulDiv(p.Amount, b.costOf(p.of.sums, to), b.costOf(p.of.sums, from)))
+		}
+	}
+}

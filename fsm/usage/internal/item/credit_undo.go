@@ -1,0 +1,55 @@
+package item
+
+import (
+	"math/big"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/money"
+	"acquired/fsm/project"
+	"acquired/fsm/usage/internal/funds"
+	"acquired/fsm/usage/internal/posting"
+	"acquired/fsm/usage/internal/schema"
+)
+
+// UndoCredit takes back an amount of a part of a credit. The bill must then be priced and settled.
+func (b *Bill) UndoCredit(it *Item, part CreditPart, amount *big.Int, reason string) {
+	b.ChangeCredit(it, part, schema.Sub(nil, amount), reason)
+	b.Explain(Explanation{Reason: reason, Charges: true})
+	b.undoneCredits = append(b.undoneCredits, part.ID)
+}
+
+// noteDiverted remembers who got an account's refund, if that comes from a credit.
+func (s *settlement) noteDiverted(a *account) {
+	if a.refundedTo != a.Paying && s.lastCredit != (command.ID{}) && len(s.diverted) < funds.MaxCredits {
+		d := funds.DivertedRefund{Credit: s.lastCredit, Paid: a.Paying, To: a.refundedTo, Amount: schema.ClampToAmount(a.refunded)}
+		s.diverted = append(slices.Clip(s.diverted), d)
+	}
+}
+
+// divertedFrom returns what the undone credits have sent elsewhere in place of an account.
+func (s *settlement) divertedFrom(a *account) (found []*funds.DivertedRefund) {
+	s.diverted = slices.Clone(s.diverted)
+	for i, d := range s.diverted {
+		if d.Paid == a.Paying && slices.Contains(s.undoneCredits, d.Credit) {
+			found = append(found, &s.diverted[i])
+		}
+	}
+	return found
+}
+
+// collectDiverted takes back up to an amount of that money as the account's payment, and returns the rest.
+func (s *settlement) collectDiverted(a *account, revenue project.Paying, amount money.Amount) (rest money.Amount) {
+	for _, d := range s.divertedFrom(a) {
+		moved := d.Collect(s.tx, s.Row.NextStep(), s.Row.Purpose(false), revenue, amount)
+		s.countStep(a)
+		a.transferred = schema.Add(a.transferred, moved.Big())
+		a.fromOthers = schema.Add(a.fromOthers, moved.Big())
+		amount = schema.SubOrZero(amount, moved)
+
+		p := s.NewPosting(posting.Payment, a.asset, moved.Big())
+		p.Account, p.InPlaceOf, p.Step, p.Reason = d.To, a.Paying, a.lastStep, s.explanation.Reason
+		s.cause.Post(s.tx, p)
+	}
+	return amount
+}
