@@ -35,9 +35,24 @@ var refundActions = map[string]action{
 		},
 		warning: "Without an amount, the whole cost returns to the funds that paid it, and the job is never charged again.",
 		done:    "Refunded the job.", answer: slurmRefundAnswer,
-		next: func(vs values) string { return address("/jobs/", "all", "on", "q", vs["run"]) },
+		next: toSlurmRun,
+	},
+	"undo-slurm-refund": {
+		title: "Take back a partial refund", call: pb.Usage_RefundSlurmJobs_FullMethodName, allowed: requires("Admin", "resource"), facts: slurmRunFacts, button: "Take back",
+		inputs: []input{
+			ofResource, {field: "cluster", fixed: true, optional: true}, {field: "jobs", as: "run", fixed: true},
+			{field: "amount", label: "Amount", help: "The default is all that has been refunded.", kind: amountKind, optional: true},
+			refundReason,
+		},
+		prepare: func(_ *visit, req proto.Message) error {
+			req.(*pb.RefundSlurmJobsRequest).Undo = true
+			return nil
+		},
+		done: "Took back the refund.", next: toSlurmRun,
 	},
 }
+
+func toSlurmRun(vs values) string { return address("/jobs/", "all", "on", "q", vs["run"]) }
 
 func jobRefundFacts(v *visit, vs values) ([]field, error) {
 	j, err := v.job.Show(v.Context(), &pb.ShowJobRequest{Id: vs["id"]})
@@ -59,12 +74,16 @@ func slurmRunFacts(v *visit, vs values) ([]field, error) {
 	return []field{
 		{"Job", cmp.Or(j.Task, j.Id) + " on " + resourceName(j.Resource)}, {"Project", v.titleOf(j.Project)}, {"User", cmp.Or(j.UserNow, j.User)},
 		{"Ended", timeText(j.EndUnixNanos)}, {"Cost", unit.Amount(j.Cost, j.Asset)},
+		{"Already refunded", unit.Amount(cmp.Or(j.RefundedPart, "0"), j.Asset)},
 	}, nil
 }
 
-func slurmRefundAnswer(_ *visit, _ values, res proto.Message) (done string, warnings []string) {
+func slurmRefundAnswer(_ *visit, vs values, res proto.Message) (done string, warnings []string) {
 	if len(res.(*pb.CorrectSlurmJobsResponse).Runs) == 0 {
 		return "Nothing was changed: the job had already been refunded.", nil
+	}
+	if vs["amount"] != "" {
+		return "Refunded part of the job.", nil
 	}
 	return "", nil
 }

@@ -27,9 +27,9 @@ type jobRow struct {
 	// AtMost reports that the job has not ended, and Cost is the most that it can be.
 	AtMost    bool
 	Submitted int64
-	// Refund is the address of the form, if the user may refund this Slurm job.
-	Refund string
-	ended  bool
+	// Refund is the address of the form, if the user may refund this Slurm job. UndoRefund requires a partial refund.
+	Refund, UndoRefund string
+	ended              bool
 }
 
 // slurmReasons explain the commonest of Slurm's reasons.
@@ -123,14 +123,17 @@ func (v *visit) slurmRows(jobs []*pb.SlurmJob) (rows []jobRow) {
 		if _, known := administers[j.Resource]; !known {
 			administers[j.Resource], _ = v.can("Admin", j.Resource) // the list works without the link
 		}
-		var refund string
+		var refund, undo string
 		if j.State == "finished" && j.Asset != "" && administers[j.Resource] {
 			refund = formAddress("refund-slurm-job", "resource", j.Resource, "cluster", j.Cluster, "run", j.Run)
+		}
+		if refund != "" && j.RefundedPart != "" {
+			undo = formAddress("undo-slurm-refund", "resource", j.Resource, "cluster", j.Cluster, "run", j.Run)
 		}
 		ended := j.State == "finished" || j.State == "refunded"
 		rows = append(rows, jobRow{
 			Name: "Slurm job " + cmp.Or(j.Task, j.Id), State: j.State, Project: j.Project, Title: v.titleOf(j.Project), User: v.unlessMe(cmp.Or(j.UserNow, users[j.User])),
-			Where: strings.TrimSpace(path.Base(j.Resource) + " " + j.Partition), Why: whySlurmJob(j), Refund: refund,
+			Where: strings.TrimSpace(path.Base(j.Resource) + " " + j.Partition), Why: whySlurmJob(j), Refund: refund, UndoRefund: undo,
 			Cost: j.Cost, Asset: j.Asset, AtMost: !ended, Submitted: cmp.Or(j.SubmitUnixNanos, j.StartUnixNanos), ended: ended,
 		})
 	}

@@ -71,10 +71,10 @@ You see the jobs of the projects that you may Read.`,
 			"  acquired slurm refund --partition gpu --from 2027-01-20T08:00:00Z --until 2027-01-20T11:00:00Z --reason 'a power cut'",
 		Flags: withSelector(map[string]string{
 			"amount":    "refund only this much of one job; a later refund returns the rest",
+			"undo":      "take back the partial refunds of one job, or --amount of them",
 			"reason":    "why, for the job list, the monthly file and the audit log",
 			"refund-to": billchange.RefundToHelp,
 		}),
-		Print: printCorrection("Refunded", "Already refunded"),
 	}
 	moveJobs = cli.Verb{
 		Method:  pb.Usage_MoveSlurmJobs_FullMethodName,
@@ -102,10 +102,24 @@ func jobCommands(g *cli.Globals) []*cobra.Command {
 	refunding := &correction{
 		verb: refundJobs, req: refund, jobs: &refund.Jobs, stepSize: &refund.StepSize, nextStep: &refund.NextStep, wholeArrays: &refund.WholeArrays,
 	}
+	refunding.verb.Print = func(w io.Writer, answer proto.Message) {
+		printRefund(w, refund, answer.(*pb.CorrectSlurmJobsResponse))
+	}
 	moving := &correction{
 		verb: moveJobs, req: move, jobs: &move.Jobs, stepSize: &move.StepSize, nextStep: &move.NextStep, wholeArrays: &move.WholeArrays,
 	}
 	return []*cobra.Command{list, refunding.command(g), moving.command(g)}
+}
+
+func printRefund(w io.Writer, req *pb.RefundSlurmJobsRequest, res *pb.CorrectSlurmJobsResponse) {
+	switch {
+	case req.Undo:
+		fmt.Fprintln(w, "Took back a refund of run", nameRuns(res.Runs))
+	case req.Amount != "":
+		fmt.Fprintln(w, "Refunded part of run", nameRuns(res.Runs))
+	default:
+		printCorrection("Refunded", "Already refunded")(w, res)
+	}
 }
 
 func warnOfJobs(ctx context.Context, c *client.Client, request, answer proto.Message) string {
