@@ -87,7 +87,8 @@ func reassign(tx *command.Tx, req *pb.ReassignRequest) (*pb.ReassignResponse, er
 		b := settle.Open(tx, &row)
 		b.Trim()
 		addFunding(b.Payments(), b.Debts(), &before)
-		if err := b.Reassign(tx, cause); err != nil {
+		shareCredits := func() error { return settle.ShareSpareCredits(tx, b, cause) }
+		if err := b.Reassign(tx, cause, shareCredits); err != nil {
 			return nil, err
 		}
 		addFunding(b.Payments(), b.Debts(), &after)

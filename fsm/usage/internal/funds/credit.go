@@ -4,13 +4,10 @@ import (
 	"cmp"
 	"math/big"
 	"slices"
-	"strconv"
 
-	"acquired/fsm/acl"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
-	"acquired/fsm/ledger"
 	"acquired/fsm/money"
 	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
@@ -64,10 +61,14 @@ func LatestFirst(a, b Credit) int {
 type CapturedCredit struct {
 	Credit
 	Refunds schema.Amounts
+	// Unused found no other charge when the purchase was refunded.
+	Unused   money.Amount
+	diverted []DivertedRefund
 }
 
 func (c *CapturedCredit) fields(f kv.Fields) kv.Fields {
-	return kv.List(f.With(c.Credit.Fields), (*[]*big.Int)(&c.Refunds), schema.MaxStored, schema.BigField)
+	f = kv.List(f.With(c.Credit.Fields), (*[]*big.Int)(&c.Refunds), schema.MaxStored, schema.BigField)
+	return kv.List(f.Amount(&c.Unused), &c.diverted, schema.MaxStored, (*DivertedRefund).Fields)
 }
 
 // CapturesFor returns the captures of a project, resource and month that a credit can refund.
@@ -88,29 +89,32 @@ func SortCaptures(all []Capture) {
 	slices.SortStableFunc(all, func(a, b Capture) int { return cmp.Compare(a.LastPaid, b.LastPaid) })
 }
 
-// Refund gives up to an amount of the credit to some sorted captures, latest first. If it returns an error, the
-// command must be refused.
-func (c Credit) Refund(tx *command.Tx, all []Capture, asset string, amount *big.Int, cause *posting.Cause) (refunds []*pb.Credited, err error) {
+// Refund gives up to an amount of the credit to some sorted captures, latest first, and returns the rest. It stops
+// at the first error.
+func (c Credit) Refund(tx *command.Tx, all []Capture, asset string, amount *big.Int, cause *posting.Cause) (refunds []*pb.Credited, rest *big.Int, err error) {
+	rest = amount
 	for i := range slices.Backward(all) {
 		one := &all[i]
-		part := schema.Min(amount, one.Paid().Big())
-		if one.Asset != asset || part.Sign() == 0 {
+		part := schema.Min(rest, one.Paid().Big())
+		if one.Asset != asset || part.Sign() == 0 || !c.IsForPlan(one.Purpose.Plan) {
 			continue
 		}
 		if len(one.Credits) >= MaxCredits {
-			return nil, fault.Exhausted.New("a payment of %s already has %d credits, which is the limit: undo some", one.Purpose.Project.Path, MaxCredits)
+			return nil, rest, fault.Exhausted.New("a payment of %s already has %d credits, which is the limit: undo some", one.Purpose.Project.Path, MaxCredits)
 		}
+		given := CapturedCredit{Credit: c}
+		more, err := one.refund(tx, money.FromBig(part), cause, &given)
 		if c.IsRecorded() {
-			one.Credits = append(slices.Clip(one.Credits), CapturedCredit{c, one.apportion(part)})
-		}
-		more, err := one.Refund(tx, money.FromBig(part), cause)
-		if err != nil {
-			return nil, err
+			one.Credits = append(slices.Clip(one.Credits), given)
+			one.storeCredits(tx)
 		}
 		refunds = append(refunds, more...)
-		amount = schema.Sub(amount, part)
+		rest = schema.Sub(rest, given.Refunds.Sum())
+		if err != nil {
+			return nil, rest, err
+		}
 	}
-	return refunds, nil
+	return refunds, rest, nil
 }
 
 // takeCredit lowers the capture's ith credit, and returns each payment's part of the amount.
@@ -127,99 +131,50 @@ func (c *Capture) takeCredit(i int, amount *big.Int) schema.Amounts {
 
 // storeCredits leaves out those that are used up. The receiver keeps their positions.
 func (c Capture) storeCredits(tx *command.Tx) {
-	c.Credits = slices.DeleteFunc(slices.Clone(c.Credits), func(one CapturedCredit) bool { return one.Refunds.Sum().Sign() == 0 })
+	c.Credits = slices.DeleteFunc(slices.Clone(c.Credits), func(one CapturedCredit) bool { return one.Refunds.Sum().Sign() == 0 && one.Unused.IsZero() })
 	Captures.Put(tx.Tx, c)
 }
 
-// othersFor returns the captures to which one of this capture's credits can move, and what they have paid.
-func (c *Capture) othersFor(r kv.Reader, credit Credit) (others []Capture, paid *big.Int) {
-	paid = new(big.Int)
-	if !credit.Moves {
-		return nil, paid
+// Credited returns how much credits have refunded of the capture.
+func (c *Capture) Credited() (sum money.Amount) {
+	for _, credit := range c.Credits {
+		sum = schema.AddAmounts(sum, money.FromBig(credit.Refunds.Sum()))
 	}
-	for _, other := range credit.CapturesFor(r, c.Purpose.Project.Born, c.Resource, c.Key.month) {
-		if other.Key != c.Key && other.Asset == c.Asset {
-			others = append(others, other)
-			paid.Add(paid, other.Paid().Big())
-		}
-	}
-	SortCaptures(others)
-	return others, paid
+	return sum
 }
 
-// MovableCredit returns the most that MoveCredits can move.
-func (c *Capture) MovableCredit(r kv.Reader) money.Amount {
-	sum := new(big.Int)
-	for _, credit := range slices.Backward(c.Credits) {
-		_, paid := c.othersFor(r, credit.Credit)
-		room := schema.AtLeastZero(schema.Sub(paid, sum))
-		sum.Add(sum, schema.Min(room, credit.Refunds.Sum()))
-	}
-	return money.FromBig(sum)
-}
-
-// MoveCredits completes the refund of a job that the month's credits have already refunded in part: up to an amount
-// of them goes to the month's other captures. It returns what is left of the amount.
+// MoveCredits completes the refund of a purchase that has nothing paid any more: up to an amount of its credits
+// leaves it, for the month's other captures. It returns what is left of the amount.
 func (c *Capture) MoveCredits(tx *command.Tx, amount money.Amount, cause *posting.Cause) (refunds []*pb.Credited, rest money.Amount, err error) {
-	for i, credit := range slices.Backward(c.Credits) {
-		if amount.IsZero() {
-			break
-		}
-		others, paid := c.othersFor(tx, credit.Credit)
-		part := schema.Min(amount.Big(), schema.Min(paid, credit.Refunds.Sum()))
-		more, err := credit.Refund(tx, others, c.Asset, part, cause)
-		if err != nil {
-			return nil, amount, err
-		}
-		c.takeCredit(i, part)
-		c.storeCredits(tx)
-		refunds = append(refunds, more...)
-		amount = schema.SubOrZero(amount, money.FromBig(part))
+	if amount.IsZero() || len(c.Credits) == 0 {
+		return nil, amount, nil
 	}
-	return refunds, amount, nil
-}
-
-// UndoCredit charges an amount of the capture's ith credit again. A capture cannot have a debt, so it returns an
-// error if an account cannot pay, and the command must then be refused.
-func (c *Capture) UndoCredit(tx *command.Tx, i int, amount *big.Int, cause *posting.Cause) error {
-	c.Payments = slices.Clone(c.Payments)
-	for j, part := range c.takeCredit(i, amount) {
+	others := Credit{}.CapturesFor(tx, c.Purpose.Project.Born, c.Resource, c.Key.month)
+	SortCaptures(others)
+	for i, credit := range slices.Backward(c.Credits) {
+		part := schema.Min(amount.Big(), credit.Refunds.Sum())
 		if part.Sign() == 0 {
 			continue
 		}
-		if err := c.chargeAgain(tx, &c.Payments[j], money.FromBig(part), cause); err != nil {
-			return err
+		c.takeCredit(i, part)
+		amount = schema.SubOrZero(amount, money.FromBig(part))
+		if credit.Moves {
+			more, unused, err := credit.Refund(tx, others, c.Asset, part, cause)
+			if err != nil {
+				return nil, amount, err
+			}
+			refunds, part = append(refunds, more...), unused
+			c.Credits[i].Unused = schema.AddAmounts(credit.Unused, money.FromBig(unused))
 		}
+		cause.PostUnbilled(tx, c.newPosting(posting.Credit, schema.Sub(nil, part), cause))
 	}
 	c.storeCredits(tx)
-	return nil
+	return refunds, amount, nil
 }
 
-func (c *Capture) chargeAgain(tx *command.Tx, p *CapturedPayment, amount money.Amount, cause *posting.Cause) error {
-	allocation, isAllocation := AllocationOfAccount(tx, p.Account.ID)
-	if isAllocation {
-		allocation.Reclaim(tx, amount)
-		allocation.Store(tx)
+func (c *Capture) newPosting(kind posting.Kind, amount *big.Int, cause *posting.Cause) posting.Posting {
+	return posting.Posting{
+		Kind: kind, UsageMonth: c.Key.month, Project: c.Purpose.Project, Resource: c.Purpose.Resource,
+		Asset: c.Asset, Amount: amount, Reason: cause.Reason,
 	}
-	c.Refunds++
-	step := c.Key.name + "/charge/" + schema.MonthName(c.Key.month) + "/" + strconv.FormatUint(c.Refunds, 10)
-	areOpen := IsOpen(tx, p.Account) && IsOpen(tx, c.Payee)
-	if !areOpen || ledger.PayInFull(tx, step, "Undone credit of "+c.describe(), p.Account.Path, c.Payee.Path, amount) != nil {
-		name := acl.NamesFor(tx, &tx.Caller, tx.Time).Of(p.Account.Path)
-		return fault.Insufficient.New("the credit cannot be taken back, because %s cannot pay %s %s for %s: "+
-			"check its balance, and that neither it nor the revenue account is frozen", name, amount.Format(c.Scale), c.Asset, c.Purpose.Kind).With("path", name)
-	}
-	p.Amount = schema.AddAmounts(p.Amount, amount)
-	if p.Of.Find(tx) != nil {
-		BudgetAt(p.Of.Path, p.Month, c.Asset).SpendFrom(tx, p.Account, amount)
-	}
-	if isAllocation {
-		allocation.UpdateFor(tx, cause)
-	}
-	ledger.Expense{Purpose: c.Purpose, Account: p.Account.Path, Asset: c.Asset, Amount: amount, Reason: cause.Reason}.Record(tx)
-	cause.PostUnbilled(tx, posting.Posting{
-		Kind: posting.Payment, UsageMonth: c.Key.month, Project: c.Purpose.Project, Resource: c.Purpose.Resource,
-		Account: p.Account, Asset: c.Asset, Amount: amount.Big(), Reason: cause.Reason, Step: step,
-	})
-	return nil
 }

@@ -54,7 +54,7 @@ func (c *Capture) chargeAgain(tx *command.Tx, credit *CapturedCredit, p *Capture
 	if allocation, ok := AllocationOfAccount(tx, p.Account.ID); ok {
 		allocation.UpdateFor(tx, cause)
 	}
-	ledger.Expense{Purpose: c.Purpose, Account: from.Path, Asset: c.Asset, Amount: amount}.Record(tx)
+	ledger.Expense{Purpose: c.Purpose, Account: from.Path, Asset: c.Asset, Amount: amount, Reason: cause.Reason}.Record(tx)
 	payment := c.newPosting(posting.Payment, amount.Big(), cause)
 	payment.Account, payment.InPlaceOf, payment.Step = from, p.Account, step
 	cause.PostUnbilled(tx, payment)

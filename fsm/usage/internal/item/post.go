@@ -21,7 +21,7 @@ func (b *Bill) NewPosting(kind posting.Kind, asset string, amount *big.Int) post
 
 // postMoves posts what the ledger has moved for an account, and lists a refund that stays owed.
 func (s *settlement) postMoves(a *account) {
-	net := schema.Sub(a.collected(), a.refunded)
+	net := schema.Sub(a.collected(), schema.Add(a.fromOthers, a.refunded))
 	if a.refunded != nil && a.refundedTo != a.Paying { // a frozen account can still pay from a hold
 		p := s.NewPosting(posting.Payment, a.asset, a.collected())
 		p.Account, p.Step = a.Paying, a.lastStep

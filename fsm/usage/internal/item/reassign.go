@@ -71,11 +71,13 @@ func (b *Bill) ChargeImported() {
 }
 
 // Reassign gives each item of a settled bill the funds that are now valid for it, and settles it again. If it
-// returns an error, the command must be refused.
-func (b *Bill) Reassign(tx *command.Tx, cause *posting.Cause) error {
+// returns an error, the command must be refused. shareCredits passes on the credits that no longer fit.
+func (b *Bill) Reassign(tx *command.Tx, cause *posting.Cause, shareCredits func() error) error {
 	debtsBefore := b.Debts()
 	dueBefore := make(map[*Item]*big.Int)
+	var itemsBefore []Item
 	for _, it := range b.Items {
+		itemsBefore = append(itemsBefore, *it)
 		if err := b.checkDivided(it); err != nil {
 			return err
 		}
@@ -96,7 +98,13 @@ func (b *Bill) Reassign(tx *command.Tx, cause *posting.Cause) error {
 	}
 	b.cutLines(func(*Item) bool { return false }) // it is not known yet who will pay
 	b.Price()
+	for _, old := range itemsBefore {
+		b.convertPartialRefunds(b.Find(old.Key), &old)
+	}
 	b.Trim()
+	if err := shareCredits(); err != nil {
+		return err
+	}
 	for _, it := range b.Items {
 		b.releasePayments(it, func(p fill.Payment) bool { return !b.isByHand(p) })
 	}

@@ -6,8 +6,8 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
-	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/item"
+	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
@@ -19,43 +19,90 @@ import (
 // A partial refund is a credit for the run's record. It leaves the bill with that record, so no run is refunded
 // more than it cost.
 
-// refundPart refunds an amount of the only selected run.
+// refundPart refunds an amount of the only selected run, or takes that back.
 func refundPart(tx *command.Tx, req *pb.RefundSlurmJobsRequest, runs []bill.Record, hasMore bool) (*pb.CorrectSlurmJobsResponse, error) {
 	if len(runs) != 1 || hasMore {
-		return nil, fault.Invalid.New("an amount refunds exactly one run, and job %s selects %d: name a task, or a run as JOBID-SUBMITTIME", req.Jobs[0], len(runs))
+		return nil, fault.Invalid.New("a partial refund is for exactly one run, and job %s selects %d: name a task, or a run as JOBID-SUBMITTIME", req.Jobs[0], len(runs))
 	}
 	r := &runs[0]
 	if r.Void.When != 0 {
-		return nil, fault.Conflict.New("job %s was already refunded in full", shownID(r))
+		return nil, fault.Conflict.New("job %s was already refunded in full, which is final", shownID(r))
 	}
 	cause, err := posting.NewCause(tx, req.Reason, req.RefundTo)
 	if err != nil {
 		return nil, err
 	}
 	cause.Jobs = []string{r.ID}
-	credit, left, err := openRunCredit(tx, r, cause)
-	if err != nil {
-		return nil, err
-	}
-	amount, err := settle.ParseCredit(req.Amount, left.Scale)
-	if err != nil {
-		return nil, err
-	}
-	text := amount.Format(left.Scale) + " " + left.Asset
-	if amount.Big().Cmp(left.Amount) > 0 {
-		return nil, fault.Insufficient.New("cannot refund %s: only %s of the cost of job %s is paid or due", text, left.String(), shownID(r))
-	}
 	res := &pb.CorrectSlurmJobsResponse{Index: tx.Index}
 	selectRuns(tx, res, runs, func(*bill.Record) bool { return true })
-	tx.Note(schema.NoteAbout("only "+text, string(credit.Bills[0].Row.ProjectPath)))
-	if _, err := credit.Give(tx, left.Asset, amount.Big()); err != nil {
+	change := givePart
+	if req.Undo {
+		change = undoPart
+	}
+	amount, err := change(tx, r, req.Amount, cause)
+	if err != nil {
 		return nil, err
 	}
-	if err := credit.Settle(tx); err != nil {
-		return nil, err
-	}
+	tx.Note(schema.NoteAbout("only "+amount.String(), string(bill.AllSeries.Ref(tx, r.Series).ProjectPath)))
+	meter.SetRefundForCap(tx, r, partialRefundOf(tx, r).Debt)
 	res.Postings = cause.Describe(tx)
 	return res, nil
+}
+
+// parsePart returns an amount in the asset of the most that it can be. That is also the default.
+func parsePart(text string, most bill.Debt) (bill.Debt, error) {
+	if text == "" {
+		return most, nil
+	}
+	amount, err := settle.ParseCredit(text, most.Scale)
+	return bill.Debt{Asset: most.Asset, Scale: most.Scale, Amount: amount.Big()}, err
+}
+
+func givePart(tx *command.Tx, r *bill.Record, amount string, cause *posting.Cause) (part bill.Debt, err error) {
+	credit, left, err := openRunCredit(tx, r, cause.Reason, cause)
+	if err != nil {
+		return part, err
+	}
+	if part, err = parsePart(amount, left); err != nil {
+		return part, err
+	}
+	if part.Amount.Cmp(left.Amount) > 0 {
+		return part, fault.Insufficient.New("cannot refund %s: only %s of the cost of job %s is paid or due", part.String(), left.String(), shownID(r))
+	}
+	if _, err := credit.Give(tx, part.Asset, part.Amount); err != nil {
+		return part, err
+	}
+	return part, credit.Settle(tx)
+}
+
+func undoPart(tx *command.Tx, r *bill.Record, amount string, cause *posting.Cause) (part bill.Debt, err error) {
+	cause.CreditedJob = shownID(r)
+	key := billKeyOf(tx, r)
+	undo, err := settle.OpenUndo(tx, key.Project, key.Resource, key.Month, cause)
+	if err != nil {
+		return part, err
+	}
+	asset := partialRefundOf(tx, r).Asset
+	given := undo.Select("", func(g *settle.GivenCredit) bool { return g.Record == r.Key.ID && g.Asset == asset })
+	if len(given) == 0 {
+		return part, fault.Conflict.New("job %s has no partial refund that can be taken back", shownID(r))
+	}
+	refunded := settle.SumCredits(given)[0]
+	if part, err = parsePart(amount, refunded); err != nil {
+		return part, err
+	}
+	if part.Amount.Cmp(refunded.Amount) > 0 {
+		return part, fault.Insufficient.New("cannot take back %s: only %s of job %s was refunded", part.String(), refunded.String(), shownID(r))
+	}
+	if err := undo.Take(given, asset, part.Amount); err != nil {
+		return part, err
+	}
+	undo.Settle()
+	return part, nil
+}
+
+func partialRefundOf(r kv.Reader, run *bill.Record) item.PartialRefund {
+	return item.PartialRefundOf(r, billKeyOf(r, run), run)
 }
 
 func billKeyOf(r kv.Reader, record *bill.Record) schema.BillKey {
@@ -63,7 +110,7 @@ func billKeyOf(r kv.Reader, record *bill.Record) schema.BillKey {
 }
 
 // openRunCredit returns a credit for a counted run, and the most that it can be.
-func openRunCredit(tx *command.Tx, r *bill.Record, cause *posting.Cause) (credit *settle.Credit, left bill.Debt, err error) {
+func openRunCredit(tx *command.Tx, r *bill.Record, reason string, cause *posting.Cause) (credit *settle.Credit, left bill.Debt, err error) {
 	isFree := fault.Conflict.New("job %s was not charged, so no part of it can be refunded", shownID(r))
 	row, exists := bill.Table.Get(tx, billKeyOf(tx, r))
 	if !exists || plan.IsUncharged(row.Key.Plan) {
@@ -78,20 +125,19 @@ func openRunCredit(tx *command.Tx, r *bill.Record, cause *posting.Cause) (credit
 		return nil, left, isFree
 	}
 	cause.CreditedJob = shownID(r)
-	forRun := funds.Credit{ID: tx.NewID(), Day: funds.CreditedDay(r.Key.End), Record: r.Key.ID}
-	credit = &settle.Credit{Crediting: item.Crediting{Credit: forRun, Only: it}, Cause: cause, Bills: []*item.Bill{b}}
+	credit = &settle.Credit{Crediting: b.CreditingFor(tx, r, reason), Cause: cause, Bills: []*item.Bill{b}}
 
 	own := b.FundsOf(it)
-	unrefunded := schema.Sub(costOf(tx, r, b.Versions, own.Tariff), item.CreditOf(tx, b.Key, r).Amount)
+	unrefunded := schema.Sub(costOf(tx, r, b.Versions, own.Tariff), partialRefundOf(tx, r).Amount)
 	room := bill.DebtIn(credit.Room(b), own.Asset)
 	return credit, bill.Debt{Asset: own.Asset, Scale: own.Scale, Amount: schema.Min(room, schema.AtLeastZero(unrefunded))}, nil
 }
 
 // partialRefund is what has been refunded of a run that is about to move.
 type partialRefund struct {
-	run    bill.SeenKey
-	asset  string
-	amount *big.Int
+	item.PartialRefund
+	run  bill.SeenKey
+	cost *big.Int
 }
 
 func findPartialRefunds(tx *command.Tx, runs []bill.Record) (found []partialRefund) {
@@ -99,22 +145,32 @@ func findPartialRefunds(tx *command.Tx, runs []bill.Record) (found []partialRefu
 		return nil
 	}
 	for _, r := range runs {
-		if d := item.CreditOf(tx, billKeyOf(tx, &r), &r); d.Amount.Sign() > 0 {
-			found = append(found, partialRefund{r.Seen, d.Asset, d.Amount})
+		if refund := partialRefundOf(tx, &r); refund.Amount.Sign() > 0 {
+			key := billKeyOf(tx, &r)
+			cost := costOf(tx, &r, plan.VersionsOf(tx, key.Resource, key.Plan), refund.Tariff)
+			found = append(found, partialRefund{refund, r.Seen, cost})
 		}
 	}
 	return found
 }
 
-// follow gives the refund to the project that the run has moved to, if that pays in the same asset.
+// follow gives the refund to the project that the run has moved to. In another asset, it is the same fraction of the cost.
 func (p partialRefund) follow(tx *command.Tx, cause *posting.Cause) error {
 	r, _ := bill.RecordsSeen.Find(tx, p.run)
-	credit, left, err := openRunCredit(tx, &r, cause)
-	if err != nil || left.Asset != p.asset {
+	credit, left, err := openRunCredit(tx, &r, p.Reason, cause)
+	if err != nil {
 		return err
 	}
-	if _, err := credit.Give(tx, p.asset, schema.Min(p.amount, left.Amount)); err != nil {
+	amount := p.Amount
+	if left.Asset != p.Asset {
+		amount = schema.MulDiv(amount, left.Amount, p.cost)
+	}
+	if _, err := credit.Give(tx, left.Asset, schema.Min(amount, left.Amount)); err != nil {
 		return err
 	}
-	return credit.Settle(tx)
+	if err := credit.Settle(tx); err != nil {
+		return err
+	}
+	meter.SetRefundForCap(tx, &r, partialRefundOf(tx, &r).Debt)
+	return nil
 }
