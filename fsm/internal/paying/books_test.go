@@ -1,6 +1,7 @@
 package paying
 
 import (
+	"slices"
 	"strings"
 
 	"acquired/fsm/fsmtest"
@@ -115,6 +116,8 @@ func (c *centre) lastToReceive(account string) (last string) {
 	return last
 }
 
+func changesRefundDue(change *pb.DueChange) bool { return strings.Trim(change.RefundDue, "0.") != "" }
+
 // settle settles one project after another until nothing moves, and returns the postings. A project's
 // second settlement may only move money if another project's settlement has done so in between.
 func (c *centre) settle(paths []string) (all []*pb.Recharge) {
@@ -125,11 +128,14 @@ func (c *centre) settle(paths []string) (all []*pb.Recharge) {
 			commands = append(commands, fsmtest.Command(c.Operator, usage.Settle, &pb.SettleUsageRequest{Project: path}))
 		}
 		var postings []*pb.Recharge
+		// A refund that a frozen account cannot take moves no money, but frees the budget for other projects.
+		var freesBudget bool
 		for i, result := range c.Apply(commands...) {
 			res, err := fsmtest.Answer(c.t, usage.Settle, result)
 			if err != nil {
 				c.t.Fatalf("settle %s: %v", paths[i], err)
 			}
+			freesBudget = freesBudget || slices.ContainsFunc(res.DueChanges.GetBills(), changesRefundDue)
 			own := filter(res.Postings, movesMoney)
 			if len(own) == 0 {
 				continue
@@ -141,7 +147,7 @@ func (c *centre) settle(paths []string) (all []*pb.Recharge) {
 		}
 		moved := c.readJournal()
 		c.checkPostings(usage.Settle.Name, postings, moved)
-		if len(moved) == 0 {
+		if len(moved) == 0 && !freesBudget {
 			return all
 		}
 		all = append(all, postings...)
