@@ -113,7 +113,7 @@ type PaidCharge struct {
 func (p *Paid) Record(tx *command.Tx) { p.internal().Record(tx) }
 
 // Bill is Record for usage that the project's bill is to charge for, at the price in force at its
-// end. Usage of a closed month goes on the first open bill. If it cannot be counted, it is kept as a
+// end. Usage of a closed month is a correction. If it cannot be counted, it is kept as a
 // failed record.
 func (p *Paid) Bill(tx *command.Tx) error { return p.internal().Bill(tx) }
 

@@ -78,14 +78,14 @@ func TestHistoryStaysInMonthsThatWereNeverBilled(t *testing.T) {
 	e.at("2026-05-10T00:00:00Z")
 	wantAprilAsSent := e.sendStatement("2026-04")
 	e.load(true, "store 2026-03-05T00:00:00Z calls=40000", "store 2026-04-06T00:00:00Z calls=60000")
-	e.wait(48)
+	e.wait(12)
 	e.load(true, "store 2026-03-06T00:00:00Z calls=80000")
 	e.settle()
 	e.wantLines("2026-03", "calls 120 at 0.05: 6.00")
 	e.wantLines("2026-05", "calls 60 at 0.05: 3.00 for 2026-04")
 	wantText(t, "May's balance", e.statementIn(e.Operator, "2026-05").ClosingBalance, "0.00")
 
-	e.at("2026-06-10T00:00:00Z") // May has billed the history
+	e.at("2026-06-10T00:00:00Z")
 	wantMarchAsSent, wantMayAsSent := e.sendStatement("2026-03"), e.sendStatement("2026-05")
 	e.load(true, "store 2026-03-07T00:00:00Z calls=20000", "store 2026-05-07T00:00:00Z calls=40000")
 	e.wantLines("2026-06", "calls 20 at 0.05: 1.00 for 2026-03, calls 40 at 0.05: 2.00 for 2026-05")

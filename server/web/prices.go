@@ -52,7 +52,7 @@ var resourceActions = map[string]action{
 	},
 	"retry-usage": {
 		title: "Retry the failed records of {resource}", call: pb.Usage_Retry_FullMethodName, allowed: requires("Admin", "resource"), button: "Retry",
-		inputs: []input{ofResource, {field: "into_open", label: "Count records of closed months in the first open month"}},
+		inputs: []input{ofResource, {field: "into_open", label: "Bill records of closed months as corrections"}},
 		answer: retryAnswer, next: toResource,
 	},
 	"discard-usage": {
@@ -73,10 +73,17 @@ func (v *visit) plansOf(resource, name string) fetchFunc[*pb.UsagePlan] {
 func retryAnswer(_ *visit, _ values, m proto.Message) (done string, warnings []string) {
 	res := m.(*pb.RetryUsageResponse)
 	failed := 0
+	var warned []*pb.RetriedUsage
 	for _, r := range res.Results {
 		if r.State == "failed" {
 			failed++
 		}
+		if r.State == "counted" && r.Reason != "" {
+			warned = append(warned, r)
+		}
+	}
+	if len(warned) > 0 {
+		warnings = append(warnings, fmt.Sprintf("%d of them got a warning, such as %s: %s", len(warned), warned[0].Id, warned[0].Reason))
 	}
 	if failed > 0 {
 		warnings = append(warnings, fmt.Sprintf("%d of them failed again", failed))

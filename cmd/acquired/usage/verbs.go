@@ -205,6 +205,9 @@ func printBills(w io.Writer, answer proto.Message) {
 				note("%s %s for %s corrects %s", l.Amount, b.Asset, l.Metric, l.CorrectedMonth)
 			}
 		}
+		if len(notes) > 0 && strings.Trim(b.Due, "0.") != "" {
+			note("--unpaid without --month lists the months to pay or write off")
+		}
 		if b.WrittenOff != "" {
 			note("%s %s written off (%s)", b.WrittenOff, b.Asset, cli.Printable(b.WriteOffReason))
 		}

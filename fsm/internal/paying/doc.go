@@ -21,7 +21,7 @@
 //
 // The histories leave these to the tests of package usage:
 //
-//   - intervals, imports, member caps, and refunds and moves of Slurm jobs by their ids
+//   - intervals, undoing imports, member caps, and refunds and moves of Slurm jobs by their ids
 //   - several records in a call, several instances or plans of a resource, and new versions of a plan
 //   - records from the future or from before their project, and levels of a month whose records have expired
 //   - overdrafts and daily limits, a closed account of an allocation, and a source that cannot pay

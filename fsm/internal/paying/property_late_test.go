@@ -104,17 +104,27 @@ func (s *script) usageToDelay(isScarce bool) (way string, timely []step) {
 	if ago > 0 && s.oneIn(3) {
 		start := setLevel{s.id(), s.favourite, ago, s.quantity(5), s.quantity(9)}
 		end := setLevel{ID: s.id(), Project: s.favourite}
-		return pick(s.drawer, "gauge", "gauge", "imported"), []step{unsettled{start}, unsettled{end}}
+		return s.pickWay(machine, ago, "gauge", "gauge"), []step{unsettled{start}, unsettled{end}}
 	}
 	u := use{ID: s.id(), Project: s.favourite, Resource: calls, Ago: ago, Quantity: s.quantity(60)}
 	u.Lasted = min(pick(s.drawer, 0, 3*hour, 8*day), s.m.now-ago-march)
-	way = pick(s.drawer, "retried", "imported", "from the connector")
+	way = s.pickWay(calls, ago, "retried", "from the connector")
 	if way == "from the connector" {
 		u.Resource = slurm
 	} else {
 		u.Peak = pick(s.drawer, 0, s.quantity(40))
 	}
 	return way, []step{unsettled{u}}
+}
+
+// pickWay returns one of some ways, or an import if the usage has funds. Without any, --charge asks the
+// present payer to pay for usage that would have been free.
+func (s *script) pickWay(resource string, ago hours, ways ...string) string {
+	at := s.m.now - ago
+	if s.m.fundsDuring(s.m.project(s.favourite), resource, span{at, at}).asset != "" {
+		ways = append(ways, "imported")
+	}
+	return pick(s.drawer, ways...)
 }
 
 // addStepsUntilClosed adds the funds, classes and usage of later days, until the month of a time has closed.

@@ -40,6 +40,9 @@ type Correction struct {
 	// Amount is in minor units of the asset.
 	Quantity, Amount   *big.Int
 	OldPrice, NewPrice money.Amount
+	// PaidBefore is the corrected bill's NetPayments when the amount became positive. It is nil for other
+	// amounts, and before OwnMonthFormat.
+	PaidBefore *big.Int
 }
 
 func (c *Correction) fields(f kv.Fields) kv.Fields {
@@ -49,7 +52,23 @@ func (c *Correction) fields(f kv.Fields) kv.Fields {
 	if f.End(c.Key.Asset == "") {
 		return f
 	}
-	return f.Text(&c.Key.Asset, &c.Key.Class)
+	f = f.Text(&c.Key.Asset, &c.Key.Class)
+	if f.End(c.PaidBefore == nil) {
+		return f
+	}
+	return schema.BigField(&c.PaidBefore, f)
+}
+
+// Store sets PaidBefore and writes the correction.
+func (c Correction) Store(tx *command.Tx) {
+	if tx.Format >= OwnMonthFormat && c.Amount.Sign() > 0 && c.Key.Asset != "" {
+		earlier, _ := Corrections.Get(tx, c.Key)
+		c.PaidBefore = earlier.PaidBefore
+		if c.PaidBefore == nil {
+			c.PaidBefore = NetPayments(tx, c.Key.Corrected, c.Key.Asset)
+		}
+	}
+	Corrections.Put(tx.Tx, c)
 }
 
 // CorrectionKey names the corrected line, and the month whose bill shows the correction.

@@ -2,6 +2,7 @@ package bill
 
 import (
 	"iter"
+	"math/big"
 	"slices"
 
 	"acquired/fsm/calendar"
@@ -90,6 +91,24 @@ func (b *Bill) CountStep(tx *command.Tx, versions plan.Versions) {
 	dailyMovements.Put(tx.Tx, today)
 	b.Steps++
 	b.summedSteps++
+}
+
+// NetPayments returns a bill's payments less its refunds. It leaves out those from before the daily totals,
+// so it is only good for comparing two points in time.
+func NetPayments(r kv.Reader, key schema.BillKey, asset string) *big.Int {
+	net := new(big.Int)
+	for day := range dailyMovements.Between(r, dayKey{bill: key}, dayKey{key, schema.MaxTime}) {
+		for _, total := range day.totals {
+			switch {
+			case total.Asset != asset:
+			case total.IsRefund:
+				net.Sub(net, total.Amount.Big())
+			default:
+				net.Add(net, total.Amount.Big())
+			}
+		}
+	}
+	return net
 }
 
 // Movements returns the bill's payments and refunds, oldest first.

@@ -58,16 +58,21 @@ func (b *Bill) chargeOnceFunded() {
 	}
 }
 
-// ChargeImported makes the project's present payer pay for usage from before its first funds, and puts
-// imported usage on the bill even if that is closed. An allocation pays only for its own period.
+// ChargeImported is ChargeFreeUsage, and puts imported usage on the bill even if that is closed.
 func (b *Bill) ChargeImported() {
+	b.ChargeFreeUsage()
+	b.recordClosedCharges()
+}
+
+// ChargeFreeUsage makes the project's present payer pay for usage from before its first funds. An allocation
+// pays only for its own period.
+func (b *Bill) ChargeFreeUsage() {
 	present := b.timeline().At(b.now).Snapshot()
 	present.Allocations = nil
 	for _, it := range b.ItemsIn("") {
 		b.setFunds(it, present)
 	}
 	b.Price()
-	b.recordClosedCharges()
 }
 
 // Reassign gives each item of a settled bill the funds that are now valid for it, and settles it again. If it

@@ -32,10 +32,14 @@ func (batch *Batch) chargesAfter(was *billSnapshot) []bill.Charge {
 		b.Store(batch.tx)
 		return b.Charges
 	}
-	_, charges := batch.chargesOf(was.key, was.Paths)
-	if batch.chargesImport { // chargeImported explains it
-		return charges
+	if batch.chargesImport {
+		b := batch.openBill(was.key, was.Paths)
+		b.ChargeFreeUsage()
+		b.ExplainImport(batch.correctedOn(was.key))
+		b.Store(batch.tx)
+		return b.Charges
 	}
+	_, charges := batch.chargesOf(was.key, was.Paths)
 	why := item.Explanation{Reason: item.ReasonLate}
 	why.Charges = was.key.Month < batch.open || hasRisen(was.charges, charges)
 	if batch.cause != nil {

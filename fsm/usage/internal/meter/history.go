@@ -7,65 +7,77 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/format4"
 	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 )
 
-// An import adds to the statements of a closed month only if the centre has never billed that month. Otherwise
-// they have been sent, and the import is a correction. This is decided for all projects together, because they
-// share the month's FOCUS export.
+// A charged import reopens a closed month for a day if the centre has never billed it. Otherwise its statements
+// have been sent, and the import is a correction. This is decided for all projects together, because they share
+// the month's FOCUS export. It changes only where the usage is shown: the same accounts pay either way.
 
-// loadedMonth is a closed month into which charged usage was imported.
+// loadingTime lets a month be imported in several calls and files.
+const loadingTime = calendar.Day
+
+// loadedMonth is a closed month that an import has reopened.
 type loadedMonth struct {
 	month int64
-	// billedIn is the month itself or, if it had not been billed, the month of its first import. Its
-	// statements are final once that has closed.
-	billedIn int64
+	// at is the time of that import, and firstOpen the first open month then.
+	at, firstOpen int64
 }
 
-func (m *loadedMonth) fields(f kv.Fields) kv.Fields { return f.Int(&m.month, &m.billedIn) }
+func (m *loadedMonth) fields(f kv.Fields) kv.Fields { return f.Int(&m.month, &m.at, &m.firstOpen) }
 
 var loadedMonths = kv.NewTable(&schema.Tables, "usage/loaded_month", (*loadedMonth).fields,
 	func(m loadedMonth) schema.NodeID { return schema.NodeID(m.month) }, kv.Resident)
 
-// isHistory reports whether a month was first billed by an import, after it had closed.
-func isHistory(r kv.Reader, month int64) bool {
-	loaded, _ := loadedMonths.Get(r, schema.NodeID(month))
-	return loaded.billedIn > month
+// isLoading ends early if another month closes, because that month's balance includes this one.
+func (m *loadedMonth) isLoading(r kv.Reader, now int64) bool {
+	return now < m.at+loadingTime && m.firstOpen == schema.FirstOpenMonth(r, now)
 }
 
-// maxSearches bounds the postings that are read of a file, and the searches for bills in one call.
-const maxSearches = 5000
+// IsLoading reports whether imports can still add to the statements of a closed month from first to last.
+func IsLoading(v *command.Reading, first, last int64) bool {
+	for loaded := range loadedMonths.Between(v, schema.NodeID(first), schema.NodeID(last+1)) {
+		if loaded.isLoading(v, v.Time) {
+			return true
+		}
+	}
+	return false
+}
+
+// isHistory reports whether a month was first billed by an import, after it had closed.
+func isHistory(r kv.Reader, month int64) bool {
+	return loadedMonths.Ref(r, schema.NodeID(month)) != nil
+}
 
 // BilledMonths finds out for one call which closed months have been billed. Its zero value is ready to use.
 type BilledMonths struct {
-	known    map[int64]bool
-	searches int
+	known map[int64]bool
 }
 
-// load returns the month in which a closed month is billed, and stores that before its first import.
-func (b *BilledMonths) load(tx *command.Tx, month int64) (billedIn int64) {
-	if loaded, ok := loadedMonths.Get(tx, schema.NodeID(month)); ok {
-		return loaded.billedIn
+// tryReopen reopens a closed month unless it has been billed, and reports whether it is open for imports.
+func (b *BilledMonths) tryReopen(tx *command.Tx, month int64) bool {
+	if loaded, ok := loadedMonths.Get(tx, schema.NodeID(month)); ok && loaded.isLoading(tx, tx.Time) {
+		return true
 	}
-	billedIn = month
-	if !b.has(tx, month) {
-		billedIn, _ = calendar.Month(tx.Time)
+	if b.has(tx, month) {
+		return false
 	}
-	loadedMonths.Put(tx.Tx, loadedMonth{month, billedIn})
-	return billedIn
+	loadedMonths.Put(tx.Tx, loadedMonth{month, tx.Time, schema.FirstOpenMonth(tx, tx.Time)})
+	return true
 }
 
 // WasLoadedAfter reports whether a month is history that was loaded after a later month had been billed.
 // The balances of that later month then leave it out.
 func (b *BilledMonths) WasLoadedAfter(r kv.Reader, month, later int64) bool {
 	history, _ := loadedMonths.Get(r, schema.NodeID(month))
-	if history.billedIn <= later {
+	if history.firstOpen <= later {
 		return false
 	}
 	if loaded, ok := loadedMonths.Get(r, schema.NodeID(later)); ok {
-		return loaded.billedIn < history.billedIn
+		return loaded.firstOpen < history.firstOpen || loaded.at+loadingTime <= history.at
 	}
 	return b.has(r, later)
 }
@@ -76,34 +88,37 @@ func (b *BilledMonths) has(r kv.Reader, month int64) bool {
 	}
 	billed, ok := b.known[month]
 	if !ok {
-		billed = hasOwnPostings(r, month) || b.hasChargedBill(r, month)
+		billed = hasOwnPostings(r, month) || hasSentBill(r, month)
 		b.known[month] = billed
 	}
 	return billed
 }
 
-// hasOwnPostings reports whether a month's file has more than the payments for history.
+// maxPostingsRead bounds the search in a file that is full of payments for earlier months.
+const maxPostingsRead = 5000
+
+// hasOwnPostings reports whether a month's file has postings for that month. Jobs and claims have no bills.
 func hasOwnPostings(r kv.Reader, month int64) bool {
 	read := 0
 	for p := range posting.InFile(r, month, posting.Key{}) {
-		if !isHistory(r, p.UsageMonth) {
+		if p.UsageMonth == month {
 			return true
 		}
 		read++
-		if read == maxSearches {
+		if read == maxPostingsRead {
 			break
 		}
 	}
 	return false
 }
 
-// hasChargedBill skips from each project's bills of the month to those of the next project.
-func (b *BilledMonths) hasChargedBill(r kv.Reader, month int64) bool {
+// hasSentBill skips from each project's bills of the month to those of the next project.
+func hasSentBill(r kv.Reader, month int64) bool {
 	project := uint64(0)
-	for more := true; more && b.searches < maxSearches; b.searches++ {
+	for more := true; more; {
 		more = false
 		for row := range bill.Table.From(r, schema.FirstBillKey(project, month)) {
-			if row.Key.Month == month && wasChargedAtClosing(r, row.Key) {
+			if row.Key.Month == month && wasSent(r, row.Key) {
 				return true
 			}
 			project, more = row.Key.Project, row.Key.Month != month
@@ -118,10 +133,22 @@ func (b *BilledMonths) hasChargedBill(r kv.Reader, month int64) bool {
 	return false
 }
 
+// wasSent reports whether a closed bill has charges, or corrects a month that was billed in time. Corrections
+// of history do not count, because a centre that imports each month after its end has yet to send them.
+func wasSent(r kv.Reader, key schema.BillKey) bool {
+	for c := range bill.CorrectionsBilledOn(r, key) {
+		if !isHistory(r, c.Key.Corrected.Month) && wasChargedAtClosing(r, c.Key.Corrected) {
+			return true
+		}
+	}
+	return wasChargedAtClosing(r, key)
+}
+
 func wasChargedAtClosing(r kv.Reader, key schema.BillKey) bool {
 	h := item.HeaderOf(r, key)
 	if !h.IsClosed {
-		return h.WasCharged()
+		row, _ := bill.Table.Get(r, key)
+		return h.WasCharged() || format4.WasCharged(r, &row)
 	}
 	return slices.ContainsFunc(h.ClosedCharges, func(c bill.Charge) bool { return !c.Uncharged && c.Amount.Sign() != 0 })
 }

@@ -69,7 +69,8 @@ func importRecords(tx *command.Tx, req *pb.ImportUsageRequest) (*pb.SubmitUsageR
 	return res, nil
 }
 
-// rewrites reports whether the batch is an import that adds to a month's own statements.
+// rewrites reports whether the batch is an import that adds to a month's own statements. The first call
+// for a month that was never billed reopens it.
 func (batch *Batch) rewrites(month int64) bool {
 	if !batch.chargesImport {
 		return false
@@ -77,7 +78,7 @@ func (batch *Batch) rewrites(month int64) bool {
 	if batch.tx.Format < bill.OwnMonthFormat || month >= batch.open {
 		return true
 	}
-	return batch.billedMonths.load(batch.tx, month) >= batch.open
+	return batch.billedMonths.tryReopen(batch.tx, month)
 }
 
 // chargeHistory replaces a record that was loaded without a charge by one that is charged.

@@ -140,17 +140,19 @@ func (batch *Batch) noteCorrected(s *bill.Series, r *bill.Record) {
 	}
 }
 
-// chargeImported charges the imported usage from before a project's first funds, except in a month that has been billed.
+// chargeImported charges the imported usage from before a project's first funds. chargesAfter does so
+// in a month that has been billed.
 func (batch *Batch) chargeImported() {
 	for _, key := range batch.Bills {
+		if !batch.rewrites(key.Month) {
+			continue
+		}
 		if h := item.HeaderOf(batch.tx, key); key.Month >= batch.open && !h.HasFreeFunds() {
 			continue
 		}
 		row, _ := bill.Table.Get(batch.tx, key)
 		b := settle.Open(batch.tx, &row)
-		if batch.rewrites(key.Month) {
-			b.ChargeImported()
-		}
+		b.ChargeImported()
 		if key.Month < batch.open {
 			b.ExplainImport(batch.correctedOn(key))
 		}

@@ -57,7 +57,11 @@ func (batch *Batch) keepAsSent(s *bill.Series, version *plan.Version, r *bill.Re
 
 // freeWarning returns a warning if nobody will pay for a late record that was sent to be billed.
 func (batch *Batch) freeWarning(s *bill.Series, r *bill.Record, options CountOptions) string {
-	if !options.IntoOpen && !options.imported || !batch.isLate(s, r) || batch.isCharged(s, r) {
+	if !options.IntoOpen || !batch.isLate(s, r) || batch.isCharged(s, r) {
+		return ""
+	}
+	version := &batch.Versions(s.Resource, s.Plan)[r.Version-1]
+	if !r.JoinsPart(version) { // a level is paid by the funds of the time for which it lasts
 		return ""
 	}
 	return "it is free, because its project had no funds yet in " + schema.MonthName(r.Key.End) + ": to charge it, backdate funds and run acquired usage reassign"

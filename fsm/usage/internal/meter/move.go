@@ -62,7 +62,7 @@ func (batch *Batch) CheckMovable(r *bill.Record, to *tree.Node) error {
 
 // MonthAfterMove returns the month in which a record is billed in its new series, or 0 for its own. A closed
 // month is corrected, so that its funds and its budget apply. If the project had no funds yet, the record
-// is billed like a late one.
+// is billed in the first open month, because a move must not make a job free.
 func (batch *Batch) MonthAfterMove(to *bill.Series, r *bill.Record) int64 {
 	if month, _ := calendar.Month(r.Key.End); month >= batch.open || plan.IsUncharged(to.Plan) {
 		return 0

@@ -86,7 +86,8 @@ func retry(tx *command.Tx, req *pb.RetryUsageRequest) (*pb.RetryUsageResponse, e
 		}
 	}
 	for i := range all {
-		if tx.Format >= bill.OwnMonthFormat && len(req.Ids) == 0 && len(batch.snapshots) >= maxRetriedBills {
+		isPageFull := tx.Format >= bill.OwnMonthFormat && len(batch.snapshots) >= maxRetriedBills
+		if isPageFull && len(req.Ids) == 0 {
 			res.Next = schema.EncodeCursor(all[i-1].ID.Fields)
 			break
 		}

@@ -56,6 +56,7 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 	last := after
 	end := month + 1
 	unpaid := req.Unpaid || req.Overdue
+	isDebtList := req.Overdue || unpaid && req.MonthUnixNanos == 0
 	if unpaid && req.MonthUnixNanos == 0 {
 		month, end = 0, schema.MaxTime
 	}
@@ -68,13 +69,14 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 		}
 	}
 	for at, b := range billsAfter(v, cmp.Or(in.Project, tree.Projects), firstMonth, end, after, !req.Overdue) { // a removed project has no debts
-		if unpaid && b.Next == 0 && at.project != "" || !b.IsReadable(reads, b.Key.ProjectPlanKey) { // a debt keeps its bill scheduled
+		isSettled := b.Next == 0 && at.project != "" // a debt keeps its bill scheduled
+		if unpaid && isSettled && (isDebtList || len(raisedBills(v, b.Key)) == 0) {
 			continue
 		}
-		if req.Overdue && !settle.IsOverdue(v, &b) {
+		if !b.IsReadable(reads, b.Key.ProjectPlanKey) || req.Overdue && !settle.IsOverdue(v, &b) {
 			continue
 		}
-		rows := billRows(v, &b, told)
+		rows := listedRows(v, &b, told, isDebtList)
 		if unpaid {
 			rows = slices.DeleteFunc(rows, func(row billRow) bool { return schema.ParseMinorUnits(row.Due).Sign() == 0 })
 		}

@@ -25,11 +25,14 @@ type billRow struct {
 
 // billRows returns the bill as it is now. Its reader may Read the project or serves it, and so learns the
 // project's name.
-func billRows(v *command.Reading, b *bill.Bill, told *acl.Names) (rows []billRow) {
+func billRows(v *command.Reading, b *bill.Bill, told *acl.Names) []billRow {
 	if system.CurrentFormat(v) < 4 {
 		return []billRow{billRowFormat3(v, b, told)}
 	}
-	summary := settle.Summarize(v, b)
+	return rowsOfSummary(v, b, settle.Summarize(v, b), told)
+}
+
+func rowsOfSummary(v *command.Reading, b *bill.Bill, summary *bill.Summary, told *acl.Names) (rows []billRow) {
 	charges := summary.AsBilled
 	var keys []bill.RowKey
 	add := func(key bill.RowKey) {

@@ -1,0 +1,133 @@
+package report
+
+import (
+	"cmp"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/usage/internal/bill"
+	"acquired/fsm/usage/internal/schema"
+	"acquired/fsm/usage/internal/settle"
+)
+
+// A correction is settled on the bill of its usage, but listed on a later one. Until it is paid, a list of bills
+// must show the charge and its debt in the same row, or the later bill would appear to be paid.
+
+// listedRows returns the rows of a bill for a list of bills. In a month's list, the debt moves to the bill that
+// lists the correction. In a list of debts, the correction moves to the month of its usage, which the commands
+// that pay and write off require.
+func listedRows(v *command.Reading, b *bill.Bill, told *acl.Names, isDebtList bool) []billRow {
+	corrected := raisedBills(v, b.Key)
+	if len(corrected) == 0 && len(raisesOf(v, b.Key)) == 0 {
+		return billRows(v, b, told)
+	}
+	summary := settle.Summarize(v, b)
+	outgoing := unpaidRaises(v, b.Key, summary)
+	var incoming []unpaidRaise
+	for _, key := range corrected {
+		row, _ := bill.Table.Get(v, key)
+		for _, unpaid := range unpaidRaises(v, key, settle.Summarize(v, &row)) {
+			if unpaid.billedIn == b.Key.Month {
+				incoming = append(incoming, unpaid)
+			}
+		}
+	}
+	if isDebtList && len(outgoing)+len(incoming) > 0 {
+		summary.AsBilled = summary.Charges
+		return rowsOfSummary(v, b, summary, told)
+	}
+	for _, unpaid := range outgoing {
+		unpaid.apply(summary, schema.Sub)
+	}
+	for _, unpaid := range incoming {
+		unpaid.apply(summary, schema.Add)
+	}
+	return rowsOfSummary(v, b, summary, told)
+}
+
+// raisedBills returns the earlier bills to which the corrections on a bill have added.
+func raisedBills(r kv.Reader, key schema.BillKey) (keys []schema.BillKey) {
+	for c := range bill.CorrectionsBilledOn(r, key) {
+		if c.PaidBefore != nil && !slices.Contains(keys, c.Key.Corrected) {
+			keys = append(keys, c.Key.Corrected)
+		}
+	}
+	return keys
+}
+
+type raiseKey struct {
+	asset    string
+	billedIn int64
+}
+
+// raise is what the corrections of one month have added to a closed bill.
+type raise struct {
+	raiseKey
+	amount, paidBefore *big.Int
+}
+
+// raisesOf returns the raises of a bill, the newest first.
+func raisesOf(r kv.Reader, key schema.BillKey) (raises []raise) {
+	var amounts schema.Tally[raiseKey]
+	paidBefore := make(map[raiseKey]*big.Int)
+	for c := range bill.CorrectionsOf(r, key) {
+		in := raiseKey{c.Key.Asset, c.Key.BilledIn}
+		amounts.Add(in, c.Amount)
+		if c.PaidBefore != nil {
+			paidBefore[in] = schema.Min(cmp.Or(paidBefore[in], c.PaidBefore), c.PaidBefore)
+		}
+	}
+	for _, in := range amounts.Keys {
+		if paidBefore[in] != nil && amounts.Sums[in].Sign() > 0 {
+			raises = append(raises, raise{in, amounts.Sums[in], paidBefore[in]})
+		}
+	}
+	slices.SortStableFunc(raises, func(a, b raise) int { return cmp.Compare(b.billedIn, a.billedIn) })
+	return raises
+}
+
+// unpaidRaise is the part of a raise that no account has paid.
+type unpaidRaise struct {
+	raiseKey
+	due, writtenOff *big.Int
+	whyWrittenOff   string
+}
+
+// unpaidRaises attributes a bill's debts and write-offs to its raises. A payment counts towards the newest
+// raise that preceded it, and then towards older ones.
+func unpaidRaises(r kv.Reader, key schema.BillKey, summary *bill.Summary) (all []unpaidRaise) {
+	raises := raisesOf(r, key)
+	for _, left := range summary.Balances {
+		paid := bill.NetPayments(r, key, left.Asset)
+		for _, one := range raises {
+			if one.asset != left.Asset {
+				continue
+			}
+			paidSince := schema.Max(schema.Sub(paid, one.paidBefore), new(big.Int))
+			covered := schema.Min(one.amount, paidSince)
+			paid = schema.Sub(paid, covered)
+
+			unpaid := schema.Sub(one.amount, covered)
+			due := schema.Min(unpaid, left.Due)
+			writtenOff := schema.Min(schema.Sub(unpaid, due), left.WrittenOff)
+			left.Due = schema.Sub(left.Due, due)
+			left.WrittenOff = schema.Sub(left.WrittenOff, writtenOff)
+			if due.Sign() > 0 || writtenOff.Sign() > 0 {
+				all = append(all, unpaidRaise{one.raiseKey, due, writtenOff, summary.WhyWrittenOff})
+			}
+		}
+	}
+	return all
+}
+
+// apply adds the amounts to a bill's balance, or subtracts them.
+func (u unpaidRaise) apply(summary *bill.Summary, operation func(a, b *big.Int) *big.Int) {
+	sums := summary.BalanceIn(u.asset)
+	sums.Cost = operation(sums.Cost, schema.Add(u.due, u.writtenOff))
+	sums.Due = operation(sums.Due, u.due)
+	sums.WrittenOff = operation(sums.WrittenOff, u.writtenOff)
+	summary.WhyWrittenOff = cmp.Or(summary.WhyWrittenOff, u.whyWrittenOff)
+}
