@@ -19,7 +19,7 @@ func (x terminal) corrected(t *testing.T, session string, e exchange) string {
 	if settlesLateSale(session, e) && x.format(t) >= 6 {
 		answer = `{"settled": 0, "due": 0}` // the sale was paid when it finished
 	}
-	return answer
+	return x.underRulesOfFormat6(t, session, e.command, answer)
 }
 
 // settlesLateSale reports whether the release collected the cost of an expired sale in this exchange.
