@@ -138,6 +138,9 @@ func (r *round) charge(ctx context.Context, from, to time.Time) error {
 			switch result.State {
 			case "counted":
 				r.charged++
+				if result.Reason != "" {
+					r.log.WarnContext(ctx, "a job was counted with a warning", "id", record.Id, "project", record.Project, "warning", result.Reason)
+				}
 			case "failed", "refused":
 				r.log.WarnContext(ctx, "a job was not charged: see acquired usage failed "+r.Resource, "id", record.Id, "account", record.Space, "project", record.Project, "reason", result.Reason)
 			}

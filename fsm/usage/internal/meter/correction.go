@@ -123,7 +123,7 @@ func (batch *Batch) storeCorrections(was *billSnapshot, charges []bill.Charge, m
 		if earlier, ok := bill.Corrections.Get(batch.tx, one.Key); ok {
 			one.Quantity, one.Amount, one.OldPrice = schema.Add(earlier.Quantity, one.Quantity), schema.Add(earlier.Amount, one.Amount), earlier.OldPrice
 		}
-		bill.Corrections.Put(batch.tx.Tx, one)
+		one.Store(batch.tx)
 		stored = true
 	}
 	return stored

@@ -44,7 +44,7 @@ type statement struct {
 	told      *acl.Names
 	reads     *acl.History
 	sums      *sumReader
-	billed    meter.BilledMonths
+	billed    *meter.BilledMonths
 	// It covers the months from month on and before end.
 	month, end      int64
 	withoutPayments bool
@@ -63,7 +63,7 @@ func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageSt
 	s := &statement{
 		v: v, told: acl.NamesFor(v, &v.Caller, v.Time), reads: acl.HistoryFor(v), assets: make(map[string]*assetStatement),
 		withoutPayments: req.WithoutPayments, known: req.Cursor != "", sums: newSumReader(v),
-		fromPostings: req.FromPostings && HasAllPostings(v),
+		fromPostings: req.FromPostings && HasAllPostings(v), billed: new(meter.BilledMonths),
 	}
 	if err := s.setMonths(req); err != nil {
 		return nil, err
@@ -82,6 +82,7 @@ func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageSt
 	if s.fromPostings {
 		res.FromPostings, res.Provisional = true, last >= FirstProvisionalFile(v)
 	}
+	res.Provisional = res.Provisional || meter.IsLoading(v, s.month, last)
 	after, _ := schema.DecodeCursor(req.Cursor, (*projectCursor).fields)
 	projects := 0
 	for at, of := range statementProjects(v, top, s.month, s.end, after) {
