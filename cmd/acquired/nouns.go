@@ -16,7 +16,6 @@ import (
 	"acquired/cmd/acquired/cluster"
 	"acquired/cmd/acquired/drive"
 	"acquired/cmd/acquired/internal/service"
-	"acquired/cmd/acquired/internal/user"
 	"acquired/cmd/acquired/internal/userlimit"
 	"acquired/cmd/acquired/job"
 	"acquired/cmd/acquired/ledger"
@@ -30,7 +29,8 @@ import (
 // nounBuilders returns the builders of the commands of the first level, by their names.
 func nounBuilders() map[string]func(*cli.Globals) *cobra.Command {
 	return map[string]func(*cli.Globals) *cobra.Command{
-		"acl":        access.ACLCommand,
+		"account":    accountNoun,
+		"acl":        withSynonyms(access.ACLCommand, roleMoves),
 		"agent":      agentNoun,
 		"allocation": allocation.Command,
 		"audit":      auditNoun,
@@ -41,20 +41,23 @@ func nounBuilders() map[string]func(*cli.Globals) *cobra.Command {
 		"context":    cli.ContextCommand,
 		"drive":      driveNoun,
 		"identity":   access.IdentityCommand,
-		"job":        job.Command,
-		"ledger":     ledgerNoun,
+		"invoice":    invoiceNoun,
+		"job":        withSynonyms(job.Command, queueMoves),
+		"ledger":     withSynonyms(ledgerNoun, accountMoves, invoiceMoves),
 		"login":      access.LoginCommand,
 		"logout":     access.LogoutCommand,
 		"notify":     notify.Command,
 		"price":      usage.PriceCommand,
 		"project":    project.Command,
+		"queue":      queueNoun,
 		"quota":      claim.QuotaCommand,
 		"request":    request.Command,
 		"resource":   claim.ResourceCommand,
+		"role":       roleNoun,
 		"service":    service.Command,
 		"slurm":      slurm.Command,
 		"usage":      usage.Command,
-		"user":       user.Command,
+		"user":       userNoun,
 		"user-limit": userlimit.Command,
 		"version":    cli.VersionCommand,
 		"whoami":     access.WhoamiCommand,

@@ -64,8 +64,8 @@ func writeHelp(b *strings.Builder, cmd *cobra.Command) {
 		return
 	}
 	fmt.Fprintf(b, "\n%s.\n", cmd.Short)
-	for _, alias := range cmd.Aliases {
-		fmt.Fprintf(b, "`%s %s` is a synonym.\n", cmd.Parent().CommandPath(), alias)
+	if len(cmd.Aliases) > 0 {
+		fmt.Fprintf(b, "Also accepted: `%s`.\n", strings.Join(cmd.Aliases, "`, `"))
 	}
 	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) { flag.Hidden = false })
 	flags := cmd.LocalFlags().FlagUsages()

@@ -120,14 +120,14 @@ func identityApplyRoleCommand(g *cli.Globals) *cobra.Command {
 	cmd := grantCommand(g)
 	cmd.Use = "apply-role ROLE PRINCIPAL"
 	cmd.Example = "  acquired identity apply-role /role/physics/member /user/alice --end +8h"
-	return help.Synonym(cmd, "acl grant")
+	return help.Synonym(cmd, "role grant")
 }
 
 func identityDropRoleCommand(g *cli.Globals) *cobra.Command {
 	cmd := revokeCommand(g)
 	cmd.Use = "drop-role ROLE PRINCIPAL"
 	cmd.Example = "  acquired identity drop-role /role/physics/member /user/alice"
-	return help.Synonym(cmd, "acl revoke")
+	return help.Synonym(cmd, "role revoke")
 }
 
 var whoami = cli.Verb{

@@ -195,7 +195,7 @@ func identitySSHKeyListCommand(g *cli.Globals) *cobra.Command {
 func identitySSHKeyRemoveCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	cmd := &cobra.Command{
-		Use:         "remove PRINCIPAL UNIQUE|FINGERPRINT|FILE",
+		Use:         "rm PRINCIPAL UNIQUE|FINGERPRINT|FILE",
 		Short:       "Remove an ssh key from a principal",
 		Annotations: help.Everyday(),
 		Long: `remove deletes an ssh key, given its number or fingerprint from ssh-key list, or a file of public

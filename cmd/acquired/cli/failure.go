@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"io"
 	"strings"
 
+	"acquired/cmd/acquired/internal/help"
 	"acquired/proto/fault"
 )
 
@@ -106,8 +108,17 @@ func FailureOf(err error) Failure {
 	if ended, ok := errors.AsType[*statusError](err); ok {
 		f.Status = ended.status
 	}
-	f.Hint = HintOf(err)
+	f.Hint = cmp.Or(HintOf(err), permissionHint(f))
 	return f
+}
+
+// permissionHint returns the hint for a missing permission, or "" for any other failure.
+func permissionHint(f Failure) string {
+	operation, path := f.Details["operation"], f.Details["path"]
+	if f.Kind != string(fault.Denied) || operation == "" || path == "" || strings.Contains(path, "/~hidden") {
+		return ""
+	}
+	return fmt.Sprintf("ask an admin of %[2]s for %[1]s; to see which role has it: acquired acl explain %[1]s %[2]s", operation, path)
 }
 
 // HintOf gives what the user may do about the error, or "".
@@ -182,7 +193,7 @@ func (f Failure) print(w io.Writer, output Format) {
 		}{f})
 		return
 	}
-	fmt.Fprintf(w, "acquired: %s\n", f.Message)
+	fmt.Fprintf(w, "acquired: %s\n", help.RespellRefusal(f.Message))
 	if f.Hint != "" {
 		fmt.Fprintf(w, "hint: %s\n", f.Hint)
 	}

@@ -7,121 +7,149 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// A topic lists the usual words for a task, and the commands that perform it.
-type topic struct {
-	words    string
-	commands []string
+// topics are the usual words for a task, which people try in place of a noun.
+var topics = []struct{ words, commands string }{
+	{"quota limit", "acquired quota set or acquired quota list"},
+	{"cap caps student course", "acquired project cap set or acquired project cap list"},
+	{"budget spending", "acquired budget set or acquired budget list"},
+	{"payer", "acquired project payer set or acquired budget list"},
+	{"permission policy rule rbac access", "acquired acl clause or acquired role grant or acquired acl explain"},
+	{"oidc openid oauth oauth2", "acquired identity source put or acquired identity client put"},
+	{"mail email e-mail smtp webhook notification", "acquired notify put-mail or acquired notify put-webhook or acquired identity set-contact"},
+	{"file upload download storage", "acquired drive put or acquired drive get or acquired drive ls"},
+	{"ldap active-directory saml federation idp", "acquired identity source"},
+	{"logout signout logoff", "acquired logout or acquired identity revoke"},
+	{"2fa mfa totp otp two-factor passwd", "acquired identity password"},
+	{"token", "acquired identity login or acquired identity access-key or acquired identity inspect"},
+	{"api-key apikey", "acquired identity access-key"},
+	{"s3 bucket dataset sts minio", "acquired drive lend or acquired drive place or acquired drive store"},
+	{"unlock", "acquired identity enable"},
+	{"award core-hours allocation", "acquired allocation grant or acquired allocation list"},
+	{"bill billing cost", "acquired usage bills or acquired usage report"},
+	{"price pricing rate plan tariff", "acquired price list or acquired price set"},
+	{"pay deposit fund", "acquired ledger transfer"},
+	{"reserve reservation", "acquired ledger hold or acquired claim place"},
+	{"sbatch sacct sacctmgr sbank allowance connector", "acquired slurm run or acquired slurm balance"},
+	{"fairshare fair-share", "acquired job set-share"},
+	{"backup", "acquired cluster snapshot save"},
+	{"restore", "acquired cluster snapshot restore"},
+	{"status", "acquired cluster status"},
+	{"node health", "acquired cluster status or acquired cluster doctor"},
+	{"server serve start daemon", "acquired agent"},
+	{"config profile", "acquired context"},
+	{"adduser useradd person people", "acquired user add or acquired user list"},
+	{"workload principal service-account", "acquired identity create or acquired identity list"},
+	{"signin auth sso", "acquired login or acquired whoami or acquired logout"},
+	{"me", "acquired whoami"},
+	{"balance", "acquired allocation list or acquired ledger balance"},
+	{"refund credit undo", "acquired usage credit or acquired job refund or acquired slurm refund or acquired ledger refund"},
+	{"asset currency", "acquired ledger create-asset"},
+	{"run", "acquired job submit"},
+	{"log", "acquired job logs or acquired audit"},
+	{"join", "acquired project invitation accept or acquired cluster join"},
+	{"group team tenant", "acquired project create or acquired project member or acquired role grant"},
 }
 
-var topics = []topic{
-	{"quota limit", []string{"quota set", "quota list"}},
-	{"cap caps student course", []string{"project cap set", "project cap list"}},
-	{"budget spending", []string{"budget set", "budget list"}},
-	{"payer", []string{"project payer set", "project payer list"}},
-	{"user adduser useradd workload principal service-account", []string{"identity create", "identity list"}},
-	{"group team member tenant", []string{"project create", "project member", "acl grant"}},
-	{"role", []string{"acl grant", "acl revoke", "project role"}},
-	{"permission policy rule rbac access", []string{"acl clause", "acl grant", "acl explain"}},
-	{"login signin auth sso", []string{"login"}},
-	{"oidc openid oauth oauth2", []string{"identity source put", "identity client put"}},
-	{"mail email e-mail smtp webhook notification", []string{"notify put-mail", "notify put-webhook", "identity set-contact"}},
-	{"file upload download storage", []string{"drive put", "drive get", "drive ls"}},
-	{"ldap active-directory saml federation idp", []string{"identity source"}},
-	{"logout signout logoff", []string{"logout", "identity revoke"}},
-	{"2fa mfa totp otp two-factor passwd", []string{"identity password"}},
-	{"token", []string{"identity login", "identity access-key", "identity inspect"}},
-	{"api-key apikey", []string{"identity access-key"}},
-	{"s3 bucket dataset sts minio", []string{"drive lend", "drive place", "drive store"}},
-	{"unlock", []string{"identity enable"}},
-	{"award core-hours allocation", []string{"allocation grant", "allocation list"}},
-	{"refund credit undo", []string{"usage void", "usage write-off", "ledger refund"}},
-	{"bill billing cost", []string{"usage bills", "usage report"}},
-	{"price pricing rate plan tariff", []string{"price list", "price set"}},
-	{"pay deposit fund", []string{"ledger transfer"}},
-	{"reserve reservation", []string{"ledger hold", "claim place"}},
-	{"resource", []string{"resource create", "resource list"}},
-	{"sbatch sacct sacctmgr sbank allowance connector", []string{"slurm run", "slurm balance"}},
-	{"queue", []string{"job create-queue", "job queues"}},
-	{"fairshare fair-share", []string{"job set-share"}},
-	{"backup", []string{"cluster snapshot save"}},
-	{"restore", []string{"cluster snapshot restore"}},
-	{"status", []string{"cluster status"}},
-	{"node health", []string{"cluster status", "cluster doctor"}},
-	{"server serve start daemon", []string{"agent"}},
-	{"config profile", []string{"context"}},
+// topicCommands returns the commands for a word of a topic, in the singular or the plural, or "".
+func topicCommands(word string) string {
+	for _, topic := range topics {
+		if slices.ContainsFunc(strings.Fields(topic.words), func(w string) bool { return word == w || word == plural(w) }) {
+			return topic.commands
+		}
+	}
+	return ""
 }
 
-// topicCommands returns the commands for a word of a topic, in the singular or the plural.
-func topicCommands(root *cobra.Command, word string) (paths []string) {
-	word = strings.ToLower(word)
-	for _, t := range topics {
-		if !slices.ContainsFunc(strings.Fields(t.words), func(w string) bool { return word == w || word == w+"s" }) {
+// guesses are the words that people try after one noun, and that no rule covers. They are only suggested, never
+// run. The first word of a verb family, such as rm, stands for the whole family.
+var guesses = []struct{ noun, words, commands string }{
+	{"account", "transfer pay deposit fund top-up", "acquired ledger transfer"},
+	{"account", "history transactions", "acquired ledger statement"},
+	{"acl", "add", "acquired acl allow or acquired role grant or acquired acl create"},
+	{"acl", "can can-i", "acquired acl check"},
+	{"allocation", "add", "acquired allocation grant or acquired allocation change"},
+	{"allocation", "give award", "acquired allocation grant"},
+	{"allocation", "increase raise top-up topup reduce decrease", "acquired allocation change"},
+	{"allocation", "request ask", "acquired request make"},
+	{"allocation", "balance left status", "acquired allocation list"},
+	{"allocation", "import load", "acquired project import"},
+	{"audit", "list show log search", "acquired audit"},
+	{"budget", "rm increase raise", "acquired budget set"},
+	{"cluster", "create", "acquired cluster init or acquired cluster join"},
+	{"cluster", "rm", "acquired cluster leave or acquired cluster remove"},
+	{"cluster", "restore", "acquired cluster snapshot restore"},
+	{"cluster", "nodes peers", "acquired cluster members"},
+	{"cluster", "health", "acquired cluster status or acquired cluster doctor"},
+	{"context", "switch set select", "acquired context use"},
+	{"context", "current", "acquired context show"},
+	{"context", "create", "acquired login"},
+	{"drive", "add", "acquired drive create or acquired drive put"},
+	{"drive", "show", "acquired drive show or acquired drive stat"},
+	{"drive", "upload", "acquired drive put"},
+	{"drive", "download cat", "acquired drive get"},
+	{"drive", "copy", "acquired drive cp"},
+	{"drive", "move rename", "acquired drive mv"},
+	{"identity", "rm", "acquired user rm or acquired acl rm"},
+	{"identity", "change", "acquired user change or acquired identity set-contact"},
+	{"identity keys", "list show", "acquired identity keys"},
+	{"invoice", "cancel", "acquired invoice void"},
+	{"job", "status", "acquired job show or acquired job list or acquired slurm jobs"},
+	{"job", "run start", "acquired job submit"},
+	{"job", "kill stop", "acquired job cancel"},
+	{"job", "rerun restart resubmit", "acquired job retry"},
+	{"job", "output tail", "acquired job logs"},
+	{"job", "watch", "acquired job wait or acquired job logs"},
+	{"job", "cost estimate", "acquired job quote or acquired job show"},
+	{"ledger", "list", "acquired account list"},
+	{"ledger", "pay send deposit", "acquired ledger transfer or acquired invoice pay"},
+	{"ledger cheque", "list", "acquired ledger documents"},
+	{"ledger document", "list", "acquired ledger documents"},
+	{"ledger hold", "list", "acquired ledger holds"},
+	{"ledger receipt", "list", "acquired ledger documents"},
+	{"notify", "create", "acquired notify put-mail or acquired notify put-webhook"},
+	{"project", "join", "acquired project invitation accept CODE or acquired request make -- project member add PROJECT YOU"},
+	{"project", "invite add-user adduser", "acquired project member add"},
+	{"project", "remove-user", "acquired project member rm"},
+	{"project", "user users", "acquired project member"},
+	{"project", "balance left", "acquired allocation list"},
+	{"project", "usage", "acquired usage report or acquired usage statement"},
+	{"project", "load", "acquired project import"},
+	{"project", "rename", "acquired project change --title TITLE or acquired acl mv"},
+	{"project", "restore reopen", "acquired project unarchive"},
+	{"project", "close end", "acquired project archive"},
+	{"project invitation", "create send", "acquired project member add --invite"},
+	{"project role", "grant assign", "acquired project role give"},
+	{"project role", "revoke unassign", "acquired project role take"},
+	{"queue", "pause resume", "acquired queue change"},
+	{"quota", "increase raise", "acquired quota set"},
+	{"request", "submit", "acquired request make"},
+	{"request", "accept grant", "acquired request approve"},
+	{"request", "reject decline refuse", "acquired request deny"},
+	{"request", "cancel", "acquired request withdraw"},
+	{"role", "assign give", "acquired role grant"},
+	{"role", "unassign take", "acquired role revoke"},
+	{"slurm", "list status", "acquired slurm jobs or acquired slurm accounts"},
+	{"usage", "show list", "acquired usage report or acquired usage statement or acquired usage records"},
+	{"user", "suspend lock block deactivate", "acquired user disable"},
+	{"user", "unlock unblock activate", "acquired user enable"},
+	{"user", "search find", "acquired user list"},
+	{"user", "roles", "acquired acl roles"},
+	{"user", "passwd reset-password set-password", "acquired identity password set"},
+	{"user", "invite", "acquired project member add --invite"},
+	{"worker", "start", "acquired worker run"},
+}
+
+// guessedCommands returns the commands for a word after a noun, or "".
+func guessedCommands(noun *cobra.Command, word string) string {
+	name := strings.TrimPrefix(noun.CommandPath(), "acquired ")
+	for _, guess := range guesses {
+		if guess.noun != name {
 			continue
 		}
-		paths = append(paths, existingCommands(root, t.commands)...)
-	}
-	return paths
-}
-
-// guesses are the words that people try after one noun, which topics and synonyms do not cover.
-var guesses = []topic{
-	{"allocation create add new give award", []string{"allocation grant"}},
-	{"allocation increase raise top-up topup reduce decrease set", []string{"allocation change"}},
-	{"allocation rm remove delete end revoke", []string{"allocation cancel"}},
-	{"allocation request ask", []string{"request make"}},
-	{"allocation balance left status", []string{"allocation list"}},
-	{"allocation import load", []string{"project import"}},
-	{"project add-member add-user adduser", []string{"project member add"}},
-	{"project remove-member remove-user", []string{"project member rm"}},
-	{"project balance left", []string{"allocation list"}},
-	{"project usage", []string{"usage report", "usage statement"}},
-	{"project load", []string{"project import"}},
-	{"request create new add submit", []string{"request make"}},
-	{"request accept grant", []string{"request approve"}},
-	{"request reject decline refuse", []string{"request deny"}},
-	{"request cancel rm delete", []string{"request withdraw"}},
-	{"job status", []string{"job show", "job list", "slurm jobs"}},
-	{"job run start", []string{"job submit"}},
-	{"job kill stop", []string{"job cancel"}},
-	{"budget rm remove delete create add change", []string{"budget set"}},
-	{"quota create add change increase", []string{"quota set"}},
-	{"price create add change", []string{"price set"}},
-}
-
-// guessedCommands returns the commands for a word after a noun.
-func guessedCommands(noun *cobra.Command, word string) []string {
-	for _, guess := range guesses {
-		name, words, _ := strings.Cut(guess.words, " ")
-		if noun.CommandPath() == "acquired "+name && slices.Contains(strings.Fields(words), word) {
-			return existingCommands(noun.Root(), guess.commands)
+		words := strings.Fields(guess.words)
+		if family, ok := familyOf(word); slices.Contains(words, word) || ok && slices.Contains(words, family.words[0]) {
+			return guess.commands
 		}
 	}
-	return nil
-}
-
-func existingCommands(root *cobra.Command, commands []string) (paths []string) {
-	for _, command := range commands {
-		if found, rest, err := root.Find(strings.Fields(command)); err == nil && len(rest) == 0 {
-			paths = append(paths, found.CommandPath())
-		}
-	}
-	return paths
-}
-
-// synonyms are the words that people try for a verb.
-var synonyms = [][]string{
-	{"rm", "remove", "delete"},
-	{"list", "ls"},
-	{"show", "get", "describe", "info"},
-	{"create", "add", "new"},
-	{"change", "update", "edit"},
-}
-
-// suggestForSynonyms makes the synonyms of a verb lead to it.
-func suggestForSynonyms(verb *cobra.Command) {
-	for _, words := range synonyms {
-		if slices.Contains(words, verb.Name()) {
-			verb.SuggestFor = append(verb.SuggestFor, words...)
-		}
-	}
+	return ""
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,12 +14,17 @@ func Noun(name, short string, verbs ...*cobra.Command) *cobra.Command {
 		Args:  cobra.ArbitraryArgs,
 		RunE:  runNoun,
 
-		SuggestionsMinimumDistance: 2,
+		SuggestionsMinimumDistance: 1,
 		// The word that is no verb is at fault, not the flags after it.
 		FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true},
 	}
 	noun.AddCommand(verbs...)
 	return noun
+}
+
+// isNoun reports whether Noun made a command. Some verbs, such as "ledger hold", have verbs below them too.
+func isNoun(cmd *cobra.Command) bool {
+	return cmd.HasSubCommands() && cmd.FParseErrWhitelist.UnknownFlags
 }
 
 // runNoun is what a noun without a verb does: it says which verbs there are.
@@ -32,47 +36,7 @@ func runNoun(cmd *cobra.Command, args []string) error {
 		}
 		return HintHelp(cmd, Usage("%s needs a command", cmd.CommandPath()))
 	}
-	err := Usage("%s has no command %q", cmd.CommandPath(), args[0])
-	if near := nearCommands(cmd, args[0]); len(near) > 0 {
-		return WithHint(err, "did you mean %s?", strings.Join(near, " or "))
-	}
-	return HintHelp(cmd, err)
-}
-
-// nearCommands lists the commands that an unknown word may mean, from the best source that has
-// any: a known guess, a similar subcommand of a noun, a topic, a similar noun, a verb of that name under any noun,
-// or, if no noun was given, a similar verb.
-func nearCommands(cmd *cobra.Command, word string) (near []string) {
-	if guessed := guessedCommands(cmd, word); len(guessed) > 0 {
-		return guessed
-	}
-	for _, verb := range cmd.Commands() {
-		suggestForSynonyms(verb)
-	}
-	for _, name := range slices.Compact(cmd.SuggestionsFor(word)) {
-		near = append(near, cmd.CommandPath()+" "+name)
-	}
-	if topical := topicCommands(cmd.Root(), word); len(topical) > 0 && (len(near) == 0 || !cmd.HasParent()) {
-		return topical
-	}
-	if len(near) > 0 {
-		return near
-	}
-	var similar []string
-	for _, noun := range cmd.Root().Commands() {
-		for _, verb := range noun.Commands() {
-			if verb.Name() == word && verb.IsAvailableCommand() {
-				near = append(near, verb.CommandPath())
-			}
-		}
-		for _, name := range noun.SuggestionsFor(word) {
-			similar = append(similar, noun.CommandPath()+" "+name)
-		}
-	}
-	if len(near) > 0 || cmd.HasParent() {
-		return near
-	}
-	return similar
+	return hintVerbs(cmd, args, Usage("%s has no command %q", cmd.CommandPath(), args[0]))
 }
 
 // ArgumentsThenCommand is Arguments for a verb that takes a program's command line after "--".
@@ -94,6 +58,9 @@ func Arguments(least, most int, names string) cobra.PositionalArgs {
 			return refuseEmptyArgument(cmd, args, names)
 		}
 		err := Usage("%s takes %s, got %d arguments", cmd.CommandPath(), names, len(args))
+		if cmd.HasSubCommands() && len(args) > 0 && !strings.Contains(args[0], "/") {
+			return hintVerbs(cmd, args, err)
+		}
 		return HintHelp(cmd, err)
 	}
 }

@@ -101,6 +101,7 @@ Exit status: 0 success; 1 refused; 2 wrong usage or an unreadable local file;
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return HintHelp(cmd, Usage("%w", err))
 	})
+	addSynonyms(root)
 	groupByReader(root)
 	g.register(root)
 	g.completeNames(root)

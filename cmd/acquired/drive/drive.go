@@ -4,9 +4,11 @@ package drive
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -224,6 +226,9 @@ folder has that name, it becomes the new drive.`,
 		Flags:   map[string]string{"tier": "the storage tier of new files (default: the cluster's first tier)"},
 		Hint: func(err error) error {
 			hint := "a drive is /drive/PROJECT/NAME; see acquired project list"
+			if f, ok := errors.AsType[*fault.Fault](err); ok && (f.Details["plan"] != "" || strings.HasPrefix(f.Details["path"], "/resource/")) {
+				hint = "to see the storage plans: acquired price list"
+			}
 			if req.Settings.GetPaidUntilUnixNanos() != 0 {
 				hint = "a tier without a price is free, and needs no --paid-until; " + hint
 			}

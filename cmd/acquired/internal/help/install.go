@@ -22,6 +22,7 @@ func Install(root *cobra.Command, args []string) {
 	standard := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		hideSynonyms(cmd)
+		cmd.Aliases = nil
 		if cmd == root && !all {
 			printOverview(root)
 			return

@@ -4,6 +4,7 @@ package help
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -35,3 +36,14 @@ func Synonym(cmd *cobra.Command, preferred string) *cobra.Command {
 
 // PreferredName returns the command that cmd is a synonym of, or "".
 func PreferredName(cmd *cobra.Command) string { return cmd.Annotations[synonymAnnotation] }
+
+// RespellRefusal replaces the synonyms in a refusal by their preferred names. The cluster cannot reword
+// the refusals that it stores, because old logs must replay to the same bytes.
+func RespellRefusal(message string) string {
+	return strings.NewReplacer(
+		"usage plan correct", "price correct",
+		"usage plan put", "price put",
+		"job change-queue --brokered", "queue change --brokered",
+		"(job change-queue)", "(queue change)",
+	).Replace(message)
+}

@@ -10,9 +10,9 @@ import (
 func printOverview(root *cobra.Command) {
 	w := root.OutOrStdout()
 	fmt.Fprintf(w, "%s.\nTo try a sample centre, run: acquired agent --dev --sample\n\n", root.Short)
-	fmt.Fprintln(w, "Usage: acquired [command]")
+	fmt.Fprint(w, "Usage: acquired [command]\n\n")
 	for _, group := range root.Groups() {
-		fmt.Fprintf(w, "\n%s\n", group.Title)
+		fmt.Fprintf(w, "%s\n", group.Title)
 		for _, cmd := range root.Commands() {
 			if cmd.GroupID == group.ID && IsEveryday(cmd) {
 				fmt.Fprintf(w, "  %-*s %s\n", cmd.NamePadding(), cmd.Name(), cmd.Short)

@@ -1,0 +1,151 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"acquired/cmd/acquired/internal/help"
+)
+
+// hintVerbs adds the hint for an unknown word after a noun: what it may mean, and the noun's verbs.
+func hintVerbs(noun *cobra.Command, args []string, err error) error {
+	var lines []string
+	if suggestion := suggest(noun, strings.ToLower(args[0]), args[1:]); suggestion != "" {
+		lines = append(lines, "did you mean "+suggestion+"?")
+	}
+	if noun.HasParent() || len(lines) == 0 {
+		lines = append(lines, describeVerbs(preferred(noun)))
+	}
+	return WithHint(err, "%s", strings.Join(lines, "\n      "))
+}
+
+func describeVerbs(noun *cobra.Command) string {
+	var names []string
+	for _, verb := range noun.Commands() {
+		if verb.IsAvailableCommand() && help.PreferredName(verb) == "" {
+			names = append(names, verb.Name())
+		}
+	}
+	return fmt.Sprintf("the commands of %s: %s", noun.CommandPath(), strings.Join(names, ", "))
+}
+
+// suggest returns the commands that an unknown word may mean, from the best source that has any, or "".
+// After a noun it looks at no other noun's verbs, because they act on something else.
+func suggest(noun *cobra.Command, word string, rest []string) string {
+	if !noun.HasParent() {
+		return suggestNoun(noun, word, rest)
+	}
+	if guessed := guessedCommands(noun, word); guessed != "" {
+		return guessed
+	}
+	if family, ok := familyOf(word); ok {
+		return cmp.Or(
+			suggestSwapped(noun, word, rest),
+			joinCommands(family.verbsIn(noun), nil),
+			joinCommands(verbsNamed(noun, family.related), nil))
+	}
+	if change := childNamed(noun, "change"); word == "set" && change != nil {
+		return preferred(change).CommandPath()
+	}
+	nouns := nounsNamed(noun.Root(), word)
+	if list := childNamed(noun, plural(word)); list != nil && preferred(list) == list {
+		nouns = []*cobra.Command{list} // "slurm account" is about Slurm's accounts, not the ledger's
+	}
+	return cmp.Or(
+		suggestSwapped(noun, word, rest),
+		joinCommands(nouns, rest),
+		joinCommands(similarCommands(noun, word), rest))
+}
+
+// suggestNoun is suggest for the first word of a command line.
+func suggestNoun(root *cobra.Command, word string, rest []string) string {
+	var same, similar []*cobra.Command
+	for _, noun := range root.Commands() {
+		same = append(same, verbsNamed(noun, []string{word})...)
+		similar = append(similar, similarCommands(noun, word)...)
+	}
+	if _, ok := familyOf(word); ok {
+		return suggestSwapped(root, word, rest) // nearly every noun has such a verb
+	}
+	return cmp.Or(
+		suggestSwapped(root, word, rest),
+		topicCommands(word),
+		joinCommands(nounsNamed(root, word), rest),
+		joinCommands(same, nil),
+		joinCommands(similarCommands(root, word), rest),
+		joinCommands(similar, nil))
+}
+
+// suggestSwapped returns the commands for a verb that comes before its noun, as in "delete user" and "add-member".
+func suggestSwapped(parent *cobra.Command, verb string, rest []string) string {
+	if before, after, ok := strings.Cut(verb, "-"); ok {
+		verb, rest = before, []string{after}
+	}
+	if len(rest) == 0 {
+		return ""
+	}
+	var found []*cobra.Command
+	for _, noun := range nounsNamed(parent, rest[0]) {
+		if (verb == "get" || verb == "show") && rest[0] != noun.Name() {
+			verb = "list" // the noun is in the plural
+		}
+		if cmd := childNamed(noun, verb); cmd != nil {
+			found = append(found, cmd)
+		} else if _, ok := familyOf(verb); ok {
+			return cmp.Or(suggest(noun, verb, nil), preferred(noun).CommandPath())
+		}
+	}
+	return joinCommands(found, nil)
+}
+
+// nounsNamed returns the nouns with a name that are nearest below a command.
+func nounsNamed(parent *cobra.Command, word string) (nouns []*cobra.Command) {
+	if noun := childNamed(parent, word); noun != nil && isNoun(noun) {
+		return []*cobra.Command{noun}
+	}
+	for _, below := range parent.Commands() {
+		nouns = append(nouns, nounsNamed(below, word)...)
+	}
+	return nouns
+}
+
+// similarCommands returns the commands of a noun that start with a word, differ from it in one letter,
+// or have its letters in another order.
+func similarCommands(noun *cobra.Command, word string) []*cobra.Command {
+	letters := func(s string) string { return string(slices.Sorted(slices.Values([]rune(s)))) }
+	names := noun.SuggestionsFor(word)
+	for _, cmd := range noun.Commands() {
+		if letters(cmd.Name()) == letters(word) {
+			names = append(names, cmd.Name())
+		}
+	}
+	return verbsNamed(noun, names)
+}
+
+// joinCommands joins the preferred names of commands with "or". A noun gets its verb from the words that follow.
+func joinCommands(commands []*cobra.Command, rest []string) string {
+	var paths []string
+	for _, cmd := range commands {
+		cmd, _, _ = preferred(cmd).Find(rest)
+		if path := preferred(cmd).CommandPath(); !slices.Contains(paths, path) {
+			paths = append(paths, path)
+		}
+	}
+	return strings.Join(paths, " or ")
+}
+
+// preferred returns the command that cmd is a synonym of, or else cmd.
+func preferred(cmd *cobra.Command) *cobra.Command {
+	name := help.PreferredName(cmd)
+	if name == "" {
+		return cmd
+	}
+	if found, rest, err := cmd.Root().Find(strings.Fields(name)); err == nil && len(rest) == 0 {
+		return found
+	}
+	return cmd
+}

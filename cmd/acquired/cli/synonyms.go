@@ -1,0 +1,105 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// A verbFamily is the usual words for one task.
+type verbFamily struct {
+	words []string
+	// standIns are the verbs that do the task in a noun that has none of the words.
+	standIns []string
+	// related verbs do something similar. They are only suggested.
+	related []string
+}
+
+var verbFamilies = []verbFamily{
+	{words: []string{"create", "add", "new"}, standIns: []string{"put", "set", "grant", "give", "make", "issue", "write", "place", "submit"}},
+	{words: []string{"list", "ls"}, standIns: []string{"status"}, related: []string{"show"}},
+	{words: []string{"show", "get", "describe", "view", "info"}, standIns: []string{"list", "status"}},
+	{words: []string{"change", "update", "edit", "modify"}, standIns: []string{"set"}, related: []string{"put"}},
+	{words: []string{"rm", "remove", "delete", "del"}, related: []string{"cancel", "withdraw", "void", "close", "revoke", "take", "end", "reset"}},
+}
+
+func familyOf(word string) (verbFamily, bool) {
+	for _, family := range verbFamilies {
+		if slices.Contains(family.words, word) {
+			return family, true
+		}
+	}
+	return verbFamily{}, false
+}
+
+// verbsIn returns the verbs that do the family's task in a noun.
+func (f verbFamily) verbsIn(noun *cobra.Command) []*cobra.Command {
+	if verbs := verbsNamed(noun, f.words); len(verbs) > 0 {
+		return verbs
+	}
+	return verbsNamed(noun, f.standIns)
+}
+
+// addSynonyms lets the nouns below a command be called by their plurals, and verbs by each word
+// of their family that has only one meaning.
+func addSynonyms(noun *cobra.Command) {
+	for _, family := range verbFamilies {
+		verbs := family.verbsIn(noun)
+		if len(verbs) != 1 {
+			continue
+		}
+		for _, word := range family.words {
+			// "budget add 100" reads like an increase, and set would replace the amount.
+			if word != "add" || verbs[0].Name() != "set" {
+				addAlias(verbs[0], word)
+			}
+		}
+	}
+	for _, below := range noun.Commands() {
+		if below.HasSubCommands() {
+			addSynonyms(below)
+		}
+		if isNoun(below) {
+			addAlias(below, plural(below.Name()))
+		}
+	}
+}
+
+// addAlias gives a command another name, unless that word already has a meaning in its noun.
+func addAlias(cmd *cobra.Command, word string) {
+	if childNamed(cmd.Parent(), word) == nil && guessedCommands(cmd.Parent(), word) == "" {
+		cmd.Aliases = append(cmd.Aliases, word)
+	}
+}
+
+func plural(noun string) string {
+	switch {
+	case strings.HasSuffix(noun, "ss"):
+		return noun + "es"
+	case strings.HasSuffix(noun, "s"):
+		return noun
+	case strings.HasSuffix(noun, "y") && !strings.HasSuffix(noun, "ey"):
+		return strings.TrimSuffix(noun, "y") + "ies"
+	}
+	return noun + "s"
+}
+
+// childNamed returns the command of a noun that has a name or alias, or nil.
+func childNamed(noun *cobra.Command, word string) *cobra.Command {
+	for _, cmd := range noun.Commands() {
+		if cmd.Name() == word || cmd.HasAlias(word) {
+			return cmd
+		}
+	}
+	return nil
+}
+
+func verbsNamed(noun *cobra.Command, names []string) (verbs []*cobra.Command) {
+	for _, verb := range noun.Commands() {
+		if slices.Contains(names, verb.Name()) {
+			verbs = append(verbs, verb)
+		}
+	}
+	return verbs
+}

@@ -1,0 +1,122 @@
+package main
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
+)
+
+var usualSynonyms = [][]string{
+	{"create", "add", "new"},
+	{"list", "ls"},
+	{"show", "get", "describe", "view", "info"},
+	{"change", "update", "edit"},
+	{"rm", "remove", "delete"},
+}
+
+// isNoun reports whether a command only gathers verbs. Some verbs, such as audit, have verbs below them too.
+func isNoun(cmd *cobra.Command) bool {
+	return cmd.HasSubCommands() && (cmd.FParseErrWhitelist.UnknownFlags || cmd.Name() == "completion")
+}
+
+// tryWords returns the verb that the words would run, or else the hint that they get.
+func tryWords(from *cobra.Command, words ...string) (verb *cobra.Command, hint string) {
+	cmd, rest, _ := from.Find(words)
+	if isNoun(cmd) && len(rest) > 0 {
+		return nil, cli.HintOf(cmd.RunE(cmd, rest))
+	}
+	return cmd, ""
+}
+
+func TestGrammarSynonymsWorkWhereTheyHaveOneMeaning(t *testing.T) {
+	for _, noun := range commandsFrom(commandTree()) {
+		for _, words := range usualSynonyms {
+			meanings := slices.DeleteFunc(slices.Clone(noun.Commands()), func(verb *cobra.Command) bool {
+				return !slices.Contains(words, verb.Name())
+			})
+			for _, word := range words {
+				verb, hint := tryWords(noun, word)
+				switch {
+				case len(meanings) == 0, verb != nil && verb.Name() == word:
+				case verb == nil && !strings.Contains(hint, " or acquired "):
+					t.Errorf("%s %s neither runs nor offers a choice: %s", noun.CommandPath(), word, hint)
+				case verb != nil && (len(meanings) > 1 || verb != meanings[0]):
+					t.Errorf("%s %s runs %s, which is a guess", noun.CommandPath(), word, verb.CommandPath())
+				}
+			}
+		}
+	}
+}
+
+func TestGrammarNoWordNamesTwoCommands(t *testing.T) {
+	for _, cmd := range commandsFrom(commandTree())[1:] {
+		for _, word := range append([]string{cmd.Name()}, cmd.Aliases...) {
+			if got, _ := tryWords(cmd.Parent(), word); got != cmd {
+				t.Errorf("%q names both %s and %s", word, cmd.CommandPath(), got.CommandPath())
+			}
+		}
+	}
+}
+
+func TestGrammarUnknownVerbListsTheVerbs(t *testing.T) {
+	for _, noun := range commandsFrom(commandTree())[1:] {
+		if !noun.HasSubCommands() || isSynonym(noun) {
+			continue
+		}
+		words := slices.Repeat([]string{"frobnicate"}, 9) // more than a verb takes
+		_, hint := tryWords(noun, words...)
+		if !isNoun(noun) {
+			hint = cli.HintOf(noun.ValidateArgs(words))
+		}
+		listed := strings.Fields(strings.ReplaceAll(hint, ",", ""))
+		for _, verb := range noun.Commands() {
+			if got, want := slices.Contains(listed, verb.Name()), !isSynonym(verb); got != want {
+				t.Errorf("the hint lists %s: got %t, want %t: %s", verb.CommandPath(), got, want, hint)
+			}
+		}
+	}
+}
+
+// isSynonym reports whether a command, or a noun above it, has a preferred name.
+func isSynonym(cmd *cobra.Command) bool {
+	return cmd != nil && (help.PreferredName(cmd) != "" || isSynonym(cmd.Parent()))
+}
+
+func TestGrammarGuessesLeadToTheCommand(t *testing.T) {
+	root := commandTree()
+	for guess, want := range map[string]string{
+		"account new":         "runs account create",
+		"invoice create":      "runs invoice issue",
+		"roles ls":            "runs role list",
+		"queue delete":        "runs queue rm",
+		"user delete":         "runs user rm",
+		"quota get":           "runs quota list",
+		"identity source add": "runs identity source put",
+		"budget add":          "did you mean budget set?", // it would not add to the budget
+		"account delete":      "did you mean account close?",
+		"drive delete":        "did you mean drive remove or drive rm?",
+		"project join":        "did you mean project invitation accept CODE or request make -- project member add PROJECT YOU?",
+		"project restore":     "did you mean project unarchive?",
+		"project add-member":  "did you mean project member add?",
+		"project lsit":        "did you mean project list?",
+		"get projects":        "did you mean project list?",
+		"delete user ada":     "did you mean user rm?",
+		"ssh-key add":         "did you mean identity ssh-key add?",
+		"job create-queu":     "did you mean queue create?",
+		"quota join":          "the commands of quota: list, rm, set",
+	} {
+		verb, hint := tryWords(root, strings.Fields(guess)...)
+		got, _, _ := strings.Cut(hint, "\n")
+		if verb != nil {
+			got = "runs " + verb.CommandPath()
+		}
+		if got = strings.ReplaceAll(got, "acquired ", ""); got != want {
+			t.Errorf("%s: got %q, want %q", guess, got, want)
+		}
+	}
+}

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"acquired/cmd/acquired/access"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/job"
+)
+
+// A move gives a command its preferred name under another noun. The earlier name stays as a synonym.
+type move struct{ from, to string }
+
+var (
+	accountMoves = []move{
+		{"ledger open-account", "account create"},
+		{"ledger accounts", "account list"},
+		{"ledger account show", "account show"},
+		{"ledger account set", "account change"},
+		{"ledger limits", "account set-limits"},
+		{"ledger freeze", "account freeze"},
+		{"ledger unfreeze", "account unfreeze"},
+		{"ledger close", "account close"},
+	}
+	invoiceMoves = []move{
+		{"ledger invoice credit", "invoice credit"},
+		{"ledger invoice issue", "invoice issue"},
+		{"ledger invoice list", "invoice list"},
+		{"ledger invoice pay", "invoice pay"},
+		{"ledger invoice show", "invoice show"},
+		{"ledger invoice void", "invoice void"},
+	}
+	queueMoves = []move{
+		{"job create-queue", "queue create"},
+		{"job queues", "queue list"},
+		{"job change-queue", "queue change"},
+		{"job remove-queue", "queue rm"},
+	}
+	roleMoves = []move{
+		{"acl grant", "role grant"},
+		{"acl revoke", "role revoke"},
+	}
+)
+
+// find returns the command to move, given the noun that has it.
+func (m move) find(noun *cobra.Command) *cobra.Command {
+	cmd, rest, err := noun.Find(strings.Fields(m.from)[1:])
+	if err != nil || len(rest) > 0 {
+		panic("there is no command " + m.from)
+	}
+	return cmd
+}
+
+// take removes the command from a spare copy of its noun, and returns it under its new name.
+func (m move) take(spare *cobra.Command) *cobra.Command {
+	cmd := m.find(spare)
+	cmd.Parent().RemoveCommand(cmd)
+	return cli.Rename(cmd, m.from, m.to)
+}
+
+func takeAll(spare *cobra.Command, moves []move) []*cobra.Command {
+	return cli.Described(moves, func(m move) *cobra.Command { return m.take(spare) })
+}
+
+// withSynonyms returns a builder of a noun that marks its moved verbs, and the nouns between, as synonyms.
+func withSynonyms(build func(*cli.Globals) *cobra.Command, moves ...[]move) func(*cli.Globals) *cobra.Command {
+	return func(g *cli.Globals) *cobra.Command {
+		noun := build(g)
+		for _, m := range slices.Concat(moves...) {
+			verb := help.Synonym(m.find(noun), m.to)
+			if verb.Parent() != noun {
+				help.Synonym(verb.Parent(), strings.Fields(m.to)[0])
+			}
+		}
+		return noun
+	}
+}
+
+func accountNoun(g *cli.Globals) *cobra.Command {
+	spare := ledgerNoun(g)
+	noun := cli.Noun("account", "Create, list, limit and close the accounts that hold funds", takeAll(spare, accountMoves)...)
+	noun.Long = `An account holds money or another asset. For its balance, statement and transfers, see "acquired ledger".
+People are under "acquired user".`
+	for _, m := range []move{{"ledger balance", "account balance"}, {"ledger statement", "account statement"}} {
+		noun.AddCommand(help.Synonym(m.take(spare), m.from))
+	}
+	return noun
+}
+
+func invoiceNoun(g *cli.Globals) *cobra.Command {
+	return cli.Noun("invoice", "Issue, list, pay and correct invoices", takeAll(ledgerNoun(g), invoiceMoves)...)
+}
+
+func queueNoun(g *cli.Globals) *cobra.Command {
+	return cli.Noun("queue", "Manage the queues that jobs are submitted to", takeAll(job.Command(g), queueMoves)...)
+}
+
+func roleNoun(g *cli.Globals) *cobra.Command {
+	spare := access.ACLCommand(g)
+	noun := cli.Noun("role", "Create roles, and grant them to users and workloads", takeAll(spare, roleMoves)...)
+	noun.Long = `Access rules give permissions to roles: see "acquired acl allow". To list a person's roles, use
+"acquired acl roles". The roles within one project are under "acquired project role".`
+	noun.AddCommand(roleVerbs(spare)...)
+	return noun
+}
