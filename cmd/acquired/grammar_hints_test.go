@@ -29,6 +29,7 @@ var (
 	longFlag   = regexp.MustCompile(`^--([a-z][a-z0-9-]*)(=|$)`)
 	// versionLabel matches the labels of keys and signed documents, which look like commands.
 	versionLabel = regexp.MustCompile(`^[a-z -]+ v\d`)
+	parenthesis  = regexp.MustCompile(`\(([a-z][a-z -]*)`)
 	codeSpan     = regexp.MustCompile("`([a-z][^`\n]*)`")
 )
 
@@ -38,7 +39,8 @@ func commandProblems(root *cobra.Command, text string) (problems []string) {
 		line, _, _ := strings.Cut(text[at[1]:], "\n")
 		line = commandEnd.Split(quotedText.ReplaceAllString(line, " TEXT"), 2)[0]
 		words := strings.Fields(line)
-		isCued := commandCue.MatchString(text[max(0, at[0]-8):at[1]])
+		before := text[max(0, at[0]-8):at[1]]
+		isCued := commandCue.MatchString(before) && !strings.Contains(before, "prints `")
 		cmd, _, _ := root.Find(words)
 		mayBeProse := cmd == root || cmd.Parent() == root && words[0] != cmd.Name() // "acquired prices each record"
 		if mayBeProse && !isCued || versionLabel.MatchString(line) {
@@ -84,9 +86,6 @@ func textsOf(t *testing.T, path string) (texts []string) {
 	if filepath.Ext(path) != ".go" {
 		return []string{source}
 	}
-	if !strings.Contains(source, "acquired ") {
-		return nil
-	}
 	file, err := parser.ParseFile(token.NewFileSet(), path, source, parser.SkipObjectResolution)
 	if err != nil {
 		t.Fatal(err)
@@ -131,6 +130,11 @@ func TestGrammarHintsNameRealCommands(t *testing.T) {
 			for _, problem := range commandProblems(root, text) {
 				t.Errorf("%s: %s", path, problem)
 			}
+			for _, aside := range matches(parenthesis, text) {
+				if cmd, _, _ := root.Find(strings.Fields(aside)); isSynonym(cmd) {
+					t.Errorf("%s: %s: use the preferred name", path, aside)
+				}
+			}
 			return nil
 		})
 		if err != nil {
@@ -143,7 +147,7 @@ func TestGrammarHelpNamesRealCommands(t *testing.T) {
 	root := commandTree()
 	for _, cmd := range commandsFrom(root) {
 		if isSynonym(cmd) {
-			continue // its examples show its own name
+			continue // its examples may show either name
 		}
 		for _, problem := range commandProblems(root, cmd.Long+"\n"+cmd.Example+"\n"+cmd.LocalFlags().FlagUsages()) {
 			t.Errorf("the help of %s: %s", cmd.CommandPath(), problem)
@@ -163,8 +167,11 @@ func TestGrammarManualUsesPreferredNames(t *testing.T) {
 		}
 		for _, span := range matches(codeSpan, text) {
 			words := strings.Fields(span)
-			if cmd, _, _ := root.Find(words); len(words) > 1 && !isPreferredSpelling(cmd, words) {
-				t.Errorf("%s: %s: use the preferred name", page, span)
+			if cmd, _, _ := root.Find(words); cmd == root || len(words) == 1 {
+				continue
+			}
+			if problem := commandProblem(root, words); problem != "" {
+				t.Errorf("%s: %s: %s", page, span, problem)
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/clitest"
 	"acquired/cmd/acquired/internal/help"
 )
 
@@ -21,7 +23,7 @@ var usualSynonyms = [][]string{
 
 // isNoun reports whether a command only gathers verbs. Some verbs, such as audit, have verbs below them too.
 func isNoun(cmd *cobra.Command) bool {
-	return cmd.HasSubCommands() && (cmd.FParseErrWhitelist.UnknownFlags || cmd.Name() == "completion")
+	return help.IsNoun(cmd) || cmd.Name() == "completion"
 }
 
 // tryWords returns the verb that the words would run, or else the hint that they get.
@@ -49,6 +51,31 @@ func TestGrammarSynonymsWorkWhereTheyHaveOneMeaning(t *testing.T) {
 					t.Errorf("%s %s runs %s, which is a guess", noun.CommandPath(), word, verb.CommandPath())
 				}
 			}
+		}
+	}
+}
+
+// People expect create to refuse a name that is taken.
+func TestGrammarSynonymsDoNotOverwrite(t *testing.T) {
+	for _, verb := range commandsFrom(commandTree()) {
+		overwrites := slices.Contains([]string{"put", "set", "change"}, verb.Name())
+		if overwrites && slices.ContainsFunc([]string{"create", "add", "new"}, verb.HasAlias) {
+			t.Errorf("%s overwrites, but is also called %q", verb.CommandPath(), verb.Aliases)
+		}
+	}
+}
+
+func TestGrammarGuessesFollowRealNouns(t *testing.T) {
+	root := commandTree()
+	row := regexp.MustCompile(`\{"([^"]+)", "[^"]+", "`)
+	names := matches(row, clitest.ReadFile(t, "cli/guess.go"))
+	if len(names) == 0 {
+		t.Fatal("found no guesses")
+	}
+	for _, name := range names {
+		noun, _, _ := root.Find(strings.Fields(name))
+		if noun.CommandPath() != "acquired "+name || !noun.HasSubCommands() || isSynonym(noun) {
+			t.Errorf("%q is not the preferred name of a noun", name)
 		}
 	}
 }
@@ -90,25 +117,40 @@ func isSynonym(cmd *cobra.Command) bool {
 func TestGrammarGuessesLeadToTheCommand(t *testing.T) {
 	root := commandTree()
 	for guess, want := range map[string]string{
-		"account new":         "runs account create",
-		"invoice create":      "runs invoice issue",
-		"roles ls":            "runs role list",
-		"queue delete":        "runs queue rm",
-		"user delete":         "runs user rm",
-		"quota get":           "runs quota list",
-		"identity source add": "runs identity source put",
-		"budget add":          "did you mean budget set?", // it would not add to the budget
-		"account delete":      "did you mean account close?",
-		"drive delete":        "did you mean drive remove or drive rm?",
-		"project join":        "did you mean project invitation accept CODE or request make -- project member add PROJECT YOU?",
-		"project restore":     "did you mean project unarchive?",
-		"project add-member":  "did you mean project member add?",
-		"project lsit":        "did you mean project list?",
-		"get projects":        "did you mean project list?",
-		"delete user ada":     "did you mean user rm?",
-		"ssh-key add":         "did you mean identity ssh-key add?",
-		"job create-queu":     "did you mean queue create?",
-		"quota join":          "the commands of quota: list, rm, set",
+		"account new":           "runs account create",
+		"invoice create":        "runs invoice issue",
+		"roles ls":              "runs role list",
+		"queue delete":          "runs queue rm",
+		"user delete":           "runs user rm",
+		"quota get":             "runs quota list",
+		"identity source add":   "did you mean identity source put?",
+		"project payer new":     "did you mean project payer set?",
+		"ledger account create": "did you mean account create?",
+		"ledger account list":   "did you mean account list?",
+		"queue show":            "did you mean queue list?",
+		"identity logout":       "did you mean logout?",
+		"user login":            "did you mean login?",
+		"user password":         "did you mean identity password?",
+		"queue submit":          "did you mean job submit?",
+		"allocation end":        "did you mean allocation cancel?",
+		"allocation revoke":     "did you mean allocation cancel?",
+		"aloction list":         "did you mean allocation list?",
+		"role add":              "did you mean role create or role grant?",
+		"job history":           "did you mean job list or job show?",
+		"resource edit":         "runs resource create",
+		"role members":          "the commands of role: create, grant, list, revoke, rm, show",
+		"budget add":            "did you mean budget set?", // it would not add to the budget
+		"account delete":        "did you mean account close?",
+		"drive delete":          "did you mean drive remove or drive rm?",
+		"project join":          "did you mean project invitation accept CODE or request make -- project member add PROJECT YOU?",
+		"project restore":       "did you mean project unarchive?",
+		"project add-member":    "did you mean project member add?",
+		"project lsit":          "did you mean project list?",
+		"get projects":          "did you mean project list?",
+		"delete user ada":       "did you mean user rm?",
+		"ssh-key add":           "did you mean identity ssh-key add?",
+		"job create-queu":       "did you mean queue create?",
+		"quota join":            "the commands of quota: list, rm, set",
 	} {
 		verb, hint := tryWords(root, strings.Fields(guess)...)
 		got, _, _ := strings.Cut(hint, "\n")

@@ -59,7 +59,7 @@ func (m move) find(noun *cobra.Command) *cobra.Command {
 func (m move) take(spare *cobra.Command) *cobra.Command {
 	cmd := m.find(spare)
 	cmd.Parent().RemoveCommand(cmd)
-	return cli.Rename(cmd, m.from, m.to)
+	return cli.Rename(help.Moved(cmd, m.from), m.from, m.to)
 }
 
 func takeAll(spare *cobra.Command, moves []move) []*cobra.Command {

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"acquired/cmd/acquired/access"
 	"acquired/cmd/acquired/cli"
@@ -32,7 +33,7 @@ func roleVerbs(spareACL *cobra.Command) []*cobra.Command {
 		list,
 		verb("acl create", "create ROLE", "Create a role"),
 		verb("acl describe", "show ROLE", "Show the access rules of a role, such as who may grant it"),
-		verb("acl rm", "rm ROLE", "Remove a role"),
+		withoutRecursion(verb("acl rm", "rm ROLE", "Remove a role")),
 	}
 }
 
@@ -45,16 +46,28 @@ func userNoun(g *cli.Globals) *cobra.Command {
 	remove.Args = cli.Arguments(1, 1, "PRINCIPAL")
 	limitToDirectory(remove, "user")
 	noun := user.Command(g)
-	noun.AddCommand(remove)
+	noun.AddCommand(withoutRecursion(remove))
 	return noun
 }
 
+// withoutRecursion removes a verb's --recursive, so that it cannot remove a whole directory of users or roles.
+func withoutRecursion(cmd *cobra.Command) *cobra.Command {
+	flags := cmd.Flags()
+	cmd.ResetFlags()
+	flags.VisitAll(func(flag *pflag.Flag) {
+		if flag.Name != "recursive" {
+			cmd.Flags().AddFlag(flag)
+		}
+	})
+	return cmd
+}
+
 // limitToDirectory makes a verb refuse a path outside the directory of a kind of node, such as /role.
-// Without an argument, the verb gets that directory.
+// Only list takes that directory itself, which is its default.
 func limitToDirectory(cmd *cobra.Command, kind string) {
 	run, directory := cmd.RunE, "/"+kind
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if len(args) == 0 {
+		if cmd.Name() == "list" && (len(args) == 0 || args[0] == directory) {
 			return run(cmd, []string{directory})
 		}
 		path, err := cli.ParsePath(args[0])

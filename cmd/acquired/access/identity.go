@@ -119,14 +119,12 @@ func createOwnProject(r *cli.RequestFlag, ctx context.Context, c *client.Client,
 func identityApplyRoleCommand(g *cli.Globals) *cobra.Command {
 	cmd := grantCommand(g)
 	cmd.Use = "apply-role ROLE PRINCIPAL"
-	cmd.Example = "  acquired identity apply-role /role/physics/member /user/alice --end +8h"
 	return help.Synonym(cmd, "role grant")
 }
 
 func identityDropRoleCommand(g *cli.Globals) *cobra.Command {
 	cmd := revokeCommand(g)
 	cmd.Use = "drop-role ROLE PRINCIPAL"
-	cmd.Example = "  acquired identity drop-role /role/physics/member /user/alice"
 	return help.Synonym(cmd, "role revoke")
 }
 

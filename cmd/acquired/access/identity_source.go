@@ -370,7 +370,7 @@ var removeSource = cli.Verb{
 	Method: pb.Source_Remove_FullMethodName,
 	Use:    "rm NAME",
 	Short:  "Remove an identity source",
-	Long: `remove stops the source's syncs and logins. Its users keep their principals, roles, keys and current
+	Long: `rm stops the source's syncs and logins. Its users keep their principals, roles, keys and current
 sessions. If you add the source again, it recognises them.`,
 	Example: "  acquired identity source remove uni",
 	Says:    "Removed source {name}",

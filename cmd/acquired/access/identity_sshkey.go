@@ -198,7 +198,7 @@ func identitySSHKeyRemoveCommand(g *cli.Globals) *cobra.Command {
 		Use:         "rm PRINCIPAL UNIQUE|FINGERPRINT|FILE",
 		Short:       "Remove an ssh key from a principal",
 		Annotations: help.Everyday(),
-		Long: `remove deletes an ssh key, given its number or fingerprint from ssh-key list, or a file of public
+		Long: `rm deletes an ssh key, given its number or fingerprint from ssh-key list, or a file of public
 keys. Existing logins stay valid until they expire. To revoke them, run identity revoke.`,
 		Example: "  acquired identity ssh-key remove /user/alice 1",
 		Args:    cli.Arguments(2, 2, "PRINCIPAL UNIQUE|FINGERPRINT|FILE"),

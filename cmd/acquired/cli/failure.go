@@ -112,13 +112,13 @@ func FailureOf(err error) Failure {
 	return f
 }
 
-// permissionHint returns the hint for a missing permission, or "" for any other failure.
+// permissionHint returns the hint for a denied operation, or "" for any other failure.
 func permissionHint(f Failure) string {
 	operation, path := f.Details["operation"], f.Details["path"]
 	if f.Kind != string(fault.Denied) || operation == "" || path == "" || strings.Contains(path, "/~hidden") {
 		return ""
 	}
-	return fmt.Sprintf("ask an admin of %[2]s for %[1]s; to see which role has it: acquired acl explain %[1]s %[2]s", operation, path)
+	return fmt.Sprintf("to see why: acquired acl explain %s %s", operation, path)
 }
 
 // HintOf gives what the user may do about the error, or "".

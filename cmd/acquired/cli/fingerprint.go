@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"acquired/client"
+	"acquired/cmd/acquired/internal/help"
 )
 
 // fingerprintRelativeTimes makes a write with a time such as +365d safe to retry. Each run computes
@@ -29,7 +30,7 @@ func fingerprintRelativeTimes(cmd *cobra.Command, args []string) {
 // requestWords returns the command, its arguments and its own flags, sorted by name. It leaves out the
 // flags that a retry may change: the global ones, such as --timeout, and --request-id.
 func requestWords(cmd *cobra.Command, args []string) []string {
-	words := append([]string{cmd.CommandPath()}, args...)
+	words := append([]string{help.OriginalPath(cmd)}, args...)
 	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
 		if flag.Changed && flag.Name != "request-id" {
 			words = append(words, "--"+flag.Name+"="+flag.Value.String())

@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"acquired/cmd/acquired/internal/help"
 )
 
 // Noun gathers verbs. By itself it only says which there are.
@@ -14,17 +16,13 @@ func Noun(name, short string, verbs ...*cobra.Command) *cobra.Command {
 		Args:  cobra.ArbitraryArgs,
 		RunE:  runNoun,
 
+		Annotations:                help.Noun(),
 		SuggestionsMinimumDistance: 1,
 		// The word that is no verb is at fault, not the flags after it.
 		FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true},
 	}
 	noun.AddCommand(verbs...)
 	return noun
-}
-
-// isNoun reports whether Noun made a command. Some verbs, such as "ledger hold", have verbs below them too.
-func isNoun(cmd *cobra.Command) bool {
-	return cmd.HasSubCommands() && cmd.FParseErrWhitelist.UnknownFlags
 }
 
 // runNoun is what a noun without a verb does: it says which verbs there are.

@@ -21,6 +21,7 @@ func Run(ctx context.Context, nouns func(g *Globals) []*cobra.Command, args []st
 	g.errOut = errOut
 	root := Root(g, nouns(g)...)
 	help.Install(root, args)
+	hintAfterHelp(root)
 	root.SetArgs(args)
 	root.SetIn(in)
 	root.SetOut(out)

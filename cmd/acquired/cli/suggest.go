@@ -11,16 +11,35 @@ import (
 	"acquired/cmd/acquired/internal/help"
 )
 
+// longWord is the length from which a noun may have two typos. A verb may have one, because "un" reverses it.
+const longWord = 7
+
 // hintVerbs adds the hint for an unknown word after a noun: what it may mean, and the noun's verbs.
 func hintVerbs(noun *cobra.Command, args []string, err error) error {
+	noun = preferred(noun)
 	var lines []string
 	if suggestion := suggest(noun, strings.ToLower(args[0]), args[1:]); suggestion != "" {
 		lines = append(lines, "did you mean "+suggestion+"?")
 	}
 	if noun.HasParent() || len(lines) == 0 {
-		lines = append(lines, describeVerbs(preferred(noun)))
+		lines = append(lines, describeVerbs(noun))
 	}
 	return WithHint(err, "%s", strings.Join(lines, "\n      "))
+}
+
+// hintAfterHelp adds the error for an unknown verb to the noun's help, which cobra prints for "project invite --help".
+func hintAfterHelp(root *cobra.Command) {
+	printHelp := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		var err error
+		if words := cmd.Flags().Args(); help.IsNoun(cmd) && len(words) > 0 {
+			err = runNoun(cmd, words) // before the help hides the uncommon verbs
+		}
+		printHelp(cmd, args)
+		if err != nil {
+			cmd.PrintErrf("\n%v\nhint: %s\n", err, HintOf(err))
+		}
+	})
 }
 
 func describeVerbs(noun *cobra.Command) string {
@@ -51,7 +70,10 @@ func suggest(noun *cobra.Command, word string, rest []string) string {
 	if change := childNamed(noun, "change"); word == "set" && change != nil {
 		return preferred(change).CommandPath()
 	}
-	nouns := nounsNamed(noun.Root(), word)
+	nouns := nounsNamed(noun, word)
+	if top := childNamed(noun.Root(), word); top != nil && len(nouns) == 0 {
+		nouns = []*cobra.Command{top}
+	}
 	if list := childNamed(noun, plural(word)); list != nil && preferred(list) == list {
 		nouns = []*cobra.Command{list} // "slurm account" is about Slurm's accounts, not the ledger's
 	}
@@ -63,6 +85,9 @@ func suggest(noun *cobra.Command, word string, rest []string) string {
 
 // suggestNoun is suggest for the first word of a command line.
 func suggestNoun(root *cobra.Command, word string, rest []string) string {
+	if len(word) >= longWord {
+		root.SuggestionsMinimumDistance = 2
+	}
 	var same, similar []*cobra.Command
 	for _, noun := range root.Commands() {
 		same = append(same, verbsNamed(noun, []string{word})...)
@@ -104,7 +129,7 @@ func suggestSwapped(parent *cobra.Command, verb string, rest []string) string {
 
 // nounsNamed returns the nouns with a name that are nearest below a command.
 func nounsNamed(parent *cobra.Command, word string) (nouns []*cobra.Command) {
-	if noun := childNamed(parent, word); noun != nil && isNoun(noun) {
+	if noun := childNamed(parent, word); noun != nil && help.IsNoun(noun) {
 		return []*cobra.Command{noun}
 	}
 	for _, below := range parent.Commands() {
@@ -113,7 +138,7 @@ func nounsNamed(parent *cobra.Command, word string) (nouns []*cobra.Command) {
 	return nouns
 }
 
-// similarCommands returns the commands of a noun that start with a word, differ from it in one letter,
+// similarCommands returns the commands of a noun that start with a word, differ from it by a typo,
 // or have its letters in another order.
 func similarCommands(noun *cobra.Command, word string) []*cobra.Command {
 	letters := func(s string) string { return string(slices.Sorted(slices.Values([]rune(s)))) }

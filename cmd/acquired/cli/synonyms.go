@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"acquired/cmd/acquired/internal/help"
 )
 
 // A verbFamily is the usual words for one task.
@@ -12,14 +14,15 @@ type verbFamily struct {
 	words []string
 	// standIns are the verbs that do the task in a noun that has none of the words.
 	standIns []string
-	// related verbs do something similar. They are only suggested.
+	// related verbs do something similar. They are only suggested: put and set overwrite what create
+	// would refuse, and list succeeds where show would report that nothing has the name.
 	related []string
 }
 
 var verbFamilies = []verbFamily{
-	{words: []string{"create", "add", "new"}, standIns: []string{"put", "set", "grant", "give", "make", "issue", "write", "place", "submit"}},
+	{words: []string{"create", "add", "new"}, standIns: []string{"grant", "give", "make", "issue", "write", "place", "submit"}, related: []string{"put", "set"}},
 	{words: []string{"list", "ls"}, standIns: []string{"status"}, related: []string{"show"}},
-	{words: []string{"show", "get", "describe", "view", "info"}, standIns: []string{"list", "status"}},
+	{words: []string{"show", "get", "describe", "view", "info"}, standIns: []string{"status"}, related: []string{"list"}},
 	{words: []string{"change", "update", "edit", "modify"}, standIns: []string{"set"}, related: []string{"put"}},
 	{words: []string{"rm", "remove", "delete", "del"}, related: []string{"cancel", "withdraw", "void", "close", "revoke", "take", "end", "reset"}},
 }
@@ -50,17 +53,14 @@ func addSynonyms(noun *cobra.Command) {
 			continue
 		}
 		for _, word := range family.words {
-			// "budget add 100" reads like an increase, and set would replace the amount.
-			if word != "add" || verbs[0].Name() != "set" {
-				addAlias(verbs[0], word)
-			}
+			addAlias(verbs[0], word)
 		}
 	}
 	for _, below := range noun.Commands() {
 		if below.HasSubCommands() {
 			addSynonyms(below)
 		}
-		if isNoun(below) {
+		if help.IsNoun(below) {
 			addAlias(below, plural(below.Name()))
 		}
 	}
@@ -97,7 +97,7 @@ func childNamed(noun *cobra.Command, word string) *cobra.Command {
 
 func verbsNamed(noun *cobra.Command, names []string) (verbs []*cobra.Command) {
 	for _, verb := range noun.Commands() {
-		if slices.Contains(names, verb.Name()) {
+		if slices.Contains(names, verb.Name()) || slices.ContainsFunc(names, verb.HasAlias) {
 			verbs = append(verbs, verb)
 		}
 	}

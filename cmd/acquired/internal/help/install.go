@@ -22,7 +22,7 @@ func Install(root *cobra.Command, args []string) {
 	standard := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		hideSynonyms(cmd)
-		cmd.Aliases = nil
+		cmd.Aliases = nil // cobra would list them, and the help shows one name
 		if cmd == root && !all {
 			printOverview(root)
 			return

@@ -1,5 +1,5 @@
 // Package help decides which commands --help lists. It lists the everyday commands, --help --all adds
-// the rest, and neither lists synonyms. A command's mark has no effect on how it runs.
+// the rest, and neither lists synonyms. Being listed has no effect on how a command runs.
 package help
 
 import (
@@ -12,7 +12,15 @@ import (
 const (
 	everydayAnnotation = "everyday"
 	synonymAnnotation  = "synonym-of"
+	nounAnnotation     = "noun"
+	movedAnnotation    = "moved-from"
 )
+
+// Noun returns the annotations of a command that only gathers verbs.
+func Noun() map[string]string { return map[string]string{nounAnnotation: "true"} }
+
+// IsNoun reports whether a command is marked with Noun. Some verbs, such as "ledger hold", have verbs below them too.
+func IsNoun(cmd *cobra.Command) bool { return cmd.Annotations[nounAnnotation] != "" }
 
 // Everyday returns the annotations of a command that --help lists without --all.
 func Everyday() map[string]string { return map[string]string{everydayAnnotation: "true"} }
@@ -27,10 +35,27 @@ func IsEveryday(cmd *cobra.Command) bool {
 
 // Synonym marks a command as another name for the preferred one, such as "quota set".
 func Synonym(cmd *cobra.Command, preferred string) *cobra.Command {
+	return annotate(cmd, synonymAnnotation, preferred)
+}
+
+// Moved records the name that a command was first released with, such as "acl grant".
+func Moved(cmd *cobra.Command, from string) *cobra.Command {
+	return annotate(cmd, movedAnnotation, from)
+}
+
+// OriginalPath returns the path that a command had before it was moved, or else its present one.
+func OriginalPath(cmd *cobra.Command) string {
+	if from := cmd.Annotations[movedAnnotation]; from != "" {
+		return cmd.Root().Name() + " " + from
+	}
+	return cmd.CommandPath()
+}
+
+func annotate(cmd *cobra.Command, key, value string) *cobra.Command {
 	if cmd.Annotations == nil {
 		cmd.Annotations = make(map[string]string)
 	}
-	cmd.Annotations[synonymAnnotation] = preferred
+	cmd.Annotations[key] = value
 	return cmd
 }
 
@@ -43,7 +68,6 @@ func RespellRefusal(message string) string {
 	return strings.NewReplacer(
 		"usage plan correct", "price correct",
 		"usage plan put", "price put",
-		"job change-queue --brokered", "queue change --brokered",
-		"(job change-queue)", "(queue change)",
+		"job change-queue", "queue change",
 	).Replace(message)
 }
