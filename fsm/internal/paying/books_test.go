@@ -1,7 +1,6 @@
 package paying
 
 import (
-	"slices"
 	"strings"
 
 	"acquired/fsm/fsmtest"
@@ -116,8 +115,6 @@ func (c *centre) lastToReceive(account string) (last string) {
 	return last
 }
 
-func changesRefundDue(change *pb.DueChange) bool { return strings.Trim(change.RefundDue, "0.") != "" }
-
 // settle settles one project after another until nothing moves, and returns the postings. A project's
 // second settlement may only move money if another project's settlement has done so in between.
 func (c *centre) settle(paths []string) (all []*pb.Recharge) {
@@ -128,14 +125,11 @@ func (c *centre) settle(paths []string) (all []*pb.Recharge) {
 			commands = append(commands, fsmtest.Command(c.Operator, usage.Settle, &pb.SettleUsageRequest{Project: path}))
 		}
 		var postings []*pb.Recharge
-		// A refund that a frozen account cannot take moves no money, but frees the budget for other projects.
-		var freesBudget bool
 		for i, result := range c.Apply(commands...) {
 			res, err := fsmtest.Answer(c.t, usage.Settle, result)
 			if err != nil {
 				c.t.Fatalf("settle %s: %v", paths[i], err)
 			}
-			freesBudget = freesBudget || slices.ContainsFunc(res.DueChanges.GetBills(), changesRefundDue)
 			own := filter(res.Postings, movesMoney)
 			if len(own) == 0 {
 				continue
@@ -147,7 +141,7 @@ func (c *centre) settle(paths []string) (all []*pb.Recharge) {
 		}
 		moved := c.readJournal()
 		c.checkPostings(usage.Settle.Name, postings, moved)
-		if len(moved) == 0 && !freesBudget {
+		if len(moved) == 0 {
 			return all
 		}
 		all = append(all, postings...)

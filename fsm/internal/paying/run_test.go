@@ -103,6 +103,8 @@ func play(format uint32, history func(*run)) (steps []step, failure string) {
 }
 
 func (r *run) finish() {
+	// A refund that a frozen account cannot take moves no money, but frees the budget for a second pass.
+	r.centre.settle(projectPaths)
 	r.centre.settle(projectPaths)
 	if r.predicted {
 		r.model.settleAll()
