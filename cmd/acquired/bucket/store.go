@@ -85,7 +85,7 @@ CSV file.`,
 	f.StringVar(&s.PublicEndpoint, "public", "", "URL at which clients reach it (default: the same)")
 	f.StringVar(&s.StsEndpoint, "sts", "", "URL of the STS API (default: the same)")
 	f.StringVar(&s.Region, "region", "", "region of the service (default us-east-1)")
-	f.StringVar(&s.RoleArn, "role-arn", "", "role that temporary keys assume")
+	f.StringVar(&s.RoleArn, "role-arn", "", "ARN of the role that temporary keys assume")
 	f.StringVar(&put.keyFile, "key-file", "", "file with the access key id and the secret key, readable only by you")
 	f.StringVar(&s.Bucket, "bucket", "", "bucket for drives")
 	f.StringVar(&s.Prefix, "prefix", "", "prefix for drives, ending in a slash")

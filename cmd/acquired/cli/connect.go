@@ -44,7 +44,7 @@ func (g *Globals) AwaitContextFile(ctx context.Context) (c ContextFile, path str
 // Dial connects as whom --as or else the context says.
 func (g *Globals) Dial(ctx context.Context, c ContextFile) (*client.Client, error) {
 	if g.As != "" {
-		name, err := ParsePath(g.As)
+		name, err := ParsePath(personName.exact().replaceIn(g.As, expandName))
 		if err != nil {
 			return nil, err
 		}

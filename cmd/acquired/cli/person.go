@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -10,6 +11,7 @@ import (
 	"acquired/client"
 	"acquired/client/person"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // FindPerson returns the path of the user with a login, an e-mail address or a full name. A path, and an
@@ -85,7 +87,7 @@ func (g *Globals) findPeopleFirst(cmd *cobra.Command) {
 	}
 }
 
-// FindPerson is like the function FindPerson, and connects only if the name is not a path.
+// FindPerson returns the path of a user or a workload, and connects only if the name is not a path.
 func (g *Globals) FindPerson(ctx context.Context, name string) (string, error) {
 	if name == "" || person.IsPath(name) {
 		return name, nil
@@ -95,5 +97,22 @@ func (g *Globals) FindPerson(ctx context.Context, name string) (string, error) {
 		return "", err
 	}
 	defer c.Close()
-	return FindPerson(ctx, c, name)
+	return findPrincipal(ctx, c, name)
+}
+
+// findPrincipal is FindPerson, but returns /workload/NAME if that exists and no user has or resembles the name.
+func findPrincipal(ctx context.Context, c *client.Client, name string) (string, error) {
+	found, err := FindPerson(ctx, c, name)
+	refusal, ok := errors.AsType[*fault.Fault](err)
+	if !ok || refusal.Kind != fault.NotFound {
+		return found, err
+	}
+	workload := "/workload/" + name
+	if _, unseen := c.Acl.Describe(ctx, &pb.DescribeRequest{Path: workload}); unseen != nil {
+		return "", err
+	}
+	if refusal.Details["candidates"] != "" {
+		return "", WithHint(err, "if you mean the workload, use %s", workload)
+	}
+	return workload, nil
 }

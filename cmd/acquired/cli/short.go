@@ -1,87 +1,87 @@
 package cli
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"acquired/client/person"
 )
 
-// A project, resource, queue or role can be named without its directory: physics is /project/physics. The
-// usage line says what an argument is, so a verb needs no code for this.
+// A node can be named without its directory: physics is /project/physics. nameRules tells from the usage
+// line and the names of flags what each value is, so a verb needs no code for this.
 
-// directoryOf returns the directory of what a word of a usage line stands for, or "".
-func directoryOf(word string) string {
-	switch word {
-	case "PROJECT", "RESOURCE", "QUEUE", "ROLE":
-		return "/" + strings.ToLower(word)
-	case "COUNT-CORES", "COUNT-MEMORY", "COUNT-GPUS", "COUNT-JOBS":
-		return "/resource"
-	}
-	return ""
-}
-
-// meaningOfPath returns what PATH stands for in a command, such as PROJECT in "project show".
-func meaningOfPath(cmd *cobra.Command) string {
-	if strings.HasSuffix(cmd.CommandPath(), " acl review") {
-		return "PROJECT"
-	}
-	for _, word := range []string{"project", "resource", "queue"} {
-		if strings.Contains(cmd.CommandPath(), word) {
-			return strings.ToUpper(word)
-		}
-	}
-	return "PATH"
-}
-
-// ExpandShortNames replaces the short names among a command's arguments and flags by their paths.
+// ExpandShortNames replaces the short names that need no lookup, in a command's arguments and flags, by their paths.
 func ExpandShortNames(cmd *cobra.Command, args []string) {
-	usage := strings.Fields(cmd.Use)[1:]
-	words := arguments(cmd.Use)
-	if at := slices.Index(usage, "[--"); at >= 0 && at < len(words) {
-		words = words[:at]
+	replaceNames(cmd, args, expandName)
+}
+
+func expandName(kind nameKind, name string) string {
+	if kind.lookup != byDirectory {
+		return name
 	}
-	if cmd.Flags().Changed("max-cost") {
-		words = nil // the job has no queue, and its first argument is the script or the command
-	}
-	repeatsLast := len(words) > 0 && strings.Contains(usage[len(words)-1], "...")
-	for i := range args {
-		if i >= len(words) && !repeatsLast || i == cmd.ArgsLenAtDash() {
-			break
-		}
-		word := words[min(i, len(words)-1)]
-		if word == "PATH" {
-			word = meaningOfPath(cmd)
-		}
-		if word == "ROLE" && slices.Contains(words, "PROJECT") {
-			continue // a project's role is a name, not a path
-		}
-		args[i] = expandName(word, args[i])
-	}
-	if strings.HasPrefix(cmd.CommandPath(), "acquired ledger ") {
-		return // the --resource of a cheque is any text
+	return kind.directory + "/" + name
+}
+
+type nameReplacer func(kind nameKind, name string) string
+
+// replaceNames calls replace for each short name in a command's arguments and flags, and stores the result.
+func replaceNames(cmd *cobra.Command, args []string, replace nameReplacer) {
+	for i, arg := range args {
+		args[i] = kindOf(cmd, argumentWord(cmd, args, i)).replaceIn(arg, replace)
 	}
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
-		word := strings.ToUpper(flag.Name)
-		if at := slices.Index(usage, "--"+flag.Name); at >= 0 && at+1 < len(usage) {
-			word = usage[at+1]
-		}
-		if directoryOf(word) == "" || word == "ROLE" { // flags also take the roles of projects
+		kind := kindOf(cmd, "--"+flag.Name)
+		if kind.directory == "" {
 			return
 		}
+		replaceIn := func(value string) string { return kind.replaceIn(value, replace) }
 		if list, ok := flag.Value.(pflag.SliceValue); ok {
-			_ = list.Replace(Described(list.GetSlice(), func(name string) string { return expandName(word, name) }))
+			_ = list.Replace(Described(list.GetSlice(), replaceIn))
 		} else if flag.Value.Type() == "string" {
-			_ = flag.Value.Set(expandName(word, flag.Value.String()))
+			_ = flag.Value.Set(replaceIn(flag.Value.String()))
+		} else if pairs, err := cmd.Flags().GetStringToString(flag.Name); err == nil {
+			for key, name := range pairs {
+				if kind.isShort(name) {
+					_ = flag.Value.Set(key + "=" + replaceIn(name))
+				}
+			}
 		}
 	})
 }
 
-func expandName(word, name string) string {
-	directory := directoryOf(word)
-	if directory == "" || name == "" || strings.HasPrefix(name, "/") || strings.HasPrefix(name, "am://") {
-		return name
+// replaceIn replaces the short names in one value. It leaves a malformed value for the command to refuse.
+func (k nameKind) replaceIn(value string, replace nameReplacer) string {
+	replaceOne := func(name string) string {
+		if !k.isShort(name) {
+			return name
+		}
+		return replace(k, name)
 	}
-	return directory + "/" + name
+	switch k.syntax {
+	case wholeValue:
+		return replaceOne(value)
+	case commaList:
+		return strings.Join(Described(strings.Split(value, ","), replaceOne), ",")
+	case afterKey:
+		if at := strings.LastIndex(value, "="); at >= 0 {
+			return value[:at+1] + k.in(commaList).replaceIn(value[at+1:], replace)
+		}
+	case beforeAmount:
+		if at := strings.LastIndexAny(value, "=:"); at >= 0 && !person.IsPath(value) {
+			return replaceOne(value[:at]) + value[at:]
+		}
+	}
+	return value
+}
+
+func (k nameKind) isShort(name string) bool {
+	if k.directory == "" || name == "" || person.IsPath(name) {
+		return false
+	}
+	// A drive's name has no colon, unlike share:ID and the address of a link.
+	first, _, _ := strings.Cut(name, "/")
+	isElsewhere := first == "." || first == ".." || strings.Contains(first, ":")
+	return k.directory != driveName.directory || !isElsewhere
 }

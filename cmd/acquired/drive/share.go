@@ -125,6 +125,9 @@ func resolveRecipients(ctx context.Context, c *client.Client, names []string) (e
 		}
 		names[i] = "/project/" + name
 		if _, unseen := c.Project.Describe(ctx, &pb.DescribeProjectRequest{Path: names[i]}); unseen != nil {
+			if _, unseen := c.Acl.Describe(ctx, &pb.DescribeRequest{Path: "/role/" + name}); unseen == nil {
+				return cli.WithHint(err, "to share with everybody who has that role, use --with /role/%s", name)
+			}
 			return cli.WithHint(err, "if you mean a project, use --with %s", names[i])
 		}
 	}

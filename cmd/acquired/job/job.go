@@ -31,9 +31,9 @@ import (
 // Command is "job".
 func Command(g *cli.Globals) *cobra.Command {
 	noun := cli.Noun("job", "Submit jobs to queues, and see their state, output and cost", cli.Commands(g, verbs)...)
-	noun.AddCommand(createQueueCommand(g), changeQueueCommand(g), submitCommand(g), quoteCommand(g), receiptCommand(g), logsCommand(g),
+	noun.AddCommand(createQueueCommand(g), changeQueueCommand(g), submitCommand(g), quoteCommand(g), acceptJobName(g, receiptCommand(g)), logsCommand(g),
 		cancelCommand(g), retryCommand(g), waitCommand(g), listCommand(g), showCommand(g), whyCommand(g),
-		billchange.Command(g, refundVerb, &pb.RefundJobRequest{}),
+		acceptJobName(g, billchange.Command(g, refundVerb, &pb.RefundJobRequest{})),
 		severalCommand(g, requeueVerb, &pb.RequeueJobsRequest{}, func(req *pb.RequeueJobsRequest, ids []string) { req.Ids = ids }))
 	return noun
 }

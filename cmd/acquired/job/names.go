@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -72,6 +73,46 @@ func resolveNames(ctx context.Context, c *client.Client, names []string) (ids []
 		ids = append(ids, latest)
 	}
 	return ids, nil
+}
+
+// acceptJobName lets a command about a job's money take a name, if only one of the caller's jobs has it.
+func acceptJobName(g *cli.Globals, cmd *cobra.Command) *cobra.Command {
+	cli.Check(cmd, func(cmd *cobra.Command, args []string) error {
+		if isID(args[0]) {
+			return nil
+		}
+		c, err := g.Connect(cmd.Context())
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		if err := refuseNamesakes(cmd.Context(), c, namedTask.ReplaceAllString(args[0], "$1")); err != nil {
+			return err
+		}
+		args[0], err = resolveName(cmd.Context(), c, args[0])
+		return err
+	})
+	return cmd
+}
+
+// refuseNamesakes returns an error that lists the latest jobs with a name, if there are several.
+func refuseNamesakes(ctx context.Context, c *client.Client, name string) error {
+	var ids []string
+	for _, req := range []*pb.JobsRequest{{Tag: scriptNameTag + "=" + name, Limit: 20}, {Name: name, Limit: 1}} {
+		found, err := c.Job.List(ctx, req)
+		if err != nil {
+			return err
+		}
+		for _, j := range found.Jobs {
+			if !slices.Contains(ids, j.Id) {
+				ids = append(ids, j.Id)
+			}
+		}
+	}
+	if len(ids) > 1 {
+		return cli.WithHint(fault.Conflict.New("%q is ambiguous: it could be job %s", name, strings.Join(ids, " or ")), "use the job's id")
+	}
+	return nil
 }
 
 // oneJobCommand completes a command that reads one job, given by id or name.

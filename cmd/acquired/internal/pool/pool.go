@@ -16,8 +16,8 @@ import (
 // Help describes --from.
 const Help = "the account that funds the allocation, or the name of a pool (default: the only pool)"
 
-// Find returns the account that a name means: a path itself, the pool that has this name, or for an
-// empty name the only pool.
+// Find returns the account that a name means: a path itself, the pool or else the account that has this
+// name, or for an empty name the only pool.
 func Find(ctx context.Context, c *client.Client, name string) (string, error) {
 	if strings.HasPrefix(name, "/") || strings.HasPrefix(name, "am://") {
 		return cli.ParsePath(name)
@@ -31,6 +31,11 @@ func Find(ctx context.Context, c *client.Client, name string) (string, error) {
 		all = append(all, offered.Account)
 		if name == "" || path.Base(offered.Account) == name {
 			matching = append(matching, offered.Account)
+		}
+	}
+	if name != "" && len(matching) == 0 {
+		if account, err := cli.FindAccount(ctx, c, name); account != "" || err != nil {
+			return account, err
 		}
 	}
 	switch {
