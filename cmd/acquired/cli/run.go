@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -41,10 +42,16 @@ func Run(ctx context.Context, nouns func(g *Globals) []*cobra.Command, args []st
 		begun = err == nil
 		return err
 	}
-	err := root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
+	status := StatusDone
+	if err != nil {
+		status, err = g.showOwn(ctx, cmd, err, func(word string, out, errOut io.Writer) int {
+			return Run(ctx, nouns, append(slices.Clone(args), word), in, out, errOut)
+		})
+	}
 	switch {
 	case err == nil:
-		return StatusDone
+		return status
 	case !begun:
 		err = &UsageError{err}
 		g.Output = cmp.Or(formatIn(args), g.Output)
@@ -56,6 +63,8 @@ func Run(ctx context.Context, nouns func(g *Globals) []*cobra.Command, args []st
 		err = WithHint(err, "the token comes from %s: set it to a new one, or unset it", contextfile.TokenVariable)
 	case errors.Is(err, fault.Denied):
 		err = g.hintAccountAdmin(ctx, err)
+	case errors.Is(err, fault.NotFound):
+		err = g.hintNamesakes(ctx, err)
 	}
 	f := FailureOf(err)
 	f.print(errOut, g.Output)
@@ -87,7 +96,7 @@ Common tasks:
   give it core-hours      acquired allocation grant
   back up the cluster     acquired cluster snapshot save
 
-Projects, resources and queues have short names: physics is /project/physics.
+Paths have short names: physics is /project/physics. Without a name, listings show your own.
 
 In scripts, use -o json: the default output is for people, and may change. Empty arguments and flags
 are refused, to catch unset variables, except --after, --cursor, --description, --department and --award,
@@ -107,6 +116,7 @@ Exit status: 0 success; 1 refused; 2 wrong usage or an unreadable local file;
 	g.register(root)
 	g.completeNames(root)
 	g.findPeopleFirst(root)
+	g.applyNameRules(root)
 	root.InitDefaultCompletionCmd()
 	for _, cmd := range root.Commands() {
 		if cmd.Name() == "completion" {
