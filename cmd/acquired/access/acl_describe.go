@@ -71,10 +71,10 @@ func annotationText(a *pb.Annotation) string {
 func annotationTimes(a *pb.Annotation) string {
 	var parts []string
 	if a.StartUnixNanos != 0 {
-		parts = append(parts, "from "+cli.FormatNanos(a.StartUnixNanos))
+		parts = append(parts, "from "+cli.FormatTime(a.StartUnixNanos))
 	}
 	if a.EndUnixNanos != 0 {
-		parts = append(parts, "until "+cli.FormatNanos(a.EndUnixNanos))
+		parts = append(parts, "until "+cli.FormatTime(a.EndUnixNanos))
 	}
 	if a.GetClause().GetEndWidens() {
 		parts = append(parts, "then more may be allowed")

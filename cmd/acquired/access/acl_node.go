@@ -66,7 +66,8 @@ as shown by acl describe.`,
 	request.Register(cmd.Flags())
 	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "also remove all nodes below it")
 	forceFlag(cmd, &force)
-	return cmd
+	removesNode := func(args []string) bool { return !strings.Contains(args[0], "#") }
+	return cli.AskFirst(cmd, removesNode)
 }
 
 func forceFlag(cmd *cobra.Command, force *bool) {

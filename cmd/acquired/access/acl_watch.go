@@ -21,7 +21,7 @@ import (
 const watchPause = 200 * time.Millisecond
 
 func eventText(e *pb.Event) string {
-	line := fmt.Sprintf("%d  %s  %s  %s", e.Index, cli.FormatNanos(e.UnixNanos), e.What, e.Path)
+	line := fmt.Sprintf("%d  %s  %s  %s", e.Index, cli.FormatTime(e.UnixNanos), e.What, e.Path)
 	if e.Tag != "" {
 		line += "#" + annotationName(e.Tag, e.Unique)
 	}

@@ -65,6 +65,7 @@ var accessKeyVerbs = []cli.Verb{
 		Method:   pb.Identity_RemoveAccessKey_FullMethodName,
 		Use:      "rm PRINCIPAL ID",
 		Short:    "Remove an access key, with immediate effect",
+		Confirm:  true,
 		Everyday: true,
 		Says:     "Removed access key {id} from {principal}",
 		Example:  "  acquired identity access-key rm /user/alice 4F4PGYNV6HLERRNCCF7I",

@@ -128,6 +128,7 @@ var clientVerbs = []cli.Verb{
 		Method:  pb.Oauth_RemoveClient_FullMethodName,
 		Use:     "rm ID",
 		Short:   "Unregister a client and revoke its tokens, keeping its workload",
+		Confirm: true,
 		Example: "  acquired identity client rm /workload/wiki",
 		Says:    "Removed client {id}",
 		Hint:    cli.HintList("acquired identity client list"),

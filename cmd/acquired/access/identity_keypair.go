@@ -28,6 +28,7 @@ var keyPairVerbs = []cli.Verb{
 		Method:  pb.Identity_RemoveKeyPair_FullMethodName,
 		Use:     "rm PRINCIPAL NAME",
 		Short:   "Remove a key pair",
+		Confirm: true,
 		Says:    "Removed key pair {name} from {principal}",
 		Example: "  acquired identity key-pair rm /user/alice laptop",
 		Hint:    cli.HintList("acquired identity key-pair list PRINCIPAL"),

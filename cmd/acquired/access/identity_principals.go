@@ -33,7 +33,7 @@ func printPrincipals(w io.Writer, answer proto.Message) {
 		if p.Disabled {
 			status = "disabled"
 		} else if p.EndUnixNanos != 0 {
-			status += " until " + cli.FormatNanos(p.EndUnixNanos)
+			status += " until " + cli.FormatTime(p.EndUnixNanos)
 		}
 		cli.Row(w, p.Path, status, cli.OrDash(strings.Join(p.Credentials, ",")))
 	}

@@ -43,7 +43,7 @@ backup. It requires Admin on /resource/storage.`,
 	// This shadows the global --read, which has no effect on a scrub.
 	cmd.Flags().BoolVar(&req.Read, "read", false, "also read every object, and compare its checksum")
 	cli.DurationVar(cmd.Flags(), &age, "delete-unknown", 0, "permanently delete the unknown objects that are older than this")
-	return cmd
+	return cli.AskFirst(cmd, func([]string) bool { return age > 0 })
 }
 
 func salvageCommand(g *cli.Globals) *cobra.Command {

@@ -211,7 +211,7 @@ func (u *units) printClaims(w io.Writer, answer proto.Message) {
 func (u *units) printRows(w io.Writer, claims []*pb.PlacedClaim) {
 	cli.Row(w, "ID", "PROJECT", "FOR", "RESOURCES", "WITHIN", "EXPIRES")
 	for _, c := range claims {
-		cli.Row(w, c.Id, c.Project, cli.OrDash(c.Principal), u.formatItems(c.Items), cli.OrDash(c.Within), cli.OrDash(cli.FormatNanos(c.ExpiresUnixNanos)))
+		cli.Row(w, c.Id, c.Project, cli.OrDash(c.Principal), u.formatItems(c.Items), cli.OrDash(c.Within), cli.OrDash(cli.FormatTime(c.ExpiresUnixNanos)))
 	}
 }
 

@@ -232,9 +232,18 @@ func (c column) cell(of Answer) string {
 		of.Message = of.Get(field).Message()
 	}
 	if !c.field.IsList() {
-		return cell(printedValue(c.field, of.Get(c.field)))
+		return fieldCell(c.field, of.Get(c.field))
 	}
 	return OrDash(strings.Join(Described(of.list(c.field), cell), " "))
+}
+
+// fieldCell returns a value as tables and sentences show it.
+func fieldCell(field protoreflect.FieldDescriptor, value protoreflect.Value) string {
+	text := cell(printedValue(field, value))
+	if isTime(field) {
+		return TruncateTime(text)
+	}
+	return text
 }
 
 func cell(value any) string {

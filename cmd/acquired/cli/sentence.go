@@ -76,7 +76,7 @@ func firstValue(name string, messages []protoreflect.Message) string {
 			case field.IsList():
 				return strings.Join(Described(Answer{Message: message}.list(field), cell), ", ")
 			default:
-				return cell(printedValue(field, message.Get(field)))
+				return fieldCell(field, message.Get(field))
 			}
 		}
 	}

@@ -36,6 +36,12 @@ func FormatNanos(nanos int64) string {
 	return time.Unix(0, nanos).UTC().Format(time.RFC3339Nano)
 }
 
+// FormatTime is FormatNanos for tables and sentences, which show times to the second.
+func FormatTime(nanos int64) string { return FormatUnix(nanos / int64(time.Second)) }
+
+// TruncateTime removes the fraction of a second from a time in RFC 3339. It returns other text unchanged.
+func TruncateTime(text string) string { return reformatTime(text, time.RFC3339, time.RFC3339Nano) }
+
 // FormatUnix is FormatNanos for seconds.
 func FormatUnix(seconds int64) string {
 	if seconds == 0 {

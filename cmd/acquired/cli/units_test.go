@@ -33,13 +33,13 @@ func TestParseSize(t *testing.T) {
 	t.Parallel()
 	for s, want := range map[string]uint64{
 		"0MiB": 0, "7B": 7, "2k": 2 << 10, "512M": 512 << 20, "0512MiB": 512 << 20, "4G": 4 << 30, "4gb": 4 << 30, "4Gi": 4 << 30,
-		"1.5GiB": 3 << 29, "1 TiB": 1 << 40,
+		"1.5GiB": 3 << 29, "1 TiB": 1 << 40, "1.1G": 1181116007, "0.3K": 308, "1,023 MiB": 1023 << 20,
 	} {
 		if got, err := ParseSize("memory", s); got != want || err != nil {
 			t.Errorf("%q is %d, %v; want %d", s, got, err, want)
 		}
 	}
-	for _, s := range []string{"", "4", "G", "-1G", "1e3M", "1,5G", "4iB", "4X", "0.3K", "16384P"} {
+	for _, s := range []string{"", "4", "G", "-1G", "1e3M", "1,5G", "4iB", "4X", "0.3B", "16384P"} {
 		if got, err := ParseSize("memory", s); err == nil || !strings.HasPrefix(err.Error(), "--memory ") {
 			t.Errorf("%q is %d, %v; want an error that names the flag", s, got, err)
 		}

@@ -44,7 +44,7 @@ with the command for each.`,
 		},
 	}
 	cmd.Flags().BoolVar(&check, "check", false, "list what the upgrade means for this cluster, and change nothing")
-	return cmd
+	return cli.AskFirst(cmd, func([]string) bool { return !check })
 }
 
 // format4KeepDays is the default retention of usage records in a cluster from before format 5.

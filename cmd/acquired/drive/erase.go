@@ -66,7 +66,7 @@ erases them too.`,
 	cmd.Flags().StringVar(&req.Version, "version", "", "destroy only this version of the file")
 	cmd.Flags().BoolVar(&withCopies, "copies", false, "also destroy the versions of other files that share its bytes, even if they are the originals")
 	cmd.MarkFlagsMutuallyExclusive("id", "version")
-	return cmd
+	return cli.AskFirst(cmd, nil)
 }
 
 func listCopies(ctx context.Context, c *client.Client, of *pb.DestroyFileRequest) (copies []*pb.DriveFile, err error) {
@@ -144,7 +144,7 @@ It requires Admin on the drive.`,
 	}
 	cmd.Flags().Uint32Var(&keep, "keep", 0, "keep this many older versions of each file")
 	cli.DurationVar(cmd.Flags(), &age, "older-than", 0, "delete only the versions that were replaced at least this long ago")
-	return cmd
+	return cli.AskFirst(cmd, nil)
 }
 
 // wholeSeconds rounds up, so that nothing younger than the duration is affected.
@@ -194,5 +194,5 @@ func withPrune(g *cli.Globals, cmd *cobra.Command) *cobra.Command {
 		}
 		return err
 	}
-	return cmd
+	return cli.AskFirst(cmd, func([]string) bool { return *now })
 }

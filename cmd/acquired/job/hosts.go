@@ -43,8 +43,8 @@ func printWorkers(w io.Writer, answer proto.Message) {
 	cli.Row(w, "WORKER", "PRINCIPAL", "RUNNING", "FAULT", "HOST", "DRAINED", "UNTIL")
 	for _, one := range list.Workers {
 		cli.Row(w, cli.Number(one.Worker), cli.OrDash(cli.Printable(one.Principal)), cli.Number(uint64(one.Running)),
-			cli.OrDash(cli.Printable(one.Fault)), cli.OrDash(cli.Printable(one.Host)), cli.OrDash(cli.FormatNanos(one.DrainUnixNanos)),
-			cli.OrDash(cli.FormatNanos(one.UntilUnixNanos)))
+			cli.OrDash(cli.Printable(one.Fault)), cli.OrDash(cli.Printable(one.Host)), cli.OrDash(cli.FormatTime(one.DrainUnixNanos)),
+			cli.OrDash(cli.FormatTime(one.UntilUnixNanos)))
 		absent = slices.DeleteFunc(absent, func(host string) bool { return host == one.Host })
 	}
 	if len(absent) > 0 && list.Cursor == "" {

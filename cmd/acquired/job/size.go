@@ -35,13 +35,21 @@ func (s *sizeFlags) size() (*pb.JobSize, error) {
 	if s.memory == "" {
 		return size, nil
 	}
-	bytes, err := cli.ParseSize("memory", s.memory)
+	size.MemoryMib, err = parseMebibytes("memory", s.memory)
 	if err != nil {
 		return nil, err
 	}
-	if bytes%mebibyte != 0 {
-		return nil, cli.Usage("--memory %q is not a whole number of MiB", s.memory)
-	}
-	size.MemoryMib = bytes / mebibyte
 	return size, nil
+}
+
+// parseMebibytes parses the size of a flag, and rounds it up to whole MiB.
+func parseMebibytes(flag, text string) (uint64, error) {
+	bytes, err := cli.ParseSize(flag, text)
+	if err != nil || bytes == 0 {
+		return 0, err
+	}
+	if bytes < mebibyte {
+		return 0, cli.Usage("--%s %q is less than 1 MiB", flag, text)
+	}
+	return (bytes-1)/mebibyte + 1, nil
 }

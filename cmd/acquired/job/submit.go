@@ -310,7 +310,11 @@ func quoteCommand(g *cli.Globals) *cobra.Command {
 			}
 			spec.Output = "" // it need not exist yet, and costs nothing
 			res, err := c.Job.Quote(ctx, &pb.QuoteJobsRequest{Jobs: []*pb.JobSpec{spec}})
-			return cli.Answer{Message: res.ProtoReflect()}, cli.HintRead(cli.HintVisible(err))
+			quote := cli.Answer{Message: res.ProtoReflect()}
+			if err == nil && len(res.Held) == 0 {
+				return cli.Say(quote, "The job is free: nothing would be reserved"), nil
+			}
+			return quote, cli.HintRead(cli.HintVisible(err))
 		})
 	})
 	cmd.Use = "quote QUEUE"

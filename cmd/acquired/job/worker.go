@@ -73,10 +73,12 @@ lease expires or, with --state, as soon as it restarts. Results that it could no
 				return err
 			}
 			if scratchSize != "" {
-				if config.ScratchSize, err = cli.ParseSize("scratch-size", scratchSize); err != nil {
+				mebibytes, err := parseMebibytes("scratch-size", scratchSize)
+				if err != nil {
 					return err
 				}
-				if config.ScratchSize == 0 || config.ScratchSize%mebibyte != 0 {
+				config.ScratchSize = mebibytes * mebibyte
+				if config.ScratchSize == 0 {
 					return cli.Usage("--scratch-size %q is not a positive, whole number of MiB", scratchSize)
 				}
 			}

@@ -88,7 +88,7 @@ func printAccount(w io.Writer, answer proto.Message) {
 	cli.Row(w, "kind", a.Kind)
 	cli.Row(w, "state", a.State)
 	cli.Row(w, "version", cli.Number(a.Version))
-	cli.Row(w, "opened", cli.FormatNanos(a.OpenedUnixNanos))
+	cli.Row(w, "opened", cli.FormatTime(a.OpenedUnixNanos))
 	cli.Row(w, "overdraft", a.Overdraft)
 	cli.Row(w, "ceiling", orNone(a.Ceiling))
 	cli.Row(w, "hold overdraft", cli.YesNo(a.HoldOverdraft))

@@ -57,7 +57,7 @@ file that was archived last. If it is interrupted, run it again. It requires Adm
 	cli.RequireFlag(cmd, "until")
 	cmd.Flags().BoolVar(&force, "force", false, "archive even if the destination lacks the earlier files")
 	flags.Register(cmd.Flags())
-	return cmd
+	return cli.AskFirst(cmd, nil)
 }
 
 func parsePastUntil(until string) (int64, error) {
@@ -108,7 +108,7 @@ If it is interrupted, run it again. It requires Admin on /.`,
 	cmd.Flags().StringVar(&until, "until", "", "delete the lines before this time, such as -3650d or 2027-01-01"+datehelp.End)
 	cli.RequireFlag(cmd, "until")
 	flags.Register(cmd.Flags())
-	return cmd
+	return cli.AskFirst(cmd, nil)
 }
 
 func pruneAudit(ctx context.Context, api pb.LedgerClient, from backup.Destination, until int64) (cli.Shape, error) {

@@ -90,7 +90,7 @@ func (d document) Table(w io.Writer) {
 		cli.Row(w, "overpaid", d.Overpaid)
 	}
 	cli.Row(w, "index", cli.Number(d.Index))
-	cli.Row(w, "time", d.Time)
+	cli.Row(w, "time", cli.TruncateTime(d.Time))
 	if d.Redacted {
 		fmt.Fprintf(w, "\n%s\nnot signed: it names something that you may not View\n", d.text)
 		return

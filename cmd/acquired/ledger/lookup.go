@@ -44,7 +44,7 @@ type movedPart struct {
 func describeMoved(r *pb.RecordedTransfer) movedPart {
 	t := r.Transfer
 	return movedPart{
-		t.Id, r.Index, cli.FormatNanos(r.UnixNanos), cli.FormatNanos(cmp.Or(t.EffectiveUnixNanos, r.UnixNanos)),
+		t.Id, r.Index, cli.FormatTime(r.UnixNanos), cli.FormatTime(cmp.Or(t.EffectiveUnixNanos, r.UnixNanos)),
 		t.Debit, t.Credit, t.Amount, t.Asset, t.Description,
 	}
 }

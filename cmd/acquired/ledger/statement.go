@@ -95,7 +95,7 @@ func (s statement) tableBalance(w io.Writer, name, balance string) {
 
 func (s statement) tableLines(w io.Writer) {
 	for _, l := range s.Lines {
-		s.tableRow(w, cli.Number(l.Index), cli.FormatNanos(l.UnixNanos), cli.FormatNanos(l.EffectiveUnixNanos), l.Account,
+		s.tableRow(w, cli.Number(l.Index), cli.FormatTime(l.UnixNanos), cli.FormatTime(l.EffectiveUnixNanos), l.Account,
 			l.Transfer, l.Kind, l.Counterparty, l.Debit, l.Credit, l.Balance, cli.OrDash(cli.OneLine(l.Description)))
 	}
 }

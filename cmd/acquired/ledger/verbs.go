@@ -37,6 +37,7 @@ var verbs = []cli.Verb{{
 	Method:  pb.Ledger_CloseAccount_FullMethodName,
 	Use:     "close PATH",
 	Short:   "Close an empty account permanently, and keep its journal",
+	Confirm: true,
 	Says:    "Closed account {path}",
 	Example: "  acquired ledger close /account/physics/alice",
 	Hint:    hintAccount,
@@ -161,6 +162,7 @@ var periodVerbs = []cli.Verb{{
 	Method:  pb.Ledger_ClosePeriod_FullMethodName,
 	Use:     "close --until TIME",
 	Short:   "Close an accounting period permanently, so that no entry can be back-dated into it",
+	Confirm: true,
 	Says:    "Closed the period[ {name}] until {until}",
 	Example: "  acquired ledger period close --until 2026-11-01 --name 2026-10",
 	Flags: map[string]string{
@@ -220,6 +222,7 @@ account.`,
 var voidInvoice = stepVerb{"void_invoice", "voiding", false, cli.Verb{
 	Use:     "void INVOICE",
 	Short:   "Cancel an invoice that has no payments or credit notes",
+	Confirm: true,
 	Long:    "void cancels a whole invoice. It requires Spend on its revenue account.",
 	Example: "  acquired ledger invoice void invoice-7",
 	Flags:   map[string]string{"effective": effectiveHelp, "description": descriptionHelp},
@@ -228,6 +231,7 @@ var voidInvoice = stepVerb{"void_invoice", "voiding", false, cli.Verb{
 var cancelCheque = stepVerb{"cancel_cheque", "cancellation", false, cli.Verb{
 	Use:     "cancel CHEQUE",
 	Short:   "Cancel a cheque, keeping the payments and holds made from it",
+	Confirm: true,
 	Example: "  acquired ledger cheque cancel cheque-7",
 }}
 

@@ -77,6 +77,6 @@ func printCaps(w io.Writer, answer proto.Message) {
 	for _, m := range res.Members {
 		cli.Row(w, m.Member, m.Cap, m.Used, m.Reserved, m.Left, m.Asset, m.Rule)
 	}
-	fmt.Fprintf(w, "The default is %s %s, for usage from %s on\n", res.DefaultCap, res.Asset, cli.FormatNanos(res.StartUnixNanos))
+	fmt.Fprintf(w, "The default is %s %s, for usage from %s on\n", res.DefaultCap, res.Asset, cli.FormatTime(res.StartUnixNanos))
 	cli.RowCursor(w, res.Cursor)
 }

@@ -24,10 +24,11 @@ var certificateVerbs = []cli.Verb{{
 	Flags:   map[string]string{"principal": holderHelp},
 	Hint:    cli.HintVisible,
 }, {
-	Method: pb.Project_RevokeCertificates_FullMethodName,
-	Use:    "revoke PROJECT",
-	Short:  "Revoke project certificates",
-	Says:   "Revoked certificates[ of {principal}] in {project}[ with the serial number {serial}]",
+	Method:  pb.Project_RevokeCertificates_FullMethodName,
+	Use:     "revoke PROJECT",
+	Short:   "Revoke project certificates",
+	Confirm: true,
+	Says:    "Revoked certificates[ of {principal}] in {project}[ with the serial number {serial}]",
 	Long: `revoke adds certificates to the project's revocation list. Without --principal or --serial, it
 revokes those of all members.`,
 	Example: "  acquired project certificate revoke /project/physics --principal /user/bo",

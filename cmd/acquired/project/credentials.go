@@ -44,7 +44,7 @@ func (b bundle) Table(w io.Writer) {
 	cli.Row(w, "principal", b.Principal)
 	cli.Row(w, "access key", b.AccessKey)
 	cli.Row(w, "certificate", b.Serial)
-	cli.Row(w, "expires", b.Expires)
+	cli.Row(w, "expires", cli.TruncateTime(b.Expires))
 }
 
 func credentialsCommand(g *cli.Globals) *cobra.Command {

@@ -101,7 +101,7 @@ func noteOn(m *pb.ProjectMember) string {
 // lastDayOf writes an end as --end takes it: the last day if it is at midnight, or else the instant.
 func lastDayOf(end int64) string {
 	if end == 0 || end%int64(24*time.Hour) != 0 {
-		return cli.FormatNanos(end)
+		return cli.FormatTime(end)
 	}
 	return time.Unix(0, end-1).UTC().Format(time.DateOnly)
 }

@@ -137,7 +137,7 @@ func printPayers(w io.Writer, answer proto.Message) {
 			shares = append(shares, payer.Accounts[i]+" pays "+share+" %")
 		}
 		if len(shares) > 0 {
-			fmt.Fprintf(w, "%s from %s: %s\n", payer.Project, cli.FormatNanos(payer.FromUnixNanos), strings.Join(shares, ", "))
+			fmt.Fprintf(w, "%s from %s: %s\n", payer.Project, cli.FormatTime(payer.FromUnixNanos), strings.Join(shares, ", "))
 		}
 	}
 }

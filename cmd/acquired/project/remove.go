@@ -34,8 +34,7 @@ func removeCommand(g *cli.Globals) *cobra.Command {
 	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
 	remove := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		isInteractive := cli.IsTerminal(cmd.InOrStdin()) && g.Output == cli.FormatTable && !isRunByScript("project rm")
-		if *yes || !isInteractive || cli.IsAsking(cmd.Context()) {
+		if *yes || !cli.IsInteractive(cmd) {
 			return remove(cmd, args)
 		}
 		losses, err := lossesOf(cmd.Context(), g, args[0])

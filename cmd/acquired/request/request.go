@@ -197,9 +197,9 @@ func printRequests(w io.Writer, answer proto.Message) {
 		if r.ReadOnly {
 			state += ",read-only"
 		}
-		cells := []string{r.Id, state, r.Asker, cli.Printable(headline(r)), cli.OrDash(cli.Printable(r.Reason)), cli.OrDash(cli.FormatNanos(r.UntilUnixNanos))}
+		cells := []string{r.Id, state, r.Asker, cli.Printable(headline(r)), cli.OrDash(cli.Printable(r.Reason)), cli.OrDash(cli.FormatTime(r.UntilUnixNanos))}
 		if withDecisions {
-			cells = append(cells, cli.OrDash(cli.FormatNanos(r.ClosedUnixNanos)), cli.OrDash(cli.Printable(r.DeciderName)))
+			cells = append(cells, cli.OrDash(cli.FormatTime(r.ClosedUnixNanos)), cli.OrDash(cli.Printable(r.DeciderName)))
 		}
 		cli.Row(w, cells...)
 	}
@@ -256,13 +256,13 @@ func printInWords(w io.Writer, r *pb.AskedCommand) {
 		fmt.Fprintln(w, "warning:", cli.Printable(warning))
 	}
 	for _, c := range r.Comments {
-		fmt.Fprintf(w, "%s wrote at %s: %s\n", cli.Printable(c.AuthorName), cli.FormatNanos(c.UnixNanos), cli.Printable(c.Text))
+		fmt.Fprintf(w, "%s wrote at %s: %s\n", cli.Printable(c.AuthorName), cli.FormatTime(c.UnixNanos), cli.Printable(c.Text))
 	}
 	if r.ApprovedAmount != "" {
 		fmt.Fprintf(w, "The approver changed the amount to %s.\n", unit.Amount(r.ApprovedAmount, r.Asset))
 	}
 	if r.ApprovedEndUnixNanos != 0 {
-		fmt.Fprintf(w, "The approver changed the end to %s.\n", cli.FormatNanos(r.ApprovedEndUnixNanos))
+		fmt.Fprintf(w, "The approver changed the end to %s.\n", cli.FormatTime(r.ApprovedEndUnixNanos))
 	}
 	fmt.Fprintln(w)
 }

@@ -59,7 +59,7 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 		},
 		Print: func(w io.Writer, answer proto.Message) {
 			res := answer.(*pb.StopUsageResponse)
-			fmt.Fprintf(w, "stopped at %s by record %s\n", cli.FormatNanos(res.AtUnixNanos), strings.Join(res.Ids, ", "))
+			fmt.Fprintf(w, "stopped at %s by record %s\n", cli.FormatTime(res.AtUnixNanos), strings.Join(res.Ids, ", "))
 			billchange.Print(w, res.Changes)
 		},
 		Hint: cli.HintVisible,

@@ -28,7 +28,7 @@ func printPlans(w io.Writer, answer proto.Message) {
 			if len(m.Before) > 0 {
 				quantity += ", before: " + formula(m.Before, m)
 			}
-			cli.Row(w, p.Name, cli.Number(uint64(p.Version)), cli.OrDash(cli.FormatNanos(p.FromUnixNanos)),
+			cli.Row(w, p.Name, cli.Number(uint64(p.Version)), cli.OrDash(cli.FormatTime(p.FromUnixNanos)),
 				m.Name, m.Function, cli.OrDash(m.Unit), cli.OrDash(strings.Join(prices, ", ")), quantity)
 		}
 	}

@@ -51,13 +51,13 @@ func (r Report) Table(w io.Writer) {
 	fmt.Fprintf(w, "The copy is intact: lines %d to %d, ending with the hash %s\n", r.FirstLine, r.LastLine, r.Head)
 	for _, restore := range r.Restores {
 		fmt.Fprintf(w, "Line %d: %s restored a backup at %s, which undid %s of this copy (%s)\n",
-			restore.Line, cli.Printable(restore.Principal), restore.Time, cli.Count(restore.Dropped, "line"), cli.Printable(restore.Details))
+			restore.Line, cli.Printable(restore.Principal), cli.TruncateTime(restore.Time), cli.Count(restore.Dropped, "line"), cli.Printable(restore.Details))
 		if restore.Missing > 0 {
 			fmt.Fprintf(w, "Warning: the copy lacks %s before that restore, which nobody collected or somebody deleted\n", cli.Count(restore.Missing, "line"))
 		}
 	}
 	for _, erasure := range r.Erasures {
-		fmt.Fprintf(w, "Line %d: person %d was erased at %s (%s)\n", erasure.Line, erasure.Person, erasure.Time, cli.Count(erasure.Values, "value"))
+		fmt.Fprintf(w, "Line %d: person %d was erased at %s (%s)\n", erasure.Line, erasure.Person, cli.TruncateTime(erasure.Time), cli.Count(erasure.Values, "value"))
 	}
 	if len(r.Balances) == 0 {
 		return

@@ -7,9 +7,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/datehelp"
 )
 
-const help = "the last day (UTC), which is included, such as 2027-12-31; or the instant of the end, such as 2027-12-31T12:00:00Z or +90d"
+const help = datehelp.LastDay + ", such as 2027-12-31; or the instant of the end, such as 2027-12-31T12:00:00Z or +90d"
 
 // Add adds --end, which fills a field of the request.
 func Add(cmd *cobra.Command, end *int64) *cobra.Command {

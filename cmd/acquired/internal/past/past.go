@@ -29,7 +29,7 @@ type Flags struct {
 
 // Register adds --at, --from and --until to a command.
 func Register(cmd *cobra.Command) *Flags {
-	return register(cmd, "ask about the past, which requires Audit: 2027-01-31T15:04:05Z, -7d or now. A date means any time on that day (UTC)")
+	return register(cmd, "ask about the past, which requires Audit: 2027-01-31T15:04:05Z, -7d or now"+datehelp.WholeDay)
 }
 
 func register(cmd *cobra.Command, atHelp string) *Flags {

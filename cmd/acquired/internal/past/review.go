@@ -10,6 +10,7 @@ import (
 	"acquired/client"
 	"acquired/client/history"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
@@ -28,7 +29,7 @@ gained or lost instead, oldest first. It requires Audit on the path.`,
   acquired acl review /data --from 2027-01-01 --until 2027-07-01`,
 		Args: cli.Arguments(1, 1, "PATH"),
 	}
-	f := register(cmd, "review an earlier time: 2027-01-31T15:04:05Z or -7d. A date means the end of that day (UTC)")
+	f := register(cmd, "review an earlier time: 2027-01-31T15:04:05Z or -7d"+datehelp.EndOfDay)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		return f.Ask(g, func(ctx context.Context, c *client.Client, period *pb.HistoryPeriod) (cli.Shape, error) {
 			if isDate(f.at) {
@@ -63,6 +64,7 @@ func HistoryCommand(g *cli.Globals) *cobra.Command {
 		Use:     "keep --days N",
 		Flags:   map[string]string{"days": "how many days to keep"},
 		Short:   "Set for how many days the history of permissions is kept",
+		Confirm: true,
 		Long:    "keep requires Admin on /. History that is older than the retention is deleted at once, and for good.",
 		Says:    "The history of permissions is kept for {days} days",
 		Example: "  acquired acl history keep --days 2555",

@@ -54,8 +54,8 @@ func setEnd(g *cli.Globals, cmd *cobra.Command, name string, end int64) error {
 		case end == 0:
 			return cli.Say(written, "%s has no last day", p), nil
 		case disabled:
-			return cli.Say(written, "The account of %s now ends at %s", p, cli.FormatNanos(end)), nil
+			return cli.Say(written, "The account of %s now ends at %s", p, cli.FormatTime(end)), nil
 		}
-		return cli.Say(written, "%s will be disabled at %s", p, cli.FormatNanos(end)), nil
+		return cli.Say(written, "%s will be disabled at %s", p, cli.FormatTime(end)), nil
 	})
 }

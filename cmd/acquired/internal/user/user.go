@@ -136,11 +136,11 @@ func show(ctx context.Context, c *client.Client, name string) (cli.Shape, error)
 		cli.Row(w, "email", cli.OrDash(p.Email))
 		cli.Row(w, "disabled", cli.YesNo(p.Disabled))
 		if until := password.GetLockedUntilUnixNanos(); until > time.Now().UnixNano() {
-			cli.Row(w, "locked until", cli.FormatNanos(until))
+			cli.Row(w, "locked until", cli.FormatTime(until))
 		}
 		for _, account := range accounts.GetPrincipals() {
 			if account.EndUnixNanos != 0 {
-				cli.Row(w, "ends", cli.FormatNanos(account.EndUnixNanos))
+				cli.Row(w, "ends", cli.FormatTime(account.EndUnixNanos))
 			}
 		}
 		for _, project := range projects.Projects {

@@ -4,7 +4,6 @@ package userlimit
 import (
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 
@@ -12,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -65,7 +65,7 @@ It requires Admin on /, and is audited.`,
 }
 
 func parseLimit(name, text string) (uint64, error) {
-	if n, err := strconv.ParseUint(text, 10, 64); err == nil {
+	if n, err := unit.Unit("").Parse(text); err == nil {
 		return n, nil
 	}
 	if strings.HasSuffix(name, "-bytes") {

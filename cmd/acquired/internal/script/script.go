@@ -1,4 +1,5 @@
-package project
+// Package script tells a command that a script runs from one that a person typed.
+package script
 
 import (
 	"fmt"
@@ -8,10 +9,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// isRunByScript reports whether a command, such as "project rm", has only inherited its terminal from a script.
+// Runs reports whether a command, such as "project rm", has only inherited its terminal from a script.
 // An interactive shell starts a foreground process group for each line that is typed, so the leader of that
 // group is what the user ran.
-func isRunByScript(command string) bool {
+func Runs(command string) bool {
 	leader, err := unix.IoctlGetInt(unix.Stdin, unix.TIOCGPGRP)
 	if err != nil || leader == os.Getpid() {
 		return false

@@ -1,0 +1,84 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"acquired/client"
+	"acquired/proto/fault"
+)
+
+const (
+	// firstNoticeAfter lets an election pass without a notice.
+	firstNoticeAfter = 3 * time.Second
+	noticeInterval   = 30 * time.Second
+	// outageGap is longer than one attempt. Failures that are further apart belong to separate outages.
+	outageGap = 15 * time.Second
+)
+
+// noteRetries makes a client report that it keeps retrying. A service has its own log, and a program that
+// asks for JSON or YAML parses standard error.
+func (g *Globals) noteRetries(config *client.Config) {
+	isParsed := (g.Output == FormatJSON || g.Output == FormatYAML) && !IsTerminal(g.errOut)
+	if config.Log != nil || isParsed {
+		return
+	}
+	notice := &retryNotice{out: g.errOut}
+	config.Log = slog.New(notice)
+	config.Interceptors = append(config.Interceptors, notice.intercept)
+}
+
+// retryNotice is a slog.Handler for a client, which logs each failed attempt with its error.
+type retryNotice struct {
+	out io.Writer
+
+	mu sync.Mutex
+	// lastFailure is zero if a call has succeeded since.
+	lastFailure time.Time
+	nextNotice  time.Time
+}
+
+func (n *retryNotice) Enabled(context.Context, slog.Level) bool { return true }
+func (n *retryNotice) WithAttrs([]slog.Attr) slog.Handler       { return n }
+func (n *retryNotice) WithGroup(string) slog.Handler            { return n }
+
+func (n *retryNotice) Handle(_ context.Context, record slog.Record) error {
+	for attr := range record.Attrs {
+		if err, ok := attr.Value.Any().(error); ok && errors.Is(err, fault.Unavailable) {
+			n.recordFailure(record.Time, err)
+		}
+	}
+	return nil
+}
+
+func (n *retryNotice) recordFailure(now time.Time, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if now.Sub(n.lastFailure) > outageGap {
+		n.nextNotice = now.Add(firstNoticeAfter)
+	}
+	n.lastFailure = now
+	if now.Before(n.nextNotice) {
+		return
+	}
+	n.nextNotice = now.Add(noticeInterval)
+	fmt.Fprintf(n.out, "note: the cluster is unavailable, still retrying: %s\n", OneLine(err.Error()))
+}
+
+// intercept ends the outage when a call succeeds.
+func (n *retryNotice) intercept(ctx context.Context, method string, request, answer any, conn *grpc.ClientConn, call grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	err := call(ctx, method, request, answer, conn, options...)
+	if err == nil {
+		n.mu.Lock()
+		n.lastFailure = time.Time{}
+		n.mu.Unlock()
+	}
+	return err
+}
