@@ -217,7 +217,7 @@ var listSources = cli.Verb{
 		for _, s := range sources {
 			status := "ok"
 			if s.Error != "" {
-				status = "failing since " + cli.FormatNanos(s.FailingSinceUnixNanos) + ": " + s.Error
+				status = "failing since " + cli.FormatTime(s.FailingSinceUnixNanos) + ": " + s.Error
 			} else if s.ProblemCount > 0 {
 				status = fmt.Sprintf("%d skipped", s.ProblemCount)
 			}
@@ -367,9 +367,10 @@ over. Run "identity revoke" as well, to end its sessions and keys.`,
 }
 
 var removeSource = cli.Verb{
-	Method: pb.Source_Remove_FullMethodName,
-	Use:    "rm NAME",
-	Short:  "Remove an identity source",
+	Method:  pb.Source_Remove_FullMethodName,
+	Use:     "rm NAME",
+	Short:   "Remove an identity source",
+	Confirm: true,
 	Long: `rm stops the source's syncs and logins. Its users keep their principals, roles, keys and current
 sessions. If you add the source again, it recognises them.`,
 	Example: "  acquired identity source remove uni",

@@ -144,7 +144,7 @@ type sshKey struct {
 func (l sshKeyList) Table(w io.Writer) {
 	cli.Row(w, "UNIQUE", "TYPE", "FINGERPRINT", "COMMENT", "END")
 	for _, k := range l.Keys {
-		cli.Row(w, cli.Number(k.Unique), cli.OrDash(k.Type), cli.OrDash(k.Fingerprint), cli.OrDash(cli.OneLine(k.Comment)), cli.OrDash(k.End))
+		cli.Row(w, cli.Number(k.Unique), cli.OrDash(k.Type), cli.OrDash(k.Fingerprint), cli.OrDash(cli.OneLine(k.Comment)), cli.OrDash(cli.TruncateTime(k.End)))
 	}
 }
 

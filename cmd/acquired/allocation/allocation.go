@@ -86,6 +86,7 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 		Use:      "cancel ID",
 		Args:     "allocation",
 		Short:    "End an allocation now, and return the remainder",
+		Confirm:  true,
 		Everyday: true,
 		Long:     "cancel returns the remainder to the source, and money that was carried over to the allocation it came\nfrom. It still pays for the usage until now, and for jobs that have reserved money. Later usage stays\ndue, unless other funds cover it.",
 		Example:  "  acquired allocation cancel 1",

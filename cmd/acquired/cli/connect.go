@@ -88,6 +88,7 @@ func (g *Globals) DialWith(ctx context.Context, c ContextFile, adjust func(*clie
 	}
 	config.RenewCertificate, config.Log = g.serviceLog != nil, g.serviceLog
 	adjust(&config)
+	g.noteRetries(&config)
 	connected, err := client.Dial(ctx, config)
 	switch {
 	case errors.Is(err, fault.Invalid):

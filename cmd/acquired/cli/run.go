@@ -117,6 +117,7 @@ Exit status: 0 success; 1 refused; 2 wrong usage or an unreadable local file;
 	g.completeNames(root)
 	g.findPeopleFirst(root)
 	g.applyNameRules(root)
+	g.acceptPrintedValues(root)
 	root.InitDefaultCompletionCmd()
 	for _, cmd := range root.Commands() {
 		if cmd.Name() == "completion" {

@@ -30,6 +30,8 @@ type Verb struct {
 	Use, Short, Long, Example string
 	// Everyday lists the command in --help. Otherwise only --help --all lists it.
 	Everyday bool
+	// Confirm marks a write that cannot be undone: see AskFirst.
+	Confirm bool
 	// Args lists the fields that the arguments fill, if they have other names.
 	Args string
 	// Flags has the help of each flag. --if-version fills if_version, and --until fills
@@ -49,7 +51,7 @@ type Verb struct {
 	Print       func(w io.Writer, answer proto.Message)
 	// JSONWith replaces JSON if the request has the named field. At most one may be set.
 	JSONWith map[string]string
-	// WholeSeconds leaves fractions of a second out of the table and the sentence. JSON keeps them.
+	// WholeSeconds has no effect: all tables and sentences show times to the second.
 	WholeSeconds bool
 	// Warning is called after the call has succeeded, and returns a warning or "". nil has none.
 	Warning func(ctx context.Context, c *client.Client, request, answer proto.Message) string
@@ -113,9 +115,6 @@ func (v Verb) With(g *Globals, filled proto.Message) *cobra.Command {
 			}
 			if writes {
 				err = once.Explain(err)
-			}
-			if v.WholeSeconds && g.Output == FormatTable {
-				return v.result(cmd, inWholeSeconds(request), inWholeSeconds(answer)), err
 			}
 			return v.result(cmd, request, answer), err
 		})
@@ -191,6 +190,9 @@ func (v Verb) Fill(message protoreflect.Message, do func(cmd *cobra.Command) err
 			return err
 		}
 		return do(cmd)
+	}
+	if v.Confirm {
+		AskFirst(cmd, nil)
 	}
 	return cmd
 }

@@ -57,7 +57,7 @@ var driveVerbs = []cli.Verb{
 	},
 	{Method: pb.Drive_Describe_FullMethodName, Use: "show PATH", Short: "Show the settings of a drive and the space that it uses", Print: printDrive},
 	{
-		Method: pb.Drive_Remove_FullMethodName, Use: "remove PATH", Short: "Remove a whole drive", Says: "Removed drive {path}",
+		Method: pb.Drive_Remove_FullMethodName, Use: "remove PATH", Short: "Remove a whole drive", Confirm: true, Says: "Removed drive {path}",
 		Flags: map[string]string{"purge": "delete its files and its trash too; this cannot be undone"},
 	},
 	{
@@ -71,7 +71,7 @@ var driveVerbs = []cli.Verb{
 			cli.RowCursor(w, res.Cursor)
 		},
 	},
-	{Method: pb.Drive_EmptyTrash_FullMethodName, Use: "empty-trash PATH", Short: "Delete everything in the trash of a drive", Says: "Emptied the trash of {path}"},
+	{Method: pb.Drive_EmptyTrash_FullMethodName, Use: "empty-trash PATH", Short: "Delete everything in the trash of a drive", Confirm: true, Says: "Emptied the trash of {path}"},
 	{Method: pb.Drive_Uploads_FullMethodName, Use: "uploads PATH", Short: "List the unfinished uploads and tier moves of a drive"},
 	{
 		Method: pb.Drive_Warm_FullMethodName, Use: "warm PATH", Short: "Retrieve a file from a cold tier", Says: "{path} can be read from about {ready}",

@@ -305,9 +305,9 @@ func printJob(w io.Writer, answer proto.Message) {
 	row("submitter", submitterOf(j))
 	row("project", j.Project)
 	row("worker", j.Worker)
-	row("submitted", cli.FormatNanos(j.SubmittedUnixNanos))
-	row("started", cli.FormatNanos(j.StartedUnixNanos))
-	row("ended", cli.FormatNanos(j.EndedUnixNanos))
+	row("submitted", cli.FormatTime(j.SubmittedUnixNanos))
+	row("started", cli.FormatTime(j.StartedUnixNanos))
+	row("ended", cli.FormatTime(j.EndedUnixNanos))
 	if j.Asset != "" {
 		row("payer", cmp.Or(strings.Join(j.Payers, ", "), j.Payer))
 		row("cost", j.Cost+" "+j.Asset)

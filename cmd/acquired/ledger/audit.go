@@ -18,7 +18,7 @@ func printAudit(w io.Writer, answer *pb.AuditResponse) {
 	cli.Row(w, "INDEX", "TIME", "PRINCIPAL", "COMMAND", "REFUSED", "ENTRIES", "WHAT")
 	for _, line := range answer.Lines {
 		for _, what := range auditRows(line) {
-			cli.Row(w, cli.Number(line.Index), cli.FormatNanos(line.UnixNanos), principalOf(line), line.Command,
+			cli.Row(w, cli.Number(line.Index), cli.FormatTime(line.UnixNanos), principalOf(line), line.Command,
 				cli.OrDash(line.Refusal), cli.Number(uint64(line.Entries)), cli.OrDash(what))
 		}
 	}
@@ -116,12 +116,12 @@ func checkFollow(cmd *cobra.Command, follow bool) error {
 }
 
 func warnArchived(cmd *cobra.Command, until int64) {
-	fmt.Fprintf(cmd.ErrOrStderr(), "warning: lines up to %s are left out: they are in the archive\n", cli.FormatNanos(until))
+	fmt.Fprintf(cmd.ErrOrStderr(), "warning: lines up to %s are left out: they are in the archive\n", cli.FormatTime(until))
 }
 
 func warnDropped(cmd *cobra.Command, answer *pb.AuditResponse) {
 	fmt.Fprintf(cmd.ErrOrStderr(), "warning: lines written between %s and %s may be missing: a backup was restored\n",
-		cli.FormatNanos(answer.DroppedFromUnixNanos), cli.FormatNanos(answer.DroppedUntilUnixNanos))
+		cli.FormatTime(answer.DroppedFromUnixNanos), cli.FormatTime(answer.DroppedUntilUnixNanos))
 }
 
 func ledgerAuditCommand(g *cli.Globals) *cobra.Command {
@@ -144,7 +144,7 @@ func auditCommand(g *cli.Globals, request *pb.AuditRequest, v cli.Verb) *cobra.C
 	v.Flags["from"], v.Flags["until"] = fromHelp, untilHelp
 	v.Print = func(w io.Writer, answer proto.Message) {
 		if until := answer.(*pb.AuditResponse).ArchivedUntilUnixNanos; until != 0 {
-			fmt.Fprintf(w, "Lines up to %s are in the archive.\n\n", cli.FormatNanos(until))
+			fmt.Fprintf(w, "Lines up to %s are in the archive.\n\n", cli.FormatTime(until))
 		}
 		if wide {
 			const shows = "index unix_nanos principal actors request=request_id command refused=refusal entries what details message credential principal_now"

@@ -137,6 +137,7 @@ var verbs = []cli.Verb{
 		Method:  pb.Notify_RemoveDestination_FullMethodName,
 		Use:     "rm NAME",
 		Short:   "Remove the mail server or a webhook, and discard its messages",
+		Confirm: true,
 		Example: "  acquired notify rm tickets",
 		Says:    "Removed {name}. Pending messages discarded: {discarded}",
 		Hint:    hintStatus,

@@ -146,7 +146,7 @@ func printJobs(w io.Writer, answer proto.Message) {
 	for _, j := range res.Jobs {
 		var started string
 		if j.StartUnixNanos != 0 {
-			started = cli.FormatNanos(j.StartUnixNanos)
+			started = cli.FormatTime(j.StartUnixNanos)
 		}
 		row(j.Resource, cmp.Or(j.Task, j.Id), cmp.Or(j.UserNow, j.User), j.Account, j.Project, sizeOf(j), started, timeOf(j), j.State, costOf(j), noteOf(j))
 	}
@@ -168,7 +168,7 @@ func queueWarning(q *pb.SlurmQueue) string {
 	case q.State == "unknown":
 		return "The waiting and running jobs of " + q.Resource + " are missing: its connector has not reported them lately, or the leader has changed."
 	case q.State == "stale":
-		return "The waiting and running jobs of " + q.Resource + " are out of date: its connector last reported them at " + cli.FormatNanos(q.ReadUnixNanos) + "."
+		return "The waiting and running jobs of " + q.Resource + " are out of date: its connector last reported them at " + cli.FormatTime(q.ReadUnixNanos) + "."
 	case q.Omitted > 0:
 		return "The queue of " + q.Resource + " is too long: its connector left out " + cli.Count(q.Omitted, "job") + "."
 	}

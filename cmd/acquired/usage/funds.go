@@ -35,7 +35,7 @@ the latest credit for the month or, with --day, for that day. Without an amount,
 		Example: "  acquired usage credit /project/physics 25.00 --resource /resource/vm --day 2027-01-12 --reason 'an outage'",
 		Flags: map[string]string{
 			"resource": "the resource of the charges", "plan": "only charges of this plan", "reason": "why, for the statement, the monthly file and the audit log",
-			"day":       "only usage that ended on this day, such as 2027-01-12 (UTC); --month then defaults to its month",
+			"day":       "only usage that ended on this day, such as 2027-01-12; --month then defaults to its month" + datehelp.WholeDay,
 			"undo":      "take back a credit",
 			"asset":     "the asset of the amount, if the project was charged in several",
 			"refund-to": billchange.RefundToHelp,
@@ -111,7 +111,7 @@ func printClasses(w io.Writer, answer proto.Message) {
 	res := answer.(*pb.ClassesResponse)
 	cli.Row(w, "PROJECT", "CLASS", "FROM", "UNTIL")
 	for _, p := range res.Periods {
-		cli.Row(w, p.Project, cli.OrDash(p.Class), cli.FormatNanos(p.FromUnixNanos), cli.OrDash(cli.FormatNanos(p.UntilUnixNanos)))
+		cli.Row(w, p.Project, cli.OrDash(p.Class), cli.FormatTime(p.FromUnixNanos), cli.OrDash(cli.FormatTime(p.UntilUnixNanos)))
 	}
 	fmt.Fprintf(w, "The present class is %s\n", res.Class)
 }
