@@ -55,9 +55,8 @@ Allocations are outside the budget. For periods and shares, see "acquired projec
 			printReplaced(w, replaced)
 			adviseOnReplaced(w, req, replaced)
 		},
-		WholeSeconds: true,
-		Hint:         cli.HintVisible,
-		Warning:      warnOfOverdraft,
+		Hint:    cli.HintVisible,
+		Warning: warnOfOverdraft,
 	}.With(g, req)
 	cli.Check(cmd, func(cmd *cobra.Command, args []string) error {
 		amount := args[1]

@@ -51,14 +51,13 @@ memberships that they gave themselves in subprojects end too. Any member except 
 	Example: "  acquired project member rm /project/physics /user/bo",
 	Hint:    cli.HintVisible,
 }, {
-	Method:       pb.Project_Members_FullMethodName,
-	Use:          "list PROJECT",
-	Short:        "List the members of a project and their roles in it",
-	Everyday:     true,
-	Example:      "  acquired project member list /project/physics",
-	Print:        printMembers,
-	WholeSeconds: true,
-	Hint:         cli.HintVisible,
+	Method:   pb.Project_Members_FullMethodName,
+	Use:      "list PROJECT",
+	Short:    "List the members of a project and their roles in it",
+	Everyday: true,
+	Example:  "  acquired project member list /project/physics",
+	Print:    printMembers,
+	Hint:     cli.HintVisible,
 }}
 
 // printMembers has the columns of names, ends and notes only if somebody has one.
@@ -201,14 +200,13 @@ var deputyVerbs = []cli.Verb{{
 }}
 
 var invitationVerbs = []cli.Verb{{
-	Method:       pb.Project_Invitations_FullMethodName,
-	Use:          "list PROJECT",
-	Short:        "List the open invitations of a project",
-	Long:         "list shows the invitations from project member add --invite. One is suspended while its inviter does not\nadminister the project.",
-	Shows:        "address invited_by expires_unix_nanos suspended",
-	WholeSeconds: true,
-	Example:      "  acquired project invitation list /project/course",
-	Hint:         cli.HintVisible,
+	Method:  pb.Project_Invitations_FullMethodName,
+	Use:     "list PROJECT",
+	Short:   "List the open invitations of a project",
+	Long:    "list shows the invitations from project member add --invite. One is suspended while its inviter does not\nadminister the project.",
+	Shows:   "address invited_by expires_unix_nanos suspended",
+	Example: "  acquired project invitation list /project/course",
+	Hint:    cli.HintVisible,
 }, {
 	Method:  pb.Project_InvitationLink_FullMethodName,
 	Use:     "link PROJECT ADDRESS",

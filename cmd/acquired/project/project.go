@@ -125,8 +125,7 @@ var verbs = []cli.Verb{{
 		managers := cli.Described(answer.(*pb.ProjectsResponse).Projects, (*pb.ProjectDescription).GetManager)
 		return person.DisabledAmong(ctx, c.People, managers...)
 	},
-	WholeSeconds: true,
-	Hint:         cli.HintVisible,
+	Hint: cli.HintVisible,
 }, {
 	Method:   pb.Project_Describe_FullMethodName,
 	Use:      "show PATH",

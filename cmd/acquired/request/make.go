@@ -36,7 +36,6 @@ the nodes of the cluster cannot be asked for.`,
 		"reason": "why you ask, for the approver; at most 8192 bytes",
 		"until":  "when the request expires, at most 366 days from now" + datehelp.End + " (default: +30d)",
 	},
-	WholeSeconds: true,
 }
 
 func makeCommand(g *cli.Globals) *cobra.Command {

@@ -118,7 +118,6 @@ var show = cli.Verb{
 		}
 		return person.DisabledAmong(ctx, c.People, r.Asker, r.Decider)
 	},
-	WholeSeconds: true,
 }
 
 var policyVerbs = []cli.Verb{{
@@ -153,8 +152,7 @@ var verbs = []cli.Verb{{
 		"closed":  "list the past decisions and other closed requests that you may read, the newest first",
 		"project": "list only the requests about this project",
 	},
-	Print:        printRequests,
-	WholeSeconds: true,
+	Print: printRequests,
 }, {
 	Method:  pb.Request_Comment_FullMethodName,
 	Use:     "ask ID TEXT",

@@ -76,13 +76,12 @@ parent's class again. It requires Admin on /resource.`,
 		Says: "Set the class of {project}[ to {class}], from {from_unix_nanos} on",
 		Hint: cli.HintVisible,
 	}, {
-		Method:       pb.Usage_Classes_FullMethodName,
-		Use:          "list PROJECT",
-		Short:        "List the classes that a project and its parent projects have had",
-		Example:      "  acquired usage class list /project/spin-off",
-		Print:        printClasses,
-		WholeSeconds: true,
-		Hint:         cli.HintVisible,
+		Method:  pb.Usage_Classes_FullMethodName,
+		Use:     "list PROJECT",
+		Short:   "List the classes that a project and its parent projects have had",
+		Example: "  acquired usage class list /project/spin-off",
+		Print:   printClasses,
+		Hint:    cli.HintVisible,
 	}}
 )
 

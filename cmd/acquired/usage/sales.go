@@ -12,11 +12,10 @@ var saleVerbs = []cli.Verb{{
 	Everyday: true,
 	Long: `sales lists the reservations of paid services in a project and its subprojects, or all that you may see.
 For finished sales, use "acquired usage records".`,
-	Example:      "  acquired usage sales /project/physics\n  acquired usage sales --resource /resource/llm",
-	Flags:        map[string]string{"resource": "only sales of this resource and those below it"},
-	Shows:        "id user project resource reserved asset expires_unix_nanos",
-	WholeSeconds: true,
-	Hint:         cli.HintVisible,
+	Example: "  acquired usage sales /project/physics\n  acquired usage sales --resource /resource/llm",
+	Flags:   map[string]string{"resource": "only sales of this resource and those below it"},
+	Shows:   "id user project resource reserved asset expires_unix_nanos",
+	Hint:    cli.HintVisible,
 }, {
 	Method:   pb.Usage_ReleaseSale_FullMethodName,
 	Use:      "release-sale RESOURCE --id SALE --reason TEXT",
