@@ -4,9 +4,9 @@
 set -e
 {
 	acquired ledger create-asset USD --scale 2
-	acquired ledger open-account /account/bank --asset USD --overdraft unlimited
-	acquired ledger open-account /account/cloud --asset USD
-	acquired acl create /role/provider
+	acquired account create /account/bank --asset USD --overdraft unlimited
+	acquired account create /account/cloud --asset USD
+	acquired role create /role/provider
 	for resource in object-storage linux-container service; do
 		acquired resource create $resource
 		acquired acl allow /resource/$resource --op Meter --to /role/provider

@@ -7,9 +7,9 @@ set -e
 	acquired project create lab --manager /user/admin
 	acquired drive create /drive/lab/data
 	acquired user add zoe --role member
-	acquired ledger open-account /account/zoe --asset USD --for zoe
+	acquired account create /account/zoe --asset USD --for zoe
 	acquired ledger transfer /account/bank /account/zoe 50.00
-	acquired ledger open-account /account/receivable --asset USD --overdraft unlimited
-	acquired ledger invoice issue /account/receivable /account/centre --payer zoe --line training=12.00 --id course-1
+	acquired account create /account/receivable --asset USD --overdraft unlimited
+	acquired invoice issue /account/receivable /account/centre --payer zoe --line training=12.00 --id course-1
 } >/dev/null
 echo "zoe has 50.00 USD and an invoice"

@@ -6,7 +6,7 @@ set -e
 	acquired resource create /resource/vm
 	acquired price put docs/examples/plans.yaml
 	for grant in a b c; do
-		acquired ledger open-account /account/grant-$grant --asset USD
+		acquired account create /account/grant-$grant --asset USD
 		acquired ledger transfer /account/bank /account/grant-$grant 1000.00
 		acquired acl annotate /account/grant-$grant cost-code=4711-$grant
 	done

@@ -3,12 +3,12 @@
 set -e
 {
 	acquired ledger create-asset USD --scale 2
-	acquired ledger open-account /account/bank --asset USD --overdraft unlimited
-	acquired ledger open-account /account/centre --asset USD
-	acquired ledger open-account /account/physics --asset USD
+	acquired account create /account/bank --asset USD --overdraft unlimited
+	acquired account create /account/centre --asset USD
+	acquired account create /account/physics --asset USD
 	acquired ledger transfer /account/bank /account/physics 100.00 --id welcome-physics
 	acquired resource create /resource/cluster
 	acquired price put "$(dirname "$0")/plan.yaml"
-	acquired job create-queue /queue/short --resource /resource/cluster --plan basic --max-time 4h
+	acquired queue create /queue/short --resource /resource/cluster --plan basic --max-time 4h
 } >/dev/null
 echo "/queue/short takes jobs, /account/physics has 100.00 USD"

@@ -5,7 +5,7 @@ acquired ledger balance /account/bank >/dev/null
 for name; do
 	{
 		acquired user add "$name" --role member
-		acquired ledger open-account "/account/$name" --asset USD --for "$name"
+		acquired account create "/account/$name" --asset USD --for "$name"
 		acquired ledger transfer /account/bank "/account/$name" 100.00 --id "welcome-$name"
 	} >/dev/null
 	echo "$name has 100.00 USD"

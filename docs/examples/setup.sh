@@ -4,10 +4,10 @@
 set -e
 {
 	acquired ledger create-asset USD --scale 2
-	acquired ledger open-account /account/bank --asset USD --overdraft unlimited
-	acquired ledger open-account /account/centre --asset USD
-	acquired ledger open-account /account/cloud --asset USD
-	acquired ledger open-account /account/physics --asset USD
+	acquired account create /account/bank --asset USD --overdraft unlimited
+	acquired account create /account/centre --asset USD
+	acquired account create /account/cloud --asset USD
+	acquired account create /account/physics --asset USD
 	acquired identity create /user/u1
 	acquired project create /project/physics --manager /user/u1
 } >/dev/null

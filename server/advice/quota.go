@@ -114,9 +114,9 @@ func explainUncounted(q *pb.QueueDescription, resource path.Path, dimension stri
 	case counted[likely] != "":
 		return fmt.Sprintf("the quotas for %s limit their %s", counted[likely], likely)
 	case pricesQueue && (dimension == "" || q.GetBrokered()):
-		return `only brokered jobs do, as one each (see "acquired job change-queue --help")`
+		return `only brokered jobs do, as one each (see "acquired queue change --help")`
 	}
-	return fmt.Sprintf(`to count them in all projects, and refuse jobs without a project, run "acquired job change-queue QUEUE --count-%s %s"`, dimension, resource)
+	return fmt.Sprintf(`to count them in all projects, and refuse jobs without a project, run "acquired queue change QUEUE --count-%s %s"`, dimension, resource)
 }
 
 func describeUncounted(queues []string, explanation string) string {

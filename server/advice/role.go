@@ -26,7 +26,7 @@ func ProjectRole(ctx context.Context, c pb.ProjectClient, granted *pb.GiveRoleRe
 	var missing []string
 	switch role := findRole(res, granted.Role); {
 	case !role.GetGlobal():
-		missing = append(missing, fmt.Sprintf("an admin grants the global role too (acquired acl grant /role/%s %s)", granted.Role, granted.Principal))
+		missing = append(missing, fmt.Sprintf("an admin grants the global role too (acquired role grant /role/%s %s)", granted.Role, granted.Principal))
 	case !role.GetCounts():
 		missing = append(missing, fmt.Sprintf("the principal is enabled (acquired identity enable %s)", granted.Principal))
 	}

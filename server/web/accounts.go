@@ -61,7 +61,7 @@ func accounts(v *visit) (err error) {
 	if page.Opens, err = v.canAny(need{"Write", page.Path}); err != nil {
 		return err
 	}
-	return v.show("accounts", "Accounts", "acquired ledger accounts "+page.Path, page)
+	return v.show("accounts", "Accounts", "acquired account list "+page.Path, page)
 }
 
 func (v *visit) accountsUnder(path string) fetchFunc[*pb.AccountResponse] {

@@ -25,7 +25,7 @@ func me(v *visit) error {
 	if consents, err := pb.NewOauthClient(v.Caller).Consents(v.Context(), &pb.ConsentsRequest{}); err == nil {
 		page.Consents = consents.Consents
 	}
-	return v.show("me", v.Me.Principal, "acquired identity whoami", page)
+	return v.show("me", v.Me.Principal, "acquired whoami", page)
 }
 
 func setPassword(v *visit) error {

@@ -80,7 +80,7 @@ func createResource(v *visit, vs values, req proto.Message) (warnings []string, 
 		warnings = append(warnings, "applicants cannot choose the new pool "+r.Pool+", because "+policy.Pools+" is a pool itself and not a directory")
 	}
 	if vs["kind"] == "queue" {
-		warnings = append(warnings, "jobs also need a queue that uses this resource and the plan "+r.Plan+": create one with acquired job create-queue")
+		warnings = append(warnings, "jobs also need a queue that uses this resource and the plan "+r.Plan+": create one with acquired queue create")
 	}
 	return warnings, nil
 }

@@ -18,14 +18,14 @@ import (
 func aclGrantCommand(g *cli.Globals) *cobra.Command {
 	cmd := grantCommand(g)
 	cmd.Use = "grant ROLE PRINCIPAL"
-	cmd.Example = "  acquired acl grant /role/physics/member /user/alice --end 2027-01-31"
+	cmd.Example = "  acquired role grant /role/physics/member /user/alice --end 2027-01-31"
 	return cmd
 }
 
 func aclRevokeCommand(g *cli.Globals) *cobra.Command {
 	cmd := revokeCommand(g)
 	cmd.Use = "revoke ROLE PRINCIPAL"
-	cmd.Example = "  acquired acl revoke /role/physics/member /user/alice"
+	cmd.Example = "  acquired role revoke /role/physics/member /user/alice"
 	return cmd
 }
 
@@ -118,7 +118,7 @@ func withdraw(role string, described *pb.DescribeResponse) (*pb.ChangeRequest, e
 	err := fault.NotFound.New("%s has no role %s of its own", p, role)
 	for _, a := range described.Inherited {
 		if a.Annotation.GetRole().GetPath() == role {
-			return nil, cli.WithHint(err, "the role is applied to %s: acquired acl revoke %s %s", a.At, role, a.At)
+			return nil, cli.WithHint(err, "the role is applied to %s: acquired role revoke %s %s", a.At, role, a.At)
 		}
 	}
 	if !strings.HasPrefix(role, rolesRoot+"/") {

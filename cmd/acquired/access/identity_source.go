@@ -373,6 +373,6 @@ var removeSource = cli.Verb{
 	Confirm: true,
 	Long: `rm stops the source's syncs and logins. Its users keep their principals, roles, keys and current
 sessions. If you add the source again, it recognises them.`,
-	Example: "  acquired identity source remove uni",
+	Example: "  acquired identity source rm uni",
 	Says:    "Removed source {name}",
 }

@@ -200,7 +200,7 @@ func identitySSHKeyRemoveCommand(g *cli.Globals) *cobra.Command {
 		Annotations: help.Everyday(),
 		Long: `rm deletes an ssh key, given its number or fingerprint from ssh-key list, or a file of public
 keys. Existing logins stay valid until they expire. To revoke them, run identity revoke.`,
-		Example: "  acquired identity ssh-key remove /user/alice 1",
+		Example: "  acquired identity ssh-key rm /user/alice 1",
 		Args:    cli.Arguments(2, 2, "PRINCIPAL UNIQUE|FINGERPRINT|FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			matches, err := keyMatcher(cmd.InOrStdin(), args[1])

@@ -30,7 +30,7 @@ func listQuotasCommand(g *cli.Globals) *cobra.Command {
 		Use:      "limits [PROJECT]",
 		Short:    "List the quotas of a project or resource, with current use",
 		Everyday: true,
-		Example:  "  acquired claim limits /project/physics",
+		Example:  "  acquired quota list /project/physics",
 		Flags:    map[string]string{"resource": "only quotas for this resource"},
 		Hint:     cli.HintVisible,
 	}

@@ -93,9 +93,9 @@ the settings that you give.
 
 Claiming a resource also claims its parts. A resource with --units is a pool, such as a range of
 ports or addresses: each unit belongs to one claim at a time.`,
-		Example: `  acquired claim put-resource /resource/instance/m1.large --part /resource/cores=5 --part /resource/ram=12000
-  acquired claim put-resource /resource/ram --unit MiB
-  acquired claim put-resource /resource/port --units 5000-5999 --rest 10m`,
+		Example: `  acquired resource create /resource/instance/m1.large --part /resource/cores=5 --part /resource/ram=12000
+  acquired resource create /resource/ram --unit MiB
+  acquired resource create /resource/port --units 5000-5999 --rest 10m`,
 		Flags: map[string]string{
 			"unit":         "what its amounts count: bytes, a multiple such as MiB, or a name such as cores (default: the unit of the resource above)",
 			"no-parts":     "remove the resource's parts",
@@ -115,9 +115,9 @@ quota covers subprojects and subresources too, and /project means all projects t
 resource is created, unless the quota has a unit.
 
 Lowering a quota below current use keeps existing claims, and refuses new ones. Jobs count only if
-their queue says so: see the --count flags of job change-queue.`,
-	Example: `  acquired claim limit /project/physics /resource/cores --total 64 --each-principal 16
-  acquired claim limit /project/physics /resource/cores --for /user/u2 --total 32`,
+their queue says so: see the --count flags of queue change.`,
+	Example: `  acquired quota set /project/physics /resource/cores --total 64 --each-principal 16
+  acquired quota set /project/physics /resource/cores --for /user/u2 --total 32`,
 	Flags: map[string]string{
 		"total":          "maximum that the project may hold at one time, such as 64 or, for a resource that counts a size, 10TiB",
 		"each-project":   "default total for each subproject",
@@ -161,7 +161,7 @@ var resources = cli.Verb{
 	Args:     "under",
 	Short:    "List the resources at and below a path",
 	Everyday: true,
-	Example:  "  acquired claim resources /resource/instance",
+	Example:  "  acquired resource list /resource/instance",
 	Hint:     cli.HintVisible,
 }
 
@@ -171,7 +171,7 @@ var removeResource = cli.Verb{
 	Short:    "Remove an unclaimed resource and its quotas",
 	Everyday: true,
 	Says:     "Removed resource {path}",
-	Example:  "  acquired claim remove-resource /resource/instance/m1.large",
+	Example:  "  acquired resource rm /resource/instance/m1.large",
 	Hint:     cli.HintVisible,
 }
 

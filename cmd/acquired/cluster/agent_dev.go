@@ -237,8 +237,8 @@ func (d devFlags) welcome(w io.Writer, c AgentConfig, current bool, key string) 
 	}
 	fmt.Fprint(w, `  acquired cluster status
   acquired ledger create-asset USD --scale 2
-  acquired ledger open-account /account/centre --asset USD
-  acquired ledger open-account /account/physics/alice --asset USD --overdraft 100.00
+  acquired account create /account/centre --asset USD
+  acquired account create /account/physics/alice --asset USD --overdraft 100.00
   acquired ledger transfer /account/physics/alice /account/centre 12.50
   acquired ledger balance /account/physics/alice
   acquired acl ls -r

@@ -46,7 +46,7 @@ audit queue /queue/audit/NAME, on which you need Submit. Asking is recorded in t
 				found, err := c.Job.Queues(ctx, &pb.QueuesRequest{Under: spec.Queue, Limit: 1})
 				switch {
 				case errors.Is(err, fault.NotFound), err == nil && (len(found.Queues) == 0 || found.Queues[0].Path != spec.Queue):
-					err = cli.WithHint(fault.NotFound.New("%s has no audit queue that you may view", resource), "its provider can run: acquired job create-queue %s --audit", spec.Queue)
+					err = cli.WithHint(fault.NotFound.New("%s has no audit queue that you may view", resource), "its provider can run: acquired queue create %s --audit", spec.Queue)
 				case err == nil && !found.Queues[0].Audit:
 					err = fault.Conflict.New("%s is an ordinary queue: it was created without --audit", spec.Queue)
 				}

@@ -109,7 +109,7 @@ already exists, it becomes a queue and keeps its access rules.
 With --resource and --plan, jobs are charged at the prices of that plan. It can have a price per run,
 core-hour, GiB-hour of memory and GPU-hour: see "acquired price set". Jobs pay for
 the size that they request.` + countingHelp,
-		Example: "  acquired job create-queue /queue/short --resource /resource/cluster --plan basic --max-time 4h",
+		Example: "  acquired queue create /queue/short --resource /resource/cluster --plan basic --max-time 4h",
 		Flags: withCountingFlags(map[string]string{
 			"resource": "the resource whose plan has the prices (default: jobs are free)", "plan": "the price plan of --resource",
 			"free-failures": "do not charge for runs that exit with an error",
@@ -126,7 +126,7 @@ the size that they request.` + countingHelp,
 		Everyday: true,
 		Says:     "Updated queue {path}",
 		Long:     "change-queue changes only the settings that you give. New prices and limits apply to jobs submitted later." + countingHelp,
-		Example:  "  acquired job change-queue /queue/short --paused",
+		Example:  "  acquired queue change /queue/short --paused",
 		Warning:  warnOfPrices,
 		Flags: withCountingFlags(map[string]string{
 			"resource": "the resource whose plan has the prices", "plan": "the price plan of --resource",
@@ -150,7 +150,7 @@ var verbs = []cli.Verb{{
 	Use:     "remove-queue PATH",
 	Short:   "Remove a queue that has no jobs, not even finished ones",
 	Says:    "Removed queue {path}",
-	Example: "  acquired job remove-queue /queue/short",
+	Example: "  acquired queue rm /queue/short",
 	Hint:    cli.HintVisible,
 }, {
 	Method:  pb.Job_SetShare_FullMethodName,
@@ -168,7 +168,7 @@ var verbs = []cli.Verb{{
 	Short:    "List queues with their job counts",
 	Everyday: true,
 	Long:     `queues lists the queues at and below a path. Counts require Read on the queue; otherwise they are "-".`,
-	Example:  "  acquired job queues",
+	Example:  "  acquired queue list",
 	Print:    printQueues,
 }}
 

@@ -34,7 +34,7 @@ func invoiceIssueCommand(g *cli.Globals) *cobra.Command {
 		Long: `issue creates an invoice for the sum of its lines. It credits REVENUE and debits RECEIVABLE, which tracks
 the amount owed and needs an overdraft (open-account --overdraft). It requires Spend on RECEIVABLE.
 The payer finds it with "invoice list", and anyone with the signed invoice can pay it.`,
-		Example: `  acquired ledger invoice issue /account/centre/receivable /account/centre/revenue \
+		Example: `  acquired invoice issue /account/centre/receivable /account/centre/revenue \
     --payer /user/physics --line "GPU hours, October=120.00" --line "storage=30.00" --due +30d --save invoice.note`,
 		Flags: map[string]string{
 			"payer":       "the principal or account that it is addressed to (default: none)",
@@ -58,7 +58,7 @@ The payer finds it with "invoice list", and anyone with the signed invoice can p
 	})
 	cmd.PostRun = func(cmd *cobra.Command, _ []string) {
 		if g.Output == cli.FormatTable && isHiddenFromPayer(cmd.Context(), g, invoice) {
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s will not find this invoice without View on one of its accounts. Send it as a file: acquired ledger invoice show %s --save FILE\n",
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s will not find this invoice without View on one of its accounts. Send it as a file: acquired invoice show %s --save FILE\n",
 				invoice.Payer, invoice.Id)
 		}
 	}

@@ -38,7 +38,7 @@ func invoiceListCommand(g *cli.Globals) *cobra.Command {
 		Annotations: help.Everyday(),
 		Long: `list shows the invoices that are addressed to you, that you issued, or that name an account on
 which you have Read or Spend.`,
-		Example: "  acquired ledger invoice list --mine --unpaid",
+		Example: "  acquired invoice list --mine --unpaid",
 		Args:    cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {

@@ -41,8 +41,8 @@ It requires Spend on FROM. You can omit FROM if the invoice is addressed to your
 (open-account --for), or to you and you have exactly one in its asset.
 
 --save writes the signed receipt. "acquired ledger receipt show" prints it later, given the payment's id.`,
-		Example: `  acquired ledger invoice pay invoice-7 --save receipt.note
-  acquired ledger invoice pay invoice.note /account/physics 50.00 --key keys`,
+		Example: `  acquired invoice pay invoice-7 --save receipt.note
+  acquired invoice pay invoice.note /account/physics 50.00 --key keys`,
 		Flags: map[string]string{"effective": effectiveHelp, "description": descriptionHelp},
 	}.Fill(p.step.ProtoReflect(), func(cmd *cobra.Command) error { return p.run(g, cmd) })
 	p.flags.stepFlags.register(cmd.Flags(), "payment")
@@ -95,7 +95,7 @@ func fetchInvoice(ctx context.Context, g *cli.Globals, id string) (*client.Docum
 	defer c.Close()
 	found, err := askDocument(ctx, c, "invoice", id)
 	if errors.Is(err, fault.NotFound) {
-		return nil, cli.WithHint(cli.Usage("%q is neither a file nor the id of one of your invoices", id), "acquired ledger invoice list")
+		return nil, cli.WithHint(cli.Usage("%q is neither a file nor the id of one of your invoices", id), "acquired invoice list")
 	}
 	if err != nil {
 		return nil, err
@@ -130,5 +130,5 @@ func (p *invoicePayment) defaultAccount(ctx context.Context, g *cli.Globals, inv
 		suggestion = mine.readable[0]
 	}
 	arguments := strings.TrimSpace(p.step.Invoice + " " + suggestion + " " + p.step.Amount)
-	return "", cli.WithHint(err, `choose one from "ledger accounts": acquired ledger invoice pay %s`, arguments)
+	return "", cli.WithHint(err, `choose one from "account list": acquired invoice pay %s`, arguments)
 }

@@ -22,7 +22,7 @@ const AccountFolder = "/account/"
 
 // Command has the verbs of the ledger, and those that are given.
 func Command(g *cli.Globals, more ...*cobra.Command) *cobra.Command {
-	noun := cli.Noun("ledger", "Manage accounts, transfers, holds (reservations) and invoices",
+	noun := cli.Noun("ledger", "Manage transfers, balances, holds (reservations) and receipts",
 		openAccountCommand(g),
 		cli.Noun("account", "Show an account, or set its owner and metadata", showAccount.Command(g), accountSetCommand(g)),
 		limitsCommand(g),
@@ -72,9 +72,9 @@ func openAccountCommand(g *cli.Globals) *cobra.Command {
 --for opens a personal account. In the same transaction, it gives the person a new role below
 /role/account-owner, and that role Read and Spend on this account. You need the permissions for
 those changes too.`,
-		Example: `  acquired ledger open-account /account/physics/alice --asset USD --overdraft 100.00
-  acquired ledger open-account /account/alice --asset USD --for alice
-  acquired ledger open /account/physics/job-7 --asset USD --kind ephemeral --owner /user/alice`,
+		Example: `  acquired account create /account/physics/alice --asset USD --overdraft 100.00
+  acquired account create /account/alice --asset USD --for alice
+  acquired account create /account/physics/job-7 --asset USD --kind ephemeral --owner /user/alice`,
 		Flags: map[string]string{
 			"asset":          "the asset of the account",
 			"overdraft":      `how far below zero the balance may go, or "unlimited" (default 0)`,
@@ -117,7 +117,7 @@ func hintAccount(err error) error {
 	if f.Details["state"] == "gone" {
 		return cli.WithHint(err, "acquired ledger statement %s", f.Details["path"])
 	}
-	return cli.WithHint(err, "it does not exist, or you may not View it; acquired ledger open-account %s --asset CODE opens one", f.Details["path"])
+	return cli.WithHint(err, "it does not exist, or you may not View it; acquired account create %s --asset CODE opens one", f.Details["path"])
 }
 
 // Balances says whether debits equal credits. Amounts have one spelling.

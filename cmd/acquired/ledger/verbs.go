@@ -20,7 +20,7 @@ var verbs = []cli.Verb{{
 	Use:     "freeze PATH",
 	Short:   "Freeze an account, which blocks payments and new holds",
 	Says:    "Froze {path} (version {version})",
-	Example: "  acquired ledger freeze /account/physics/alice",
+	Example: "  acquired account freeze /account/physics/alice",
 	Flags:   map[string]string{"if-version": ifVersionHelp},
 	Request: &pb.ChangeAccountRequest{Frozen: new(true)},
 	Hint:    hintAccount,
@@ -29,7 +29,7 @@ var verbs = []cli.Verb{{
 	Use:     "unfreeze PATH",
 	Short:   "Unfreeze an account",
 	Says:    "Unfroze {path} (version {version})",
-	Example: "  acquired ledger unfreeze /account/physics/alice",
+	Example: "  acquired account unfreeze /account/physics/alice",
 	Flags:   map[string]string{"if-version": ifVersionHelp},
 	Request: &pb.ChangeAccountRequest{Frozen: new(false)},
 	Hint:    hintAccount,
@@ -39,7 +39,7 @@ var verbs = []cli.Verb{{
 	Short:   "Close an empty account permanently, and keep its journal",
 	Confirm: true,
 	Says:    "Closed account {path}",
-	Example: "  acquired ledger close /account/physics/alice",
+	Example: "  acquired account close /account/physics/alice",
 	Hint:    hintAccount,
 }, {
 	Method:   pb.Ledger_Accounts_FullMethodName,
@@ -47,7 +47,7 @@ var verbs = []cli.Verb{{
 	Args:     "under",
 	Short:    "List the accounts at and below a path that you may Read",
 	Everyday: true,
-	Example:  "  acquired ledger accounts /account/physics",
+	Example:  "  acquired account list /account/physics",
 	Shows: "account=path asset state balance.balance pending_debits=balance.debits_pending " +
 		"pending_credits=balance.credits_pending balance.available",
 	Hint: cli.HintVisible,
@@ -108,7 +108,7 @@ var showAccount = cli.Verb{
 	Method:  pb.Ledger_Account_FullMethodName,
 	Use:     "show PATH",
 	Short:   "Show an account: limits, balance, owner, metadata",
-	Example: "  acquired ledger account show /account/physics/alice",
+	Example: "  acquired account show /account/physics/alice",
 	Print:   printAccount,
 	Hint:    hintAccount,
 }
@@ -119,7 +119,7 @@ var setAccount = cli.Verb{
 	Short:   "Set the owner or the metadata of an account",
 	Says:    "Updated account {path} (version {version})",
 	Warning: warnOfOwner,
-	Example: "  acquired ledger account set /account/physics/alice --owner /user/alice --metadata cost-centre=4711",
+	Example: "  acquired account change /account/physics/alice --owner /user/alice --metadata cost-centre=4711",
 	Flags: map[string]string{
 		"owner":      `a principal, for information only, or "none" (default: unchanged)`,
 		"if-version": ifVersionHelp,
@@ -138,7 +138,7 @@ the account already exceeds. Amounts are in the unit of the account's asset.
 The daily limit counts payments and new holds. A hold counts on the day it is placed,
 even if it is released or expires that day. Reducing or cancelling an invoice counts for
 its revenue account. A refund does not count.`,
-	Example: "  acquired ledger limits /account/physics/alice --overdraft 250.00 --ceiling none",
+	Example: "  acquired account set-limits /account/physics/alice --overdraft 250.00 --ceiling none",
 	Flags: map[string]string{
 		"overdraft":      `how far below zero the balance may go, or "unlimited" (default: unchanged)`,
 		"ceiling":        `the highest balance, or "none" (default: unchanged)`,
@@ -214,7 +214,7 @@ var creditInvoice = stepVerb{"credit_invoice", "credit note", false, cli.Verb{
 	Long: `credit reduces an invoice's total. If the invoice was already paid, the excess stays in the receivable
 account until you run "acquired ledger refund" with the payment's id. It requires Spend on the revenue
 account.`,
-	Example: `  acquired ledger invoice credit invoice-7 30.00 --description "storage was down"
+	Example: `  acquired invoice credit invoice-7 30.00 --description "storage was down"
   acquired ledger refund payment-7 30.00`,
 	Flags: map[string]string{"effective": effectiveHelp, "description": "the reason, 1 to 256 bytes"},
 }}
@@ -224,7 +224,7 @@ var voidInvoice = stepVerb{"void_invoice", "voiding", false, cli.Verb{
 	Short:   "Cancel an invoice that has no payments or credit notes",
 	Confirm: true,
 	Long:    "void cancels a whole invoice. It requires Spend on its revenue account.",
-	Example: "  acquired ledger invoice void invoice-7",
+	Example: "  acquired invoice void invoice-7",
 	Flags:   map[string]string{"effective": effectiveHelp, "description": descriptionHelp},
 }}
 

@@ -19,7 +19,7 @@ func warnOfOverdraft(ctx context.Context, c *client.Client, request, _ proto.Mes
 		}
 		balance, err := c.Ledger.Balance(ctx, &pb.BalanceRequest{Path: path})
 		if err == nil && !isAboveZero(balance.Balance) {
-			return "jobs and sales cannot reserve the overdraft of " + path + ": to allow that, run acquired ledger limits " + path + " --hold-overdraft"
+			return "jobs and sales cannot reserve the overdraft of " + path + ": to allow that, run acquired account set-limits " + path + " --hold-overdraft"
 		}
 	}
 	return ""

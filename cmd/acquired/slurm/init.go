@@ -119,7 +119,7 @@ func (s *setup) poolWarning(ctx context.Context, c *client.Client) string {
 	problem := "grants from " + s.Pool + " also pay for other resources: to restrict new ones, run "
 	namesResources := func(m *pb.Metadatum) bool { return m.Key == ledger.PoolResourcesKey }
 	if pool, err := c.Ledger.Account(ctx, &pb.AccountRequest{Path: s.Pool}); err == nil && !slices.ContainsFunc(pool.Metadata, namesResources) {
-		return problem + "acquired ledger account set " + s.Pool + " --metadata " + ledger.PoolResourcesKey + "=" + s.Resource
+		return problem + "acquired account change " + s.Pool + " --metadata " + ledger.PoolResourcesKey + "=" + s.Resource
 	}
 	if status, err := c.Cluster.Status(ctx, &pb.StatusRequest{}); err == nil && status.Format < poolResourcesFormat {
 		return problem + "acquired cluster upgrade"

@@ -133,8 +133,8 @@ func correctPriceCommand(g *cli.Globals) *cobra.Command {
 		Long: `correct shows how each project's charges would change. With --apply it changes them, and collects
 or refunds the difference. For a closed month, the difference appears on the open month's bill.
 Later months keep their price: change that with "acquired price set".`,
-		Example: `  acquired usage plan correct /resource/vm basic --metric memory --price 0.01 --month 2027-01 --to 2027-03
-  acquired usage plan correct /resource/vm basic --metric memory --price 0.01 --apply --reason 'a typo'`,
+		Example: `  acquired price correct /resource/vm basic --metric memory --price 0.01 --month 2027-01 --to 2027-03
+  acquired price correct /resource/vm basic --metric memory --price 0.01 --apply --reason 'a typo'`,
 		Flags: map[string]string{
 			"metric": "the metric whose price is wrong", "price": "the right price of one unit",
 			"asset": "the asset of the price, if the plan has several", "version": "correct only the price of this version of the plan",

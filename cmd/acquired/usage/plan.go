@@ -35,7 +35,7 @@ var planVerbs = []cli.Verb{{
 	Method:  pb.Usage_Plans_FullMethodName,
 	Use:     "show RESOURCE [NAME]",
 	Short:   "Show each version of a plan, with its formulas and prices",
-	Example: "  acquired usage plan show /resource/object-storage basic -o yaml",
+	Example: "  acquired price show /resource/object-storage basic -o yaml",
 	Print:   printPlans,
 	Hint:    cli.HintVisible,
 }, {
@@ -43,7 +43,7 @@ var planVerbs = []cli.Verb{{
 	Use:     "withdraw RESOURCE NAME --version N",
 	Short:   "Delete a version of a plan that has not started",
 	Says:    "Withdrew version {version} of plan {name}, which would have started at {from_unix_nanos}",
-	Example: "  acquired usage plan withdraw /resource/object-storage basic --version 2",
+	Example: "  acquired price withdraw /resource/object-storage basic --version 2",
 	Flags:   map[string]string{"version": "a version that starts tomorrow (UTC) or later"},
 	Hint:    cli.HintVisible,
 }}
@@ -99,7 +99,7 @@ The first version applies to all usage, and is replaced at once while nothing ha
 changing a plan adds a version that starts tomorrow (UTC),
 or later if the file has "from: 2027-02-01". Putting an unchanged plan does nothing. To fix a price
 that has already applied, use "acquired price correct".`,
-		Example: "  acquired usage plan put plan.yaml",
+		Example: "  acquired price put plan.yaml",
 		Args:    cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			content, err := cli.ReadInput(cmd.InOrStdin(), args[0])

@@ -201,7 +201,7 @@ func (p *planner) checkKind(n *Node, have *had) error {
 	case tree.Queues.Covers(n.Path) && n.Kind == Leaf && have.kind == Kept: // the leaf has become a queue
 		return nil
 	case tree.Queues.Covers(n.Path) && n.Kind == Kept && have.kind == Leaf:
-		p.note(n.Path, "is not a queue yet: create it with acquired job create-queue")
+		p.note(n.Path, "is not a queue yet: create it with acquired queue create")
 		return nil
 	case n.Kind == Account && have.kind == Directory:
 		p.note(n.Path, "is no open account yet: the ledger opens accounts")

@@ -18,7 +18,7 @@ func RolesCommand(g *cli.Globals) *cobra.Command {
 		Use:   "roles PRINCIPAL",
 		Short: "List the roles that a principal holds or held, and who granted them",
 		Long: `roles includes the roles of projects, and those on the directories above the principal. It requires Audit
-on the principal. To see your own roles, use identity whoami.`,
+on the principal. To see your own roles, use whoami.`,
 		Example: "  acquired acl roles /user/alice --at 2027-03-03",
 		Args:    cli.Arguments(1, 1, "PRINCIPAL"),
 	}

@@ -59,7 +59,7 @@ use_every_domain() {
 		ldapmodify -x -H "$LDAPURI" -D cn=admin,dc=example,dc=org -w admin-password
 	acquired identity source sync uni
 
-	request=$($ada request make --reason "test $1" -o json -- acl grant /role/developer /user/ada | field id)
+	request=$($ada request make --reason "test $1" -o json -- role grant /role/developer /user/ada | field id)
 	acquired request deny "$request"
 	await has_mail "Request $request was denied"
 }

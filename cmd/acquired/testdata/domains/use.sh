@@ -9,11 +9,11 @@ acquired identity set-contact /user/ada --email ada@example.org
 acquired notify put-mail "$SMTP" --from hpc@example.org --tls none
 acquired project create /project/physics --manager /user/ada
 acquired project payer set /project/physics --account /account/physics --resource /resource
-acquired ledger open-account /account/cloud --asset USD
-acquired claim put-resource /resource/object-storage
-acquired claim put-resource /resource/vm
-acquired claim limit /project/physics /resource/cores --total 100
-acquired usage plan put docs/examples/plans.yaml
+acquired account create /account/cloud --asset USD
+acquired resource create /resource/object-storage
+acquired resource create /resource/vm
+acquired quota set /project/physics /resource/cores --total 100
+acquired price put docs/examples/plans.yaml
 
 acquired drive store put vault --folder --encrypt
 acquired drive create /drive/physics/data
