@@ -96,7 +96,7 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 				p.Annotation = text.Text
 			}
 			if text.Tag == noJobsTag && text.InForce(v.Time) {
-				applyNoJobs(p, text.Text, req.Cluster)
+				applyNoJobs(v, p, text.Text, req.Cluster, resource.Path)
 			}
 		}
 		if system.CurrentFormat(v) >= 4 {
