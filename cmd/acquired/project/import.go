@@ -28,7 +28,7 @@ lists the other differences. With --update it applies those too: it changes or a
 members, and changes or cancels allocations. You can repeat it at any time. Columns go by their headings:
 
   --projects     project, manager; optionally title, description, department, award and the site's fields
-  --members      project, user; optionally role, end
+  --members      project, user; optionally role, end, jobs_on
   --allocations  project, amount, end; optionally start, used, exported, resource, pool, asset, description
 
 People are named by login, e-mail address or full name. Rows that have ended are skipped. In a file with

@@ -16,6 +16,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/endflag"
 	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/internal/imported"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -119,6 +120,7 @@ func (a *adding) addOne(ctx context.Context, cmd *cobra.Command, c *client.Clien
 		return nil, a.request.Explain(cli.HintVisible(err))
 	}
 	cli.Warn(cmd, person.DisabledAmong(ctx, c.People, principal))
+	a.warnOfNoJobs(cmd, c, principal)
 	return cli.Say(cli.Written{Index: res.Index}, "Added %s to %s%s", principal, a.project, cli.Expand(ownEndNote, res.ProtoReflect())), nil
 }
 
@@ -141,11 +143,26 @@ func (a *adding) addAll(ctx context.Context, cmd *cobra.Command, c *client.Clien
 	if err != nil {
 		return nil, a.request.Explain(cli.HintVisible(err))
 	}
+	a.warnOfNoJobs(cmd, c, cli.Described(req.Members, (*pb.NewMember).GetPrincipal)...)
 	said := cli.Expand("[, invited {invited}][, extended {extended}][; already in the project and unchanged: {unchanged}]"+ownEndNote, res.ProtoReflect())
 	if res.NotMailed {
 		said += "\nNo mail server sends invitations. Pass on each link: acquired project invitation link " + a.project + " ADDRESS"
 	}
 	return cli.Say(cli.Answer{Message: res.ProtoReflect()}, "Added %s to %s%s", cli.Count(res.Added, "member"), a.project, said), nil
+}
+
+// warnOfNoJobs names the annotations of an import that list new members. It is silent if it cannot read them.
+func (a *adding) warnOfNoJobs(cmd *cobra.Command, c *client.Client, principals ...string) {
+	node, _ := c.Acl.Describe(cmd.Context(), &pb.DescribeRequest{Path: a.project})
+	for _, note := range node.GetAnnotations() {
+		for cluster, listed := range imported.ParseLists([]*pb.Annotation{note}, imported.NoJobsTag) {
+			isNamed := slices.ContainsFunc(principals, func(p string) bool { return slices.Contains(listed, p) })
+			if isNamed || cluster == imported.All && slices.Contains(listed, imported.All) {
+				const warning = "an import's annotation %q may keep them from submitting Slurm jobs; to remove it: acquired acl rm '%s#%s-%d'"
+				cli.Warn(cmd, fmt.Sprintf(warning, note.GetText(), a.project, note.Tag, note.Unique))
+			}
+		}
+	}
 }
 
 // checkMatches reports all names that stand for nobody, so that one round of corrections is enough.

@@ -46,6 +46,8 @@ type importer struct {
 	leavers imported.Leavers
 
 	associations connector.AssociationIDs
+	// allAccounts has those of all clusters, with their resources.
+	allAccounts *accountmap.Map
 	// noJobs has the members of each project who are kept off a cluster.
 	noJobs map[string]imported.Lists
 
@@ -202,6 +204,9 @@ func (im *importer) run(ctx context.Context) error {
 	if err := im.grants.readBalances(ctx, im.client, cluster, accounts, im.warnings); err != nil {
 		return err
 	}
+	if err := im.prepareFirstRound(ctx, cluster); err != nil {
+		return err
+	}
 	if err := im.importAccounts(ctx, cluster, accounts); err != nil {
 		return err
 	}
@@ -269,6 +274,9 @@ func (im *importer) readExisting(ctx context.Context) error {
 		return err
 	}
 	im.existing = existing
+	if im.allAccounts, err = accountmap.Read(ctx, im.client, accountmap.AllClusters); err != nil {
+		return err
+	}
 	if im.leavers, err = imported.ReadLeavers(ctx, im.client); err != nil {
 		return err
 	}

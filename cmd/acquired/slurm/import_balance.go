@@ -35,7 +35,8 @@ type balanceGrants struct {
 	// balances has those of the accounts, without the jobs that had not ended at asOf.
 	balances map[string]ownBalance
 	asOf     time.Time
-	// awaitsConnector reports whether the resource has had no round yet.
+	progress connector.Progress
+	// awaitsConnector reports whether the connector has no position, as far as the caller can tell.
 	awaitsConnector bool
 	// books has those that were read ahead, by project. funded has the bound projects with a balance.
 	books  map[string]*award.Books
@@ -43,7 +44,7 @@ type balanceGrants struct {
 }
 
 // ownBalance has billing seconds.
-type ownBalance struct{ left, overdraft, tolerance int64 }
+type ownBalance struct{ limit, left, overdraft, tolerance int64 }
 
 // sshareRounding is how many billing seconds are lost, because Slurm shows used and running time in whole minutes.
 const sshareRounding = 120
@@ -56,7 +57,9 @@ func (b *balanceGrants) readBalances(ctx context.Context, c *client.Client, clus
 	if err := b.readPrice(ctx, c); err != nil {
 		return err
 	}
-	chargedUntil, errPosition := connector.ReadChargedUntil(ctx, c, b.resource, b.plan)
+	b.progress = connector.Progress{Resource: b.resource, Plan: b.plan}
+	errPosition := b.progress.Read(ctx, c)
+	chargedUntil := b.progress.ChargedUntil()
 	if errors.Is(errPosition, fault.Denied) && hasNoConnector(ctx, c, cluster) {
 		errPosition = nil
 	}
@@ -84,20 +87,21 @@ func hasNoConnector(ctx context.Context, c *client.Client, cluster string) bool 
 }
 
 func (b *balanceGrants) setBalances(accounts []connector.Account, asOf time.Time) {
-	inSeconds := slices.Clone(accounts)
+	inSeconds, unused := slices.Clone(accounts), slices.Clone(accounts)
 	for i, a := range accounts {
 		if a.Balance >= 0 {
 			minutes := min(a.Balance, math.MaxInt64/128) - a.Overdraft // leaves room for the conversion
 			seconds := 60*minutes + a.Uncharged
 			inSeconds[i].Balance = max(0, seconds)
 			inSeconds[i].Overdraft = max(0, -seconds)
+			unused[i].Balance = 60 * min(a.Limit, math.MaxInt64/128)
 		}
 	}
-	own := connector.OwnBalances(inSeconds)
+	own, limits := connector.OwnBalances(inSeconds), connector.OwnBalances(unused)
 	b.balances, b.asOf = make(map[string]ownBalance), asOf
 	for _, a := range inSeconds {
 		if left, ok := own[a.Name]; ok {
-			b.balances[a.Name] = ownBalance{left: left, overdraft: a.Overdraft, tolerance: min(a.Uncharged, sshareRounding)}
+			b.balances[a.Name] = ownBalance{limit: limits[a.Name], left: left, overdraft: a.Overdraft, tolerance: min(a.Uncharged, sshareRounding)}
 		}
 	}
 }
@@ -133,25 +137,10 @@ func (b *balanceGrants) readPrice(ctx context.Context, c *client.Client) error {
 	}
 	_, decimals, _ := strings.Cut(source.Balance, ".")
 	b.asset, b.scale = source.Asset, len(decimals)
-	var current *pb.UsagePlan
-	for page, err := range client.Pages(ctx, c.Usage.Plans, &pb.PlansRequest{Resource: b.resource, Name: b.plan}) {
-		if err != nil {
-			return err
-		}
-		for _, version := range page.Plans {
-			if version.FromUnixNanos <= time.Now().UnixNano() && (current == nil || version.FromUnixNanos >= current.FromUnixNanos) {
-				current = version
-			}
-		}
-	}
-	for _, metric := range current.GetMetrics() {
-		for _, price := range metric.Prices {
-			amount, ok := new(big.Rat).SetString(price.Amount)
-			if ok && metric.Name == connector.Measure && len(metric.Terms) <= 1 && price.Asset == b.asset {
-				b.price = amount.Quo(amount, new(big.Rat).SetUint64(max(1, metric.Per)))
-				return nil
-			}
-		}
+	prices, err := connector.ReadPrices(ctx, c, b.resource, b.asset)
+	b.price = prices[b.plan]
+	if err != nil || b.price != nil {
+		return err
 	}
 	return cli.Usage("the plan %s of %s has no price for the metric %s in %s, the asset of %s: choose another with --plan", b.plan, b.resource, connector.Measure, b.asset, b.from)
 }
@@ -196,7 +185,17 @@ func (im *importer) readBooks(ctx context.Context, result *importedAccount) (*aw
 	return books, books.Read(ctx, im.client)
 }
 
-// adviseOnFirstRound keeps the jobs that end before the connector starts from being free.
+// prepareFirstRound keeps the jobs that end before the connector starts from being free.
+func (im *importer) prepareFirstRound(ctx context.Context, cluster string) error {
+	b := &im.grants
+	if im.DryRun || len(b.balances) == 0 || !b.progress.CanStart() {
+		return nil
+	}
+	b.awaitsConnector = false
+	return b.progress.StartAt(ctx, im.client, cluster, b.asOf)
+}
+
+// adviseOnFirstRound is for callers who cannot prepare it.
 func (im *importer) adviseOnFirstRound() {
 	b := &im.grants
 	wasSet := func(a importedAccount) bool { return a.Granted != "" || b.update && a.Difference != "" }
@@ -233,6 +232,10 @@ func (im *importer) importBalance(ctx context.Context, result *importedAccount) 
 	}
 	if !im.DryRun && (finding.Kind == award.Missing || b.update) {
 		if err := finding.Apply(ctx, im.client); err != nil {
+			return err
+		}
+		err := award.RecordLimit(ctx, im.client, result.Project, b.resource, b.amountFor(own.limit))
+		if err != nil && !errors.Is(err, fault.Denied) {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -217,6 +218,27 @@ func (m move) createProject() {
 	m.importAccounts(false, connector.Account{Name: m.old.project, Parent: "root", Balance: -1})
 }
 
+// topUpSlurmBalance imports a file without a time, which includes only the first of two jobs.
+func (m move) topUpSlurmBalance(a *oldAward, amount int) {
+	m.importSlurm(false)
+	m.endJob(a, 64)
+	m.old.omitsTime, a.amount = true, amount
+	export := m.old.export()
+	m.endJob(a, 5)
+	for range 2 {
+		m.importExport(export, true)
+		m.wantWorth(a.amount - a.used)
+	}
+}
+
+// editDescription changes that of the project's first allocation.
+func (m move) editDescription(edit func(old string) string) {
+	all, err := award.List(m.Context(), m.client, "/project/"+m.old.project)
+	m.check(err)
+	_, err = m.client.Allocation.Change(m.Context(), &pb.ChangeAllocationRequest{Allocation: all[0].Id, Description: edit(all[0].Description)})
+	m.check(err)
+}
+
 // Each trial starts with an award of 100, of which 90 are used.
 var trials = []struct {
 	name string
@@ -231,6 +253,69 @@ var trials = []struct {
 		for _, a.amount = range []int{120, 500} {
 			m.importPortal(true)
 			m.wantWorth(a.amount - 154)
+		}
+	}},
+	{"a top-up of a balance from Slurm", func(m move, a *oldAward) { m.topUpSlurmBalance(a, 500) }},
+	{"such a top-up that is smaller than the jobs", func(m move, a *oldAward) { m.topUpSlurmBalance(a, 120) }},
+	{"a balance from Slurm, and an old file", func(m move, a *oldAward) { m.topUpSlurmBalance(a, 100) }},
+	{"a portal that has not counted a job", func(m move, _ *oldAward) {
+		m.importPortal(true)
+		m.charge(m.old.project, 3600*4, nextMoment())
+		m.wantWarning("gets back 4 SU")
+	}},
+	{"a job that a grant by hand has paid", func(m move, a *oldAward) {
+		m.importPortal(true)
+		_, err := m.client.Allocation.Grant(m.Context(), &pb.GrantAllocationRequest{
+			Project: "/project/" + m.old.project, Source: poolDirectory + "/hpc", Amount: "70", EndUnixNanos: m.old.today.AddDate(1, 0, 0).UnixNano(),
+		})
+		m.check(err)
+		m.endJob(a, 64)
+		m.settle(m.old.project)
+		a.amount = 500
+		m.wantWarning("may pay 54 SU twice")
+	}},
+	{"jobs that Slurm lists before the connector has charged all", func(m move, _ *oldAward) {
+		m.importPortal(true)
+		books := award.Books{Project: "/project/" + m.old.project}
+		for _, isCharged := range []bool{true, false} {
+			end := nextMoment()
+			record := recordOf(m.old.project, 3600*32, end)
+			books.Expect([]award.EndedJob{{ID: record.Id, Project: record.Project, Resource: record.Resource, End: end, Cost: big.NewRat(32, 1)}})
+			if isCharged {
+				m.submit(record, "counted")
+			}
+		}
+		m.check(books.Read(m.Context(), m.client))
+		old := books.Allocations[0]
+		findings, _ := books.Compare([]*award.Award{{
+			Project: old.Project, Source: old.Source, Asset: old.Asset, Start: old.StartUnixNanos, End: old.EndUnixNanos,
+			Amount: big.NewRat(500, 1), Used: big.NewRat(164, 1), HasUsage: true,
+		}}, time.Now())
+		m.check(findings[0].Apply(m.Context(), m.client))
+		m.wantWorth(500 - 164 + 32)
+	}},
+	{"edited descriptions", func(m move, a *oldAward) {
+		m.old.numbersAwards = true
+		m.importSlurm(false)
+		m.editDescription(func(string) string { return "ERC 101" })
+		if result := m.importSlurm(false); result.Granted+result.Difference != "" {
+			m.Fatal("a renamed balance differs")
+		}
+		m.finish()
+		m.editDescription(func(string) string { return "ERC 102" })
+		m.finish()
+		m.editDescription(func(old string) string { return "Our " + old })
+		m.finish()
+		m.editDescription(func(old string) string {
+			return strings.Repeat("x", award.MaxDescription-len(old)+strings.Index(old, " (imported"))
+		})
+		a.amount, a.used = 5000, 1000
+		m.finish()
+		renamed := m.old.export()
+		renamed.Allocations.Text = strings.Replace(renamed.Allocations.Text, "Award 0", "Grant 0", 1)
+		m.importExport(renamed, true)
+		if changes := m.importExport(renamed, false); changes > 0 {
+			m.Fatalf("got %d changes after a renaming, want none", changes)
 		}
 	}},
 	{"a second award after an overdraft", func(m move, a *oldAward) {
@@ -397,5 +482,33 @@ func TestEachJobIsPaidOnce(t *testing.T) {
 		old.runsJobs = true
 		old.awards = []*oldAward{{resource: "hpc", status: "Active", amount: 100, used: 90, first: -100, last: 100}}
 		t.Run(trial.name, func(t *testing.T) { trial.run(move{t, operator, old}, old.awards[0]) })
+	}
+}
+
+func TestTheFirstRoundStartsAtTheExport(t *testing.T) {
+	m := move{t, startMoves(t), newOldPortal(1, 0)}
+	m.createProject()
+	midnight := m.old.today
+	exportAt := func(exported time.Time, used int) portal.Config {
+		text := fmt.Sprintf("project,resource,amount,used,end,exported\np0,hpc,100,%d,%s,%s\n", used, m.old.day(100), exported.Format(time.RFC3339))
+		return portal.Config{Allocations: portal.File{Name: "allocations", Text: text}, Update: true}
+	}
+	progress := connector.Progress{Resource: "/resource/hpc", Plan: defaultPlan}
+	for used, exported := range []time.Time{midnight.Add(-2 * time.Hour), midnight.Add(-time.Hour)} {
+		m.importExport(exportAt(exported, used), true)
+		m.check(progress.Read(m.Context(), m.client))
+		if got := progress.ChargedUntil(); !got.Equal(exported.Add(time.Second)) {
+			t.Fatalf("the first round starts at %v, want the second after %v", got, exported)
+		}
+	}
+
+	_, err := m.client.Usage.Allow(m.Context(), &pb.AllowRequest{Resource: progress.Resource, Plan: defaultPlan, Measure: connector.Measure, Connector: "a"})
+	m.check(err)
+	plan, err := portal.NewPlan(m.Context(), m.client, exportAt(midnight, 9))
+	m.check(err)
+	m.check(plan.Apply(m.Context()))
+	m.check(progress.Read(m.Context(), m.client))
+	if !progress.Position().Before(midnight) || !strings.Contains(fmt.Sprint(plan.Warnings), "last ran at") {
+		t.Errorf("got the position %v and the warnings %q, want a stopped connector reported and left alone", progress.Position(), plan.Warnings)
 	}
 }

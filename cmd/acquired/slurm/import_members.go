@@ -8,6 +8,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/award"
 	"acquired/cmd/acquired/internal/connector"
 	"acquired/cmd/acquired/internal/imported"
 	"acquired/cmd/acquired/internal/portal"
@@ -34,7 +35,13 @@ func (im *importer) readRoster(ctx context.Context, project string, node *pb.Des
 		return nil, err
 	}
 	r := &roster{stored: stored, annotations: node.Annotations}
-	im.noJobs[project] = imported.ParseLists(node.Annotations, imported.NoJobsTag)
+	if noJobs := imported.ParseLists(node.Annotations, imported.NoJobsTag); len(noJobs) > 0 {
+		allocations, err := award.List(ctx, im.client, project)
+		if err != nil {
+			return nil, err
+		}
+		im.noJobs[project] = award.KeptOff(noJobs, allocations, im.allAccounts, im.cluster)
+	}
 	for page, err := range client.Pages(ctx, im.client.Project.Members, &pb.ProjectMembersRequest{Project: project, Limit: 1000}) {
 		if err != nil {
 			return nil, err

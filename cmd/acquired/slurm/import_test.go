@@ -147,6 +147,11 @@ func (p *oldPortal) account() connector.Account {
 		left -= overdraft + p.running
 	}
 	account.Balance, account.Overdraft = 60*int64(max(0, left)), 60*int64(max(0, -left))
+	for _, a := range p.awards {
+		if a.paysForJobs() {
+			account.Limit += 60 * int64(a.amount)
+		}
+	}
 	account.Uncharged = 3600 * int64(p.running)
 	return account
 }
@@ -341,6 +346,7 @@ func (m move) run() {
 
 // startMoves returns the operator of a node with the portal's users and resources.
 func startMoves(t *testing.T) *client.Client {
+	t.Setenv("SLURM_CONF", os.DevNull) // no host of a cluster
 	centre := servertest.StartCentre(t)
 	for _, user := range portalUsers {
 		centre.Make("/user/" + user)

@@ -6,6 +6,7 @@ package accountmap
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -102,6 +103,16 @@ func (m *Map) ClusterFor(named, resource string) string {
 		return named
 	}
 	return m.connected[resource]
+}
+
+// ResourceOf returns the resource of a cluster, or else the path of a resource with that name.
+func (m *Map) ResourceOf(cluster string) string {
+	for _, resource := range slices.Sorted(maps.Keys(m.connected)) {
+		if m.connected[resource] == cluster {
+			return resource
+		}
+	}
+	return "/resource/" + cluster
 }
 
 // IsBeforeFormat4 reports whether a call failed because the cluster, or the node, does not have it yet.

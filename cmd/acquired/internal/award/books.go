@@ -27,6 +27,7 @@ const (
 type Books struct {
 	Project     string
 	Allocations []*pb.ProjectAllocation
+	Annotations []*pb.Annotation
 	// AsOf is the time of the other system's figures, or zero if unknown. They include the usage that ended earlier.
 	AsOf time.Time
 	// Funded has the projects to which the import gives funds of their own.
@@ -39,6 +40,8 @@ type Books struct {
 	free []charge
 	// later has the usage since AsOf.
 	later []charge
+	// expected has the jobs in the export that the connector has yet to charge.
+	expected []EndedJob
 }
 
 // A charge is a part of a bill. Its amount is nil if it is unknown.
@@ -64,6 +67,9 @@ func (b *Books) Read(ctx context.Context, c *client.Client) error {
 			return err
 		}
 		before = after
+		if err := b.dropCharged(ctx, c); err != nil {
+			return err
+		}
 		if err := b.readUsage(ctx, c); err != nil {
 			return err
 		}
@@ -104,12 +110,17 @@ func (b *Books) isPaidElsewhere(bill *pb.UsageBill) bool {
 	if !bill.Uncharged {
 		return cmp.Or(bill.Payer, bill.Project) != b.Project
 	}
-	for below := bill.Project; len(below) > len(b.Project); below = path.Dir(below) {
+	return b.isFundedBelow(bill.Project) || strings.HasSuffix(bill.Plan, historySuffix)
+}
+
+// isFundedBelow reports whether the import gives a subproject nearer funds than the project's.
+func (b *Books) isFundedBelow(subproject string) bool {
+	for below := subproject; len(below) > len(b.Project); below = path.Dir(below) {
 		if b.Funded[below] {
 			return true
 		}
 	}
-	return strings.HasSuffix(bill.Plan, historySuffix)
+	return false
 }
 
 // Settle brings the hourly payment forward where the caller may, so that the import's own writes do not

@@ -16,6 +16,8 @@ type target struct {
 	kept        *pb.ProjectAllocation
 	granted     *big.Rat
 	explanation string
+	// usedInSlurm is what was subtracted from kept, if that is a balance from Slurm.
+	usedInSlurm *big.Rat
 }
 
 func (t *target) paid() *big.Rat { return amountOf(t.kept.GetUsed()) }
@@ -27,8 +29,10 @@ func (t *target) unchanged() *big.Rat {
 		return new(big.Rat)
 	case t.kept == nil:
 		return t.Amount
+	case FromSlurm(t.kept) && t.left().Cmp(amountOf(t.kept.Granted)) == 0: // whatever the limit was
+		return t.left()
 	case FromSlurm(t.kept):
-		return minAmount(t.Amount, amountOf(t.kept.Granted))
+		return atLeastZero(sub(t.Amount, t.usedInSlurm))
 	}
 	return atLeastZero(sub(t.Amount, amountOf(noteOf(t.kept).Used)))
 }

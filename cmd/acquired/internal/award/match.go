@@ -18,10 +18,14 @@ func (b *Books) Compare(awards []*Award, now time.Time) (findings []Finding, unl
 		targets[i] = &target{Award: w, granted: w.left()}
 		if matches[i] != nil && w.whyReplace(matches[i]) == "" {
 			targets[i].kept = matches[i]
+			targets[i].usedInSlurm = b.usedInSlurm(matches[i])
 		}
 	}
 	for _, g := range groupsOf(targets, now) {
-		g.divide(b.totalFor(g.balance(now)))
+		s := g.balance(now)
+		sum := b.totalFor(s)
+		b.warnOfDoubtfulChange(s, sum)
+		g.divide(sum)
 	}
 	for i, t := range targets {
 		finding := b.findingFor(t, matches[i], now).explained(t.explanation)
@@ -62,6 +66,7 @@ type likeness int
 
 const (
 	unrelated likeness = iota
+	usedUpBalance
 	overlapping
 	similarByHand
 	enteredByHand
@@ -94,13 +99,14 @@ func (w *Award) likenessTo(a *pb.ProjectAllocation, now time.Time) likeness {
 	note := noteOf(a)
 	isImported := note.Award != ""
 	hasTerms := note.Award == w.Terms()
+	hasText := slices.Contains(Texts(a), w.Text)
 	if isImported && w.hasFundsOf(a) {
 		switch {
-		case hasTerms && ImportedText(a) == w.Text && slices.Equal(a.Resources, w.Resources):
+		case hasTerms && hasText && slices.Equal(a.Resources, w.Resources):
 			return identical
-		case hasTerms && ImportedText(a) == w.Text: // the allocation has the resources of its pool
+		case hasTerms && hasText: // the allocation has the resources of its pool
 			return sameTermsAndText
-		case w.Text != "" && ImportedText(a) == w.Text && w.overlaps(a):
+		case w.Text != "" && hasText && w.overlaps(a):
 			return sameText
 		case hasTerms:
 			return sameTerms
@@ -111,6 +117,8 @@ func (w *Award) likenessTo(a *pb.ProjectAllocation, now time.Time) likeness {
 	switch {
 	case w.hasFundsOf(a) && w.hasPeriodOf(a) && !FromSlurm(a):
 		return enteredByHand
+	case w.left().Sign() <= 0 && w.isPartOfBalance(a, now) && amountOf(a.Used).Sign() > 0:
+		return usedUpBalance
 	case w.left().Sign() <= 0: // it needs no allocation, and must not take another award's
 		return unrelated
 	case hasTerms, isImported && a.Source == w.Source && w.overlaps(a), w.isPartOfBalance(a, now):

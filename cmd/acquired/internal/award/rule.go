@@ -65,7 +65,8 @@ func (b *Books) totalFor(s balance) total {
 	if isWithin(t.granted, current, add(rounding, s.rounding)) {
 		t.granted, t.isCurrent = current, true
 	}
-	if unexplained := sub(most, t.granted); !isKnown && unexplained.Cmp(s.rounding) > 0 {
+	staysFree := len(s.allocations)+len(b.debts) == 0 && t.granted.Sign() == 0
+	if unexplained := sub(most, t.granted); !isKnown && !staysFree && unexplained.Cmp(s.rounding) > 0 {
 		b.warnOfDifference(unexplained, s.asset)
 	}
 	if due.Sign() > 0 {
@@ -87,7 +88,7 @@ func (b *Books) dueFrom(s balance) *big.Rat {
 	for _, a := range s.allocations {
 		start = min(start, a.StartUnixNanos)
 	}
-	due := new(big.Rat)
+	due := b.expectedCost(s, start)
 	for _, debt := range slices.Concat(b.debts, b.free) {
 		if s.covers(debt) && start < debt.monthEnd {
 			due.Add(due, debt.amount)
@@ -130,4 +131,19 @@ func (b *Books) warnOfDifference(amount *big.Rat, asset string) {
 		reason = "it may have used that since the export; to find out, give its rows one time in the column exported"
 	}
 	b.Warnings = append(b.Warnings, fmt.Sprintf("%s keeps %s %s less than the imported figure: %s", b.Project, Format(amount), asset, reason))
+}
+
+// warnOfDoubtfulChange names the changes that follow the rule, but that the operator may not intend.
+func (b *Books) warnOfDoubtfulChange(s balance, sum total) {
+	if sum.isCurrent {
+		return
+	}
+	if returned := minAmount(sub(sum.granted, s.unchanged), sum.charged); returned.Sign() > 0 && len(s.allocations) > 0 {
+		const warning = "%s gets back %s %s of usage that the file lacks: if the portal has yet to count it, update the portal and export again"
+		b.Warnings = append(b.Warnings, fmt.Sprintf(warning, b.Project, Format(returned), s.asset))
+	}
+	if twice := minAmount(sub(s.unchanged, sum.granted), b.paidByOthers(s)); twice.Sign() > 0 {
+		const warning = "%s may pay %s %s twice: the import subtracts usage that its other allocations may have paid for"
+		b.Warnings = append(b.Warnings, fmt.Sprintf(warning, b.Project, Format(twice), s.asset))
+	}
 }

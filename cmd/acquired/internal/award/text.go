@@ -2,6 +2,7 @@ package award
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"acquired/fsm/usage"
@@ -11,6 +12,11 @@ import (
 // ImportedText returns the text that an import gave an allocation, even if somebody has edited it since.
 func ImportedText(a *pb.ProjectAllocation) string {
 	return usage.ParseImportNote(cmp.Or(a.ImportedAs, a.Description)).Text
+}
+
+// Texts returns those by which a portal's row finds an allocation: the imported and the present one.
+func Texts(a *pb.ProjectAllocation) []string {
+	return slices.Compact([]string{ImportedText(a), noteOf(a).Text})
 }
 
 // shortened cuts the text of a description that has become too long for the figures after it.

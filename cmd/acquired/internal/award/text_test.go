@@ -20,6 +20,10 @@ func TestAnEditedAllocationIsStillRecognized(t *testing.T) {
 	if got := w.likenessTo(edited, time.Unix(0, 0)); got != identical {
 		t.Errorf("got the likeness %d, want %d", got, identical)
 	}
+	renamed := &pb.ProjectAllocation{Description: w.Description(), ImportedAs: "A former name" + mark}
+	if got := w.likenessTo(renamed, time.Unix(0, 0)); got != identical {
+		t.Errorf("got the likeness %d after the portal's renaming, want %d", got, identical)
+	}
 	if got := w.descriptionFor(edited, amountOf("991")); got != edited.Description {
 		t.Errorf("the same export gives %q, want %q", got, edited.Description)
 	}

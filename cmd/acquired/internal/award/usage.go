@@ -97,10 +97,11 @@ func readCostSince(ctx context.Context, c *client.Client, bill *pb.UsageBill, mo
 				continue
 			}
 			for _, used := range record.Quantities {
-				if len(prices[used.Name]) > 1 {
+				possible := prices[versionedMetric{record.Version, used.Name}]
+				if len(possible) > 1 {
 					return nil, nil
 				}
-				for _, price := range prices[used.Name] {
+				for _, price := range possible {
 					cost.Add(cost, new(big.Rat).Mul(amountOf(used.Quantity), amountOf(price)))
 				}
 			}
@@ -109,14 +110,20 @@ func readCostSince(ctx context.Context, c *client.Client, bill *pb.UsageBill, mo
 	return cost, nil
 }
 
-// readPrices returns a bill's prices by metric, or nil if it charges for a level or a maximum, which has no cost for each record.
-func readPrices(ctx context.Context, c *client.Client, bill *pb.UsageBill) (map[string][]string, error) {
+type versionedMetric struct {
+	version uint32
+	name    string
+}
+
+// readPrices returns a bill's possible prices, or nil if it charges for a level or a maximum, which has no cost for each record.
+func readPrices(ctx context.Context, c *client.Client, bill *pb.UsageBill) (map[versionedMetric][]string, error) {
 	prices := make(map[string][]string)
 	for _, line := range bill.Lines {
 		if !line.Correction && amountOf(line.Price).Sign() != 0 && !slices.Contains(prices[line.Metric], line.Price) {
 			prices[line.Metric] = append(prices[line.Metric], line.Price)
 		}
 	}
+	byVersion := make(map[versionedMetric][]string)
 	for page, err := range client.Pages(ctx, c.Usage.Plans, &pb.PlansRequest{Resource: bill.Resource, Name: bill.Plan}) {
 		if err != nil {
 			return nil, err
@@ -126,8 +133,23 @@ func readPrices(ctx context.Context, c *client.Client, bill *pb.UsageBill) (map[
 				if metric.Function != "sum" && prices[metric.Name] != nil {
 					return nil, nil
 				}
+				byVersion[versionedMetric{version.Version, metric.Name}] = pricesAmong(prices[metric.Name], metric.Prices, bill.Asset)
 			}
 		}
 	}
-	return prices, nil
+	return byVersion, nil
+}
+
+// pricesAmong returns those of a bill's prices that a version of its plan lists, or all if it lists none of them.
+func pricesAmong(billed []string, listed []*pb.UsagePrice, asset string) (found []string) {
+	for _, amount := range billed {
+		isSame := func(p *pb.UsagePrice) bool { return p.Asset == asset && amountOf(p.Amount).Cmp(amountOf(amount)) == 0 }
+		if slices.ContainsFunc(listed, isSame) {
+			found = append(found, amount)
+		}
+	}
+	if found == nil {
+		return billed
+	}
+	return found
 }

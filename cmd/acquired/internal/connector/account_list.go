@@ -18,6 +18,8 @@ type Account struct {
 	Users []string
 	// Balance is what is left of the site's billing limit, in billing minutes. It is -1 if it has none.
 	Balance int64
+	// Limit is that limit, if it has one.
+	Limit int64
 	// Overdraft is the usage beyond the limit, in billing minutes.
 	Overdraft int64
 	// Uncharged is the usage that Slurm has counted and that the connector charges too, in billing seconds.
@@ -68,6 +70,7 @@ func ListAccounts(ctx context.Context, readOriginals OriginalsReader) (cluster s
 			limit = all[name].billing
 		}
 		if limit != unset {
+			a.Limit = limit
 			a.Balance = max(0, limit-a.share.used)
 			a.Overdraft = max(0, a.share.used-limit)
 		}

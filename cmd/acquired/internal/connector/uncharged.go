@@ -28,7 +28,8 @@ func AddUncharged(ctx context.Context, accounts []Account, asOf time.Time, faile
 	if err := u.addQueue(ctx); err != nil {
 		return err
 	}
-	if err := u.addEnded(ctx); err != nil {
+	addRun := func(run EndedRun) { u.add(run.Account, unchargedSums{ended: run.Seconds}) }
+	if err := u.visitEnded(ctx, addRun); err != nil {
 		return err
 	}
 	for account, seconds := range failed {
@@ -40,16 +41,6 @@ func AddUncharged(ctx context.Context, accounts []Account, asOf time.Time, faile
 		u.add(a.Parent, sums)
 	}
 	return nil
-}
-
-// ReadChargedUntil returns the time before which the connector has charged all jobs, or zero before its first round.
-func ReadChargedUntil(ctx context.Context, c *client.Client, resource, plan string) (time.Time, error) {
-	roster, err := c.Usage.Roster(ctx, &pb.RosterRequest{Resource: resource, Plan: plan, Measure: Measure, Limit: 1})
-	position := roster.GetPosition()
-	if position.GetSinceUnixNanos() == 0 {
-		return time.Time{}, err
-	}
-	return later(time.Unix(0, position.SinceUnixNanos), time.Unix(0, position.UntilUnixNanos).Add(-incompleteFor)), nil
 }
 
 // unchargedSums has billing seconds.
@@ -117,8 +108,24 @@ func (u *unchargedUsage) addQueue(ctx context.Context) error {
 	return err
 }
 
-// addEnded adds the other runs that have ended since asOf.
-func (u *unchargedUsage) addEnded(ctx context.Context) error {
+// An EndedRun has its cost in billing seconds.
+type EndedRun struct {
+	ID, Account string
+	End         time.Time
+	Seconds     int64
+}
+
+// VisitEnded calls visit for each run of this host's cluster that has ended since a time.
+func VisitEnded(ctx context.Context, since time.Time, visit func(EndedRun)) (err error) {
+	u := &unchargedUsage{asOf: since.Truncate(time.Second), seen: make(map[string]bool)}
+	if u.qos, err = readQOS(ctx); err != nil {
+		return err
+	}
+	return u.visitEnded(ctx, visit)
+}
+
+// visitEnded leaves out the runs that were seen before.
+func (u *unchargedUsage) visitEnded(ctx context.Context, visit func(EndedRun)) error {
 	for from := u.asOf; from.Before(time.Now()); from = from.Add(window) {
 		rows, err := readRuns(ctx, from, from.Add(window))
 		if err != nil {
@@ -128,7 +135,7 @@ func (u *unchargedUsage) addEnded(ctx context.Context) error {
 			run, err := parseRun(row)
 			if err == nil && !u.seen[run.ID] && !run.End.Before(u.asOf) { // an unreadable row is not charged
 				u.seen[run.ID] = true
-				u.add(run.Account, unchargedSums{ended: u.costOf(run.Billing, run.Elapsed, run.QOS)})
+				visit(EndedRun{run.ID, run.Account, run.End, u.costOf(run.Billing, run.Elapsed, run.QOS)})
 			}
 		}
 	}

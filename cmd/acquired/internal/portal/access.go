@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"acquired/client"
+	"acquired/cmd/acquired/internal/award"
 	"acquired/cmd/acquired/internal/imported"
 	pb "acquired/proto/acquired/v1"
 )
@@ -45,8 +46,9 @@ func (p *planner) recordAccess(access imported.Access, of *project, noJobs impor
 		if len(clusters) > 1 {
 			through += " on " + cluster
 		}
+		keptOff := award.KeptOff(noJobs, of.allocations, p.accounts, cluster)
 		for _, principal := range members {
-			if p.names.CanSubmit(principal) && !noJobs.Has(cluster, principal) {
+			if p.names.CanSubmit(principal) && !keptOff.Has(cluster, principal) {
 				access.Add(p.names.NameOf(principal), through)
 			}
 		}

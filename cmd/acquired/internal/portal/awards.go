@@ -68,6 +68,7 @@ func (p *planner) compareAwards(ctx context.Context, projects []*project, rows [
 		}
 	}
 	p.fundAwards(compared)
+	p.planFirstRounds()
 	p.warnOfFailedJobs(ctx, compared)
 	return nil
 }
@@ -89,20 +90,28 @@ func (p *planner) fundAwards(compared []*awardRow) {
 
 // readBooks returns the books of the projects, by path.
 func (p *planner) readBooks(ctx context.Context, projects []*project) (map[string]*award.Books, error) {
+	if err := p.findSlurmResources(ctx, projects); err != nil {
+		return nil, err
+	}
+	ended := p.readEndedJobs(ctx)
 	funded := make(map[string]bool)
 	for _, of := range projects {
 		funded[of.path] = len(of.awards) > 0
 	}
 	books := make(map[string]*award.Books)
 	for _, of := range projects {
-		own := &award.Books{Project: of.path, Allocations: slices.Clone(of.allocations), Funded: funded}
+		own := &award.Books{Project: of.path, Allocations: slices.Clone(of.allocations), Annotations: of.annotations, Funded: funded}
 		books[of.path] = own
-		if of.stored == nil || !slices.ContainsFunc(of.awards, func(r *awardRow) bool { return r.HasUsage }) {
+		if !slices.ContainsFunc(of.awards, func(r *awardRow) bool { return r.HasUsage }) {
 			continue
 		}
 		first := of.awards[0]
 		if !slices.ContainsFunc(of.awards, func(r *awardRow) bool { return !r.asOf.Equal(first.asOf) }) {
 			own.AsOf = first.asOf
+		}
+		own.Expect(ended)
+		if of.stored == nil {
+			continue
 		}
 		first.problem = own.Read(ctx, p.client)
 		if isFatal(ctx, first.problem) {
@@ -166,7 +175,10 @@ func (p *planner) findMoved(ctx context.Context, projects []*project) (map[*awar
 			return nil, err
 		}
 		for _, a := range page.Allocations {
-			rows := byText[award.ImportedText(a)]
+			var rows []*awardRow
+			for _, text := range award.Texts(a) {
+				rows = append(rows, byText[text]...)
+			}
 			if len(rows) == 1 && award.FromPortal(a) && a.Project != rows[0].Project && a.Source == rows[0].Source {
 				moved[rows[0]] = a
 			}

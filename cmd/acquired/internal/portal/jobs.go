@@ -3,6 +3,7 @@ package portal
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -26,11 +27,25 @@ func (p *planner) readClusters(ctx context.Context, members []row) {
 			p.clusters = append(p.clusters, name)
 		}
 	}
+	p.warnOfUnknownClusters(ctx)
 	if len(p.clusters) == 0 {
 		p.clusters = []string{imported.All}
 	}
 	if status, err := p.client.Cluster.Status(ctx, &pb.StatusRequest{}); err == nil && status.Format < noJobsFormat {
 		p.Warnings = append(p.Warnings, "nodes of older releases ignore "+jobsColumn+", and let every member submit jobs: finish the upgrade before you enforce")
+	}
+}
+
+// warnOfUnknownClusters ignores a file's only cluster, because its name is not stored.
+func (p *planner) warnOfUnknownClusters(ctx context.Context) {
+	for _, name := range p.clusters {
+		if len(p.clusters) == 1 || p.accounts.ClusterFor(name, "") != "" {
+			continue
+		}
+		if _, err := p.client.Acl.Describe(ctx, &pb.DescribeRequest{Path: "/resource/" + name}); err != nil {
+			const warning = "%s has %q, which is no known Slurm cluster or resource: unless it is a ClusterName, nobody is kept off it"
+			p.Warnings = append(p.Warnings, fmt.Sprintf(warning, jobsColumn, name))
+		}
 	}
 }
 

@@ -44,6 +44,9 @@ type Config struct {
 	Columns map[string]string
 	// Update applies the differences. Without it, the import only adds what is missing.
 	Update bool
+
+	// begun is the time of the first plan, if this is the second.
+	begun time.Time
 }
 
 // The results of a row.
@@ -89,6 +92,10 @@ type Plan struct {
 	// unlisted are the unapplied differences that have no row, or whose row is refused because of them.
 	unlisted []Outcome
 	books    []*award.Books
+	slurm    []*slurmResource
+	// starts store where the connectors begin to charge.
+	starts []func(context.Context) error
+	now    time.Time
 }
 
 // Differences returns what Config.Update would also change.
@@ -106,12 +113,22 @@ func (p *Plan) Count(result string) (n int) {
 	return n
 }
 
-// Settled returns the plan to apply. If there is something to change, it first settles the projects' debts, and plans again.
+// Settled returns the plan to apply. If there is something to change, it first lets the connectors catch up
+// and settles the projects' debts, and plans again.
 func (p *Plan) Settled(ctx context.Context, c *client.Client, config Config) (*Plan, error) {
 	if p.Count(failed) > 0 || p.Count(toChange) == 0 {
 		return p, nil
 	}
 	isOutdated := false
+	for _, s := range p.slurm {
+		if !s.awaitsRound() {
+			continue
+		}
+		if err := s.AwaitRound(ctx, c, s.exported); err != nil {
+			return nil, err
+		}
+		isOutdated = true
+	}
 	for _, books := range p.books {
 		hadDebts, err := books.Settle(ctx, c)
 		if err != nil {
@@ -120,6 +137,7 @@ func (p *Plan) Settled(ctx context.Context, c *client.Client, config Config) (*P
 		isOutdated = isOutdated || hadDebts
 	}
 	if isOutdated {
+		config.begun = p.now
 		return NewPlan(ctx, c, config)
 	}
 	return p, nil
@@ -127,6 +145,11 @@ func (p *Plan) Settled(ctx context.Context, c *client.Client, config Config) (*P
 
 // Apply makes the changes, and stops at the first error.
 func (p *Plan) Apply(ctx context.Context) error {
+	for _, start := range p.starts {
+		if err := start(ctx); err != nil {
+			return err
+		}
+	}
 	done := 0
 	for _, o := range p.Rows {
 		if o.write == nil {
@@ -151,7 +174,6 @@ type planner struct {
 	Config
 	Plan
 	client    *client.Client
-	now       time.Time
 	fields    []*pb.ProjectFieldDefinition
 	people    map[string]*pb.PersonMatch
 	names     *unixname.Index
@@ -183,11 +205,12 @@ type planner struct {
 // NewPlan compares the files with the cluster, and changes nothing.
 func NewPlan(ctx context.Context, c *client.Client, config Config) (*Plan, error) {
 	p := &planner{
-		Config: config, client: c, now: time.Now(), people: make(map[string]*pb.PersonMatch), projects: make(map[string]*project),
+		Config: config, client: c, Plan: Plan{now: time.Now()}, people: make(map[string]*pb.PersonMatch), projects: make(map[string]*project),
 		seen: make(map[string]int), permitted: make(map[[2]string]bool), pools: make(map[string]*source),
 		leftOut: make(map[string]bool), reopened: make(map[string]bool), everMember: make(map[[2]string]bool),
 		foundByAccount: make(map[string]bool),
 	}
+	p.begun = cmp.Or(p.begun, p.now)
 	defined, err := c.Project.Fields(ctx, &pb.FieldsRequest{})
 	if err != nil {
 		return nil, err

@@ -1,0 +1,164 @@
+package portal
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math/big"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"acquired/client"
+	"acquired/cmd/acquired/internal/award"
+	"acquired/cmd/acquired/internal/connector"
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/provision"
+)
+
+// A slurmResource is one for which the file has usage, and whose jobs a connector charges too.
+type slurmResource struct {
+	connector.Progress
+	rows []*awardRow
+	// price is that of a billing second.
+	price *big.Rat
+	// exported is the latest time of the rows. A row without one counts as exported just now.
+	exported time.Time
+	// hasUnknownJobs reports whether the file may include uncharged jobs that the import cannot list.
+	hasUnknownJobs bool
+}
+
+// rowsWithUsage groups them by resource. A row without one goes by the name of its pool.
+func rowsWithUsage(projects []*project) map[string][]*awardRow {
+	rows := make(map[string][]*awardRow)
+	for _, of := range projects {
+		for _, r := range of.awards {
+			if !r.HasUsage {
+				continue
+			}
+			resources := r.Resources
+			if len(resources) == 0 {
+				resources = []string{"/resource/" + path.Base(r.Source)}
+			}
+			for _, resource := range resources {
+				rows[resource] = append(rows[resource], r)
+			}
+		}
+	}
+	return rows
+}
+
+// findSlurmResources leaves out those that the caller may not view or meter, which the import does not require.
+func (p *planner) findSlurmResources(ctx context.Context, projects []*project) error {
+	rows := rowsWithUsage(projects)
+	for _, resource := range slices.Sorted(maps.Keys(rows)) {
+		prices, err := connector.ReadPrices(ctx, p.client, resource, rows[resource][0].Asset)
+		if isFatal(ctx, err) {
+			return err
+		}
+		if len(prices) == 0 {
+			continue
+		}
+		plan := provision.DefaultPlan
+		if prices[plan] == nil {
+			plan = slices.Sorted(maps.Keys(prices))[0]
+		}
+		s := &slurmResource{Progress: connector.Progress{Resource: resource, Plan: plan}, rows: rows[resource], price: prices[plan]}
+		for _, r := range s.rows {
+			if exported := cmp.Or(r.asOf, p.begun); exported.After(s.exported) {
+				s.exported = exported
+			}
+		}
+		switch err := s.Read(ctx, p.client); {
+		case isFatal(ctx, err):
+			return err
+		case err == nil:
+			p.slurm = append(p.slurm, s)
+		case len(p.accounts.Accounts) > 0:
+			p.Warnings = append(p.Warnings, fmt.Sprintf("let the connector of %s run a round between the export and the import, which cannot check that: %v", resource, err))
+		}
+	}
+	return nil
+}
+
+// readEndedJobs returns the jobs that the connectors may have yet to charge, as far as this host can list them.
+func (p *planner) readEndedJobs(ctx context.Context) (all []award.EndedJob) {
+	for _, s := range p.slurm {
+		if s.Position().IsZero() {
+			continue
+		}
+		s.hasUnknownJobs = s.Position().Before(s.exported)
+		cluster := p.clusterOf(s)
+		if cluster == "" || cluster != connector.LocalCluster() {
+			continue
+		}
+		jobs, err := p.readJobsOf(ctx, s, cluster)
+		if err != nil {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("cannot list the last jobs of %s: %v", s.Resource, err))
+			continue
+		}
+		s.hasUnknownJobs = false
+		all = append(all, jobs...)
+	}
+	return all
+}
+
+// clusterOf returns the cluster that is bound to a resource. Before that, the file's only resource belongs
+// to the only cluster with accounts, if that has no resource yet.
+func (p *planner) clusterOf(s *slurmResource) string {
+	accounts := p.accounts.Accounts
+	isOfAnother := func(a *pb.SchedulerAccount) bool { return a.Cluster != accounts[0].Cluster || len(a.Resources) > 0 }
+	if len(p.slurm) == 1 && len(accounts) > 0 && !slices.ContainsFunc(accounts, isOfAnother) {
+		return accounts[0].Cluster
+	}
+	return p.accounts.ClusterFor("", s.Resource)
+}
+
+func (p *planner) readJobsOf(ctx context.Context, s *slurmResource, cluster string) (jobs []award.EndedJob, err error) {
+	payers := make(map[string]string)
+	req := &pb.RosterRequest{Resource: s.Resource, Plan: s.Plan, Measure: connector.Measure, Limit: 1000}
+	for page, err := range client.Pages(ctx, p.client.Usage.Roster, req) {
+		if err != nil {
+			return nil, err
+		}
+		for _, listed := range page.Projects {
+			payers[listed.Path] = listed.Payer
+		}
+	}
+	err = connector.VisitEnded(ctx, s.ChargedUntil(), func(run connector.EndedRun) {
+		owner := "/project/" + strings.ReplaceAll(run.Account, ".", "/")
+		if bound := p.accounts.Projects(cluster, run.Account); len(bound) > 0 {
+			owner = bound[0]
+		}
+		jobs = append(jobs, award.EndedJob{
+			ID: run.ID, Project: owner, Payer: payers[owner], Resource: s.Resource, End: run.End,
+			Cost: new(big.Rat).Mul(s.price, big.NewRat(run.Seconds, 1)), Asset: s.rows[0].Asset, Decimals: s.rows[0].from.decimals,
+		})
+	})
+	return jobs, err
+}
+
+// planFirstRounds keeps the resources on which the plan sets a balance. If a connector has never run, it will
+// start where the file's usage ends, unless the plan allows for the jobs since an earlier start.
+func (p *planner) planFirstRounds() {
+	isChanged := func(r *awardRow) bool { return p.Rows[r.outcome].Result == toChange }
+	p.slurm = slices.DeleteFunc(p.slurm, func(s *slurmResource) bool { return !slices.ContainsFunc(s.rows, isChanged) })
+	for _, s := range p.slurm {
+		if s.awaitsRound() {
+			const warning = "the connector of %s last ran at %s, so later jobs in the file would be paid twice: keep it running, or import on a host of its cluster"
+			p.Warnings = append(p.Warnings, fmt.Sprintf(warning, s.Resource, s.Position().UTC().Format(time.RFC3339)))
+		}
+		if s.CanStart() && s.hasUnknownJobs && len(p.accounts.Accounts) > 0 {
+			const warning = "no connector has run for %s, so jobs since %s are paid only if the file includes them"
+			p.Warnings = append(p.Warnings, fmt.Sprintf(warning, s.Resource, s.Position().UTC().Format(time.RFC3339)))
+		}
+		if s.CanStart() && (s.Position().IsZero() || s.hasUnknownJobs) {
+			since := s.exported.Add(time.Second - 1).Truncate(time.Second) // Slurm has whole seconds
+			p.starts = append(p.starts, func(ctx context.Context) error { return s.StartAt(ctx, p.client, "", since) })
+		}
+	}
+}
+
+func (s *slurmResource) awaitsRound() bool { return s.hasUnknownJobs && s.HasRun() }
