@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"math/big"
-	"regexp"
 	"strings"
 
 	"acquired/fsm/command"
@@ -16,7 +15,7 @@ const (
 	// textOnlyFormat keeps the facts of an import when the text of a description changes.
 	textOnlyFormat = 6
 	// SlurmBalancePrefix begins the description of an allocation that was imported from Slurm.
-	SlurmBalancePrefix = "Balance of the Slurm account "
+	SlurmBalancePrefix = funds.SlurmBalancePrefix
 )
 
 // ImportNote is the description of an allocation that was loaded from another portal. Such an
@@ -31,12 +30,9 @@ type ImportNote struct {
 	Used string
 }
 
-// importMark matches the end of what String returns. Renewals depend on it: change it only with a new format.
-var importMark = regexp.MustCompile(`\(imported: ([^();]+)(?:; (\d+(?:\.\d+)?) used)?\)$`)
-
 // ParseImportNote reads the description of any allocation.
 func ParseImportNote(description string) ImportNote {
-	match := importMark.FindStringSubmatch(description)
+	match := funds.ImportMark.FindStringSubmatch(description)
 	if match == nil {
 		return ImportNote{Text: description}
 	}
