@@ -23,7 +23,7 @@ func TestConsoleSaysWhatHasNoEffectYet(t *testing.T) {
 		setQuota := func(total string) page {
 			return admin.submit(admin.get("/do/set-quota?project=/project/p"), "resource", "cloud", "total", total)
 		}
-		setQuota("8").says(t, "job change-queue /queue/q --count-cores /resource/cloud")
+		setQuota("8").says(t, "queue change /queue/q --count-cores /resource/cloud")
 		setQuota("none").says(t, "Set the quota", "!change-queue")
 		must(api.Job.ChangeQueue(t.Context(), &pb.ChangeQueueRequest{Path: "/queue/q", CountCores: new("/resource/cloud")}))
 		setQuota("4").says(t, "Set the quota", "!change-queue")
