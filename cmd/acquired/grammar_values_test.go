@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -28,7 +29,9 @@ func forEachFlag(visit func(cmd *cobra.Command, flag *pflag.Flag)) {
 // arguments that the command would get.
 func argumentsAsRead(t *testing.T, cmd *cobra.Command, text string) []string {
 	args := slices.Repeat([]string{text}, len(strings.Fields(cmd.Use)))
-	cmd.SetContext(t.Context())
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel() // or each lookup of a name would wait for a context file
+	cmd.SetContext(ctx)
 	if cmd.PreRunE != nil {
 		_ = cmd.PreRunE(cmd, args) // the rest of the command line is missing
 	}
@@ -43,9 +46,11 @@ func checkFlagReads(t *testing.T, cmd *cobra.Command, flag *pflag.Flag, typed, w
 	}
 }
 
-// typedAmounts maps what people type to what is sent. The cluster refuses what is not a plain number.
+// typedAmounts maps what people type to what is sent if the asset is unknown. The cluster refuses what is
+// not a plain number.
 var typedAmounts = map[string]string{
-	"250,000": "250000", "1,200.50": "1200.50", "1 000 000": "1000000", "1.000": "1.000", "007": "007", "none": "none",
+	"1,500": "1,500", "1 234,567": "1 234,567", "1,250,000": "1250000",
+	"1,200.50": "1200.50", "1 000 000": "1000000", "1.000": "1.000", "007": "007", "none": "none",
 	"1,5": "1,5", "0,500": "0,500", "1.000,50": "1.000,50", "12,34,567": "12,34,567", "5k": "5k", "5 EUR": "5 EUR",
 }
 
@@ -112,8 +117,8 @@ func TestGrammarDates(t *testing.T) {
 }
 
 func TestGrammarIrreversibleCommandsAsk(t *testing.T) {
-	summary := regexp.MustCompile(`^(destroy|erase|prune|purge|empty|close)|permanently`)
-	warning := regexp.MustCompile(`cannot\s+be\s+undone|permanently\s+delete|for\s+good|irreversibl`)
+	summary := regexp.MustCompile(`^(destroy|erase|prune|purge|empty|close|discard)|permanently|Delete .*(records|files|versions)|Revoke .*(key|certificates)`)
+	warning := regexp.MustCompile(`cannot\s+be\s+undone|permanently\s+delete|for\s+good|irreversibl|deletes?\s+them\s+now`)
 	for _, cmd := range commandsFrom(commandTree()) {
 		isIrreversible := summary.MatchString(cmd.Name()+" "+cmd.Short) || warning.MatchString(cmd.Long+cmd.Flags().FlagUsages())
 		if isIrreversible && !cmd.HasSubCommands() && cmd.Flags().Lookup("yes") == nil {
@@ -127,6 +132,18 @@ func callsTo(within ast.Node, names ...string) (calls []ast.Node) {
 	for node := range ast.Preorder(within) {
 		if call, ok := node.(*ast.CallExpr); ok && slices.Contains(names, types.ExprString(call.Fun)) {
 			calls = append(calls, call)
+		}
+	}
+	return calls
+}
+
+// secondsInStructs returns the calls that fill a struct with a time in whole seconds.
+func secondsInStructs(file *ast.File) (calls []ast.Node) {
+	for node := range ast.Preorder(file) {
+		if literal, ok := node.(*ast.CompositeLit); ok {
+			if _, isLocalType := literal.Type.(*ast.Ident); isLocalType {
+				calls = append(calls, callsTo(literal, "cli.FormatTime", "cli.TruncateTime")...)
+			}
 		}
 	}
 	return calls
@@ -146,6 +163,9 @@ func TestGrammarTablesShowSeconds(t *testing.T) {
 			for _, call := range callsTo(printing, "cli.FormatNanos") {
 				t.Errorf("%s prints nanoseconds for people: use cli.FormatTime", files.Position(call.Pos()))
 			}
+		}
+		for _, call := range secondsInStructs(file) {
+			t.Errorf("%s drops fractions that JSON must keep: use cli.FormatNanos", files.Position(call.Pos()))
 		}
 		return nil
 	})

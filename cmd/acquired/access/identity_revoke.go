@@ -9,18 +9,20 @@ import (
 	"acquired/server/pki"
 )
 
-// identityRevokeCommand asks before operators revoke themselves. Who is an operator only
+// identityRevokeCommand warns operators who revoke themselves. Who is an operator only
 // certificates say, so nobody knows whether there is another.
 func identityRevokeCommand(g *cli.Globals) *cobra.Command {
 	cmd := revokeCredentials.Command(g)
-	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
+	var isOwn bool
+	cli.AskFirst(cmd, func([]string) bool { return !isOwn && !cmd.Flags().Changed("session") })
 	revoke := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		at, err := g.LoadContext()
-		if err == nil && g.As == "" && !cmd.Flags().Changed("session") && isOperator(at, args[0]) {
+		isOwn = err == nil && g.As == "" && !cmd.Flags().Changed("session") && isOperator(at, args[0])
+		if isOwn {
 			fmt.Fprintf(cmd.ErrOrStderr(), "You are %s, an operator of cluster %s: this ends your certificate too.\n"+
 				"If there is no other operator, only the ca.key of the cluster makes one, by acquired identity certificate.\n", args[0], at.Cluster)
-			if !*yes {
+			if yes, _ := cmd.Flags().GetBool("yes"); !yes {
 				err = cli.Confirm(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), "nothing was revoked")
 			}
 			if err != nil {

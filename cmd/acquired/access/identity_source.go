@@ -367,10 +367,9 @@ over. Run "identity revoke" as well, to end its sessions and keys.`,
 }
 
 var removeSource = cli.Verb{
-	Method:  pb.Source_Remove_FullMethodName,
-	Use:     "rm NAME",
-	Short:   "Remove an identity source",
-	Confirm: true,
+	Method: pb.Source_Remove_FullMethodName,
+	Use:    "rm NAME",
+	Short:  "Remove an identity source",
 	Long: `rm stops the source's syncs and logins. Its users keep their principals, roles, keys and current
 sessions. If you add the source again, it recognises them.`,
 	Example: "  acquired identity source rm uni",

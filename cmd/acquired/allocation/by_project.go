@@ -1,6 +1,8 @@
 package allocation
 
 import (
+	"errors"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -9,6 +11,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // acceptProjectForID lets a project's name stand for its allocation in the verbs that take an ID.
@@ -22,7 +25,7 @@ func acceptProjectForID(g *cli.Globals, noun *cobra.Command) *cobra.Command {
 		later := cmd.PreRunE
 		cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
 			if strings.Trim(args[0], "0123456789") != "" {
-				args[0], err = onlyAllocation(cmd, g, args[0])
+				args[0], err = findAllocation(cmd, g, args[0])
 			}
 			if err != nil || later == nil {
 				return err
@@ -31,6 +34,21 @@ func acceptProjectForID(g *cli.Globals, noun *cobra.Command) *cobra.Command {
 		}
 	}
 	return noun
+}
+
+var accountName = regexp.MustCompile(`^(?:/account/.+/)?allocation-(\d+)$`)
+
+// findAllocation returns the id for a project, or else for an allocation's account, such as allocation-10.
+func findAllocation(cmd *cobra.Command, g *cli.Globals, name string) (string, error) {
+	match := accountName.FindStringSubmatch(name)
+	if match != nil && strings.HasPrefix(name, "/") {
+		return match[1], nil
+	}
+	id, err := onlyAllocation(cmd, g, name)
+	if match != nil && errors.Is(err, fault.NotFound) {
+		return match[1], nil
+	}
+	return id, err
 }
 
 func onlyAllocation(cmd *cobra.Command, g *cli.Globals, project string) (string, error) {

@@ -116,7 +116,7 @@ afterwards. It requires Admin on /resource/storage.`,
 		},
 	}
 	cmd.Flags().BoolVar(&free, "free", false, "delete them now; older backups then lack these files")
-	return cmd
+	return cli.AskFirst(cmd, func(args []string) bool { return free && len(args) > 0 })
 }
 
 func sumGarbage(ctx context.Context, c *client.Client, store string) (cli.Shape, error) {

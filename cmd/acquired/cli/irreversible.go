@@ -16,7 +16,7 @@ func AskFirst(cmd *cobra.Command, applies func(args []string) bool) *cobra.Comma
 	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if *yes || !IsInteractive(cmd) || applies != nil && !applies(args) {
+		if *yes || !isAttended(cmd) || applies != nil && !applies(args) {
 			return run(cmd, args)
 		}
 		notes := cmd.ErrOrStderr()
@@ -31,13 +31,23 @@ func AskFirst(cmd *cobra.Command, applies func(args []string) bool) *cobra.Comma
 	return cmd
 }
 
-// IsInteractive reports whether a person typed the command at a terminal, for it to take effect now.
+// isAttended reports whether a person typed the command and would see a question. In doubt it is false,
+// because a question would make a script hang.
+func isAttended(cmd *cobra.Command) bool {
+	return mayAsk(cmd) && IsTerminal(cmd.ErrOrStderr()) && script.IsTyped()
+}
+
+// IsInteractive reports whether a command was started at a terminal, and not by a script file. It is the
+// released rule of "project rm", which also asks within sh -c. Other commands use AskFirst.
 func IsInteractive(cmd *cobra.Command) bool {
-	if !IsTerminal(cmd.InOrStdin()) || IsAsking(cmd.Context()) {
-		return false
-	}
+	return mayAsk(cmd) && !script.Runs(cmd.Parent().Name()+" "+cmd.CalledAs())
+}
+
+// mayAsk reports whether a command reads from a terminal, prints for people and takes effect now.
+func mayAsk(cmd *cobra.Command) bool {
 	isTable := cmd.Flag("output").Value.String() == string(FormatTable)
-	return isTable && !script.Runs(cmd.Parent().Name()+" "+cmd.CalledAs())
+	isDryRun := firstFlagValue(cmd, "dry-run") == "true"
+	return IsTerminal(cmd.InOrStdin()) && isTable && !isDryRun && !IsAsking(cmd.Context())
 }
 
 // commandLine returns the command as it was understood, with short names expanded.

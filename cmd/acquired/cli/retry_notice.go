@@ -69,7 +69,7 @@ func (n *retryNotice) recordFailure(now time.Time, err error) {
 		return
 	}
 	n.nextNotice = now.Add(noticeInterval)
-	fmt.Fprintf(n.out, "note: the cluster is unavailable, still retrying: %s\n", OneLine(err.Error()))
+	fmt.Fprintf(n.out, "note: the cluster is unavailable, still retrying: %s\n", Printable(err.Error()))
 }
 
 // intercept ends the outage when a call succeeds.

@@ -39,7 +39,7 @@ func TestParseSize(t *testing.T) {
 			t.Errorf("%q is %d, %v; want %d", s, got, err, want)
 		}
 	}
-	for _, s := range []string{"", "4", "G", "-1G", "1e3M", "1,5G", "4iB", "4X", "0.3B", "16384P"} {
+	for _, s := range []string{"", "4", "G", "-1G", "1e3M", "1,5G", "1,500G", "1,000G", "1,024 MiB", "1 234,567B", "4iB", "4X", "0.3B", "16384P"} {
 		if got, err := ParseSize("memory", s); err == nil || !strings.HasPrefix(err.Error(), "--memory ") {
 			t.Errorf("%q is %d, %v; want an error that names the flag", s, got, err)
 		}

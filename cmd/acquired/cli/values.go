@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,8 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"acquired/cmd/acquired/internal/datehelp"
-	"acquired/fsm/unit"
-	"acquired/proto/fault"
 )
 
 // Numbers and dates can be typed as the console prints them. They are rewritten to their plain form before a
@@ -36,17 +33,18 @@ func (g *Globals) acceptPrintedValues(cmd *cobra.Command) {
 	}
 	cmd.Flags().VisitAll(addRewriting)
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
-		if at := amountPosition(cmd, args); at >= 0 {
-			args[at] = plainNumber(args[at])
-		}
+		rewriteAmounts(cmd, args, plainAmount)
 		if check == nil {
 			return nil
 		}
 		return check(cmd, args)
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := g.resolveAmounts(cmd, args); err != nil {
+			return err
+		}
 		err := run(cmd, args)
-		if _, isUsage := errors.AsType[*UsageError](err); !isUsage && g.Output == FormatTable {
+		if err == nil && g.Output == FormatTable {
 			noteDates(cmd)
 		}
 		return hintAmount(cmd, args, err)
@@ -72,10 +70,12 @@ func addRewriting(flag *pflag.Flag) {
 	list, isList := flag.Value.(pflag.SliceValue)
 	switch {
 	case isList && strings.Contains(flag.Usage, "=AMOUNT"):
-		flag.Value = rewrittenList{rewrittenValue{flag.Value, plainPair}, list}
+		flag.Value = rewrittenList{rewrittenValue{flag.Value, inPair(plainAmount)}, list}
 	case isList:
-	case isAmountFlag(flag), strings.HasPrefix(kind, "int"), strings.HasPrefix(kind, "uint"):
-		flag.Value = rewrittenValue{flag.Value, plainNumber}
+	case isAmountFlag(flag):
+		flag.Value = rewrittenValue{flag.Value, plainAmount}
+	case strings.HasPrefix(kind, "int"), strings.HasPrefix(kind, "uint"):
+		flag.Value = rewrittenValue{flag.Value, plainInteger}
 	case datehelp.TakesDate(flag.Usage):
 		flag.Value = rewrittenValue{flag.Value, plainDate}
 	case flag.Name == "month", strings.HasPrefix(flag.Usage, "the last month"):
@@ -93,49 +93,11 @@ func amountPosition(cmd *cobra.Command, args []string) int {
 	if at < len(args) {
 		return at
 	}
-	if at == len(args) && strings.Contains(cmd.Use, "] [AMOUNT]") {
+	hasSharesForTo := strings.Contains(cmd.Use, "TO AMOUNT") && cmd.Flags().Changed("share")
+	if at == len(args) && (hasSharesForTo || strings.Contains(cmd.Use, "] [AMOUNT]")) {
 		return at - 1 // the optional argument before it may have been left out
 	}
 	return -1
-}
-
-// plainNumber removes the separators of thousands. It never drops an asset or a unit, which may be the wrong one.
-func plainNumber(text string) string {
-	number, asset, err := unit.SplitAmount(text)
-	if err != nil || asset != "" {
-		return text
-	}
-	return number
-}
-
-// plainPair is plainNumber for NAME=AMOUNT.
-func plainPair(text string) string {
-	start := strings.LastIndexByte(text, '=') + 1
-	return text[:start] + plainNumber(text[start:])
-}
-
-// hintAmount adds how to write an amount to the refusal of a command whose amount is not a plain number.
-func hintAmount(cmd *cobra.Command, args []string, err error) error {
-	if !errors.Is(err, fault.Invalid) {
-		return err
-	}
-	var amounts []string
-	if at := amountPosition(cmd, args); at >= 0 {
-		amounts = append(amounts, args[at])
-	}
-	cmd.Flags().Visit(func(flag *pflag.Flag) {
-		if isAmountFlag(flag) {
-			amounts = append(amounts, flag.Value.String())
-		}
-	})
-	for _, text := range amounts {
-		startsWithDigit := strings.IndexAny(text, "0123456789") == 0
-		isPlain := strings.Trim(text, "0123456789.") == ""
-		if startsWithDigit && !isPlain && !strings.Contains(text, " per ") {
-			return WithHint(err, "write an amount as 250,000 or 12.50, without a unit: a comma separates only thousands")
-		}
-	}
-	return err
 }
 
 func plainDate(text string) string {
@@ -157,14 +119,17 @@ func reformatTime(text, plain string, printed ...string) string {
 
 const notedAnnotation = "acquired-date-noted"
 
-// noteDates prints, once, the instant that each date without a time stands for, because flags differ in that.
+// noteDates prints, once and earliest first, the instant that each date without a time stands for.
 func noteDates(cmd *cobra.Command) {
-	cmd.Flags().Visit(func(flag *pflag.Flag) {
+	var flags []*pflag.Flag
+	cmd.Flags().Visit(func(flag *pflag.Flag) { flags = append(flags, flag) })
+	slices.SortStableFunc(flags, func(a, b *pflag.Flag) int { return strings.Compare(a.Value.String(), b.Value.String()) })
+	for _, flag := range flags {
 		day, err := time.Parse(time.DateOnly, flag.Value.String())
 		_, isNoted := flag.Annotations[notedAnnotation]
 		if err == nil && !isNoted && datehelp.TakesDate(flag.Usage) {
 			_ = cmd.Flags().SetAnnotation(flag.Name, notedAnnotation, nil) // the flag exists
 			fmt.Fprintf(cmd.ErrOrStderr(), "note: --%s %s means %s\n", flag.Name, flag.Value, datehelp.Meaning(flag.Usage, day))
 		}
-	})
+	}
 }

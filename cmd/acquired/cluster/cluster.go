@@ -238,7 +238,7 @@ fails, even with --force. It is safe to repeat the command.`,
 		},
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "remove it even if a majority of the remaining nodes is unreachable")
-	return cmd
+	return cli.AskFirst(cmd, nil)
 }
 
 func transferLeaderCommand(g *cli.Globals) *cobra.Command {

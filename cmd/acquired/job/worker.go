@@ -79,7 +79,7 @@ lease expires or, with --state, as soon as it restarts. Results that it could no
 				}
 				config.ScratchSize = mebibytes * mebibyte
 				if config.ScratchSize == 0 {
-					return cli.Usage("--scratch-size %q is not a positive, whole number of MiB", scratchSize)
+					return cli.Usage("--scratch-size %q is not a positive size, such as 10G", scratchSize)
 				}
 			}
 			log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))

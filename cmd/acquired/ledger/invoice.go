@@ -44,7 +44,7 @@ The payer finds it with "invoice list", and anyone with the signed invoice can p
 		},
 	}}.of(g, &pb.Step{Step: &pb.Step_IssueInvoice{IssueInvoice: invoice}})
 	lines := cmd.Flags().StringArray("line", nil, "DESCRIPTION=AMOUNT, a line of the invoice; may be repeated, up to 256")
-	cli.Check(cmd, func(*cobra.Command, []string) (err error) {
+	parseAmounts(cmd, func() (err error) {
 		invoice.Lines, err = parseInvoiceLines(*lines)
 		return err
 	})

@@ -44,7 +44,7 @@ type movedPart struct {
 func describeMoved(r *pb.RecordedTransfer) movedPart {
 	t := r.Transfer
 	return movedPart{
-		t.Id, r.Index, cli.FormatTime(r.UnixNanos), cli.FormatTime(cmp.Or(t.EffectiveUnixNanos, r.UnixNanos)),
+		t.Id, r.Index, cli.FormatNanos(r.UnixNanos), cli.FormatNanos(cmp.Or(t.EffectiveUnixNanos, r.UnixNanos)),
 		t.Debit, t.Credit, t.Amount, t.Asset, t.Description,
 	}
 }
@@ -67,7 +67,7 @@ func describeLookup(ids []string, answer *pb.LookupResponse) lookedUp {
 func (l lookedUp) Table(w io.Writer) {
 	cli.Row(w, "ID", "INDEX", "TIME", "FROM", "TO", "AMOUNT", "ASSET", "DESCRIPTION")
 	for _, t := range l.Transfers {
-		cli.Row(w, t.ID, cli.Number(t.Index), t.Time, t.Debit, t.Credit, t.Amount, t.Asset, cli.OrDash(cli.OneLine(t.Description)))
+		cli.Row(w, t.ID, cli.Number(t.Index), cli.TruncateTime(t.Time), t.Debit, t.Credit, t.Amount, t.Asset, cli.OrDash(cli.OneLine(t.Description)))
 	}
 	if len(l.Missing) > 0 {
 		fmt.Fprintf(w, "\nmissing: %s\n", strings.Join(l.Missing, " "))

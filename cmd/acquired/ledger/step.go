@@ -155,10 +155,21 @@ func hintKept(r *cli.RequestFlag, err error, chosen bool) error {
 	return cli.WithHint(err, "id %s stays refused: use a new id to try again", id)
 }
 
+// parseAmounts calls parse just before a command runs. A cli.Check would see its amounts before they are resolved.
+func parseAmounts(cmd *cobra.Command, parse func() error) {
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := parse(); err != nil {
+			return err
+		}
+		return run(cmd, args)
+	}
+}
+
 // sharesFlag adds the flag that says who is paid, in place of one account.
 func sharesFlag(cmd *cobra.Command, shares *[]*pb.Share) {
 	given := cmd.Flags().StringArray("share", nil, "an account that gets a part: ACCOUNT=AMOUNT for a fixed amount, or ACCOUNT:WEIGHT for a share of the rest; may be repeated, up to 64")
-	cli.Check(cmd, func(*cobra.Command, []string) error {
+	parseAmounts(cmd, func() error {
 		for _, s := range *given {
 			share, ok := parseShare(s)
 			if !ok {

@@ -41,7 +41,7 @@ func parseSeconds(name, s string) (uint64, error) {
 }
 
 // effectiveHelp says what --effective is.
-const effectiveHelp = "back-date the entry to this time, which must be in an open period: " + cli.WrittenInstantForm + datehelp.Instant + " (default: now)"
+const effectiveHelp = "back-date the entry to this time, which must be in an open period: " + cli.WrittenInstantForm + datehelp.Instant + ". For the exact time of a transfer, see its JSON (default: now)"
 
 // asOfFlags are the instant that a balance is asked for.
 var asOfFlags = map[string]string{

@@ -136,7 +136,7 @@ type planPut struct {
 func (p plansPut) Table(w io.Writer) {
 	cli.Row(w, "RESOURCE", "NAME", "VERSION", "FROM")
 	for _, one := range p.Plans {
-		cli.Row(w, one.Resource, one.Name, cli.Number(uint64(one.Version)), cli.OrDash(one.From))
+		cli.Row(w, one.Resource, one.Name, cli.Number(uint64(one.Version)), cli.OrDash(cli.TruncateTime(one.From)))
 	}
 }
 

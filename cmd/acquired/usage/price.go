@@ -55,7 +55,7 @@ func (p price) text() string {
 func (l priceList) Table(w io.Writer) {
 	cli.Row(w, "RESOURCE", "PLAN", "METRIC", "PRICE", "CLASS", "FROM")
 	for _, p := range l.Prices {
-		cli.Row(w, p.Resource, p.Plan, p.Metric, p.text(), cli.OrDash(p.Class), cli.OrDash(p.From))
+		cli.Row(w, p.Resource, p.Plan, p.Metric, p.text(), cli.OrDash(p.Class), cli.OrDash(cli.TruncateTime(p.From)))
 	}
 }
 

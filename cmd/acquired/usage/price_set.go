@@ -96,7 +96,7 @@ func (p *priceChange) apply(ctx context.Context, cmd *cobra.Command, c *client.C
 	}
 	said := unit.Price(changed.Amount, changed.Asset, metric.Unit)
 	if done.From != "" {
-		said += " from " + done.From + " on"
+		said += " from " + cli.TruncateTime(done.From) + " on"
 	}
 	return cli.Say(plansPut{Plans: []planPut{done}}, "%s costs %s\n%s", plan.Resource, said, plan.Example(metric, changed.Asset)), nil
 }

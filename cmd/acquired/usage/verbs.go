@@ -93,6 +93,7 @@ var verbs = []cli.Verb{{
 	Method:   pb.Usage_Discard_FullMethodName,
 	Use:      "discard RESOURCE --id ID --reason TEXT",
 	Short:    "Delete failed records",
+	Confirm:  true,
 	Everyday: true,
 	Example:  "  acquired usage discard /resource/vm --id e-1 --reason 'sent by a test'",
 	Flags: map[string]string{

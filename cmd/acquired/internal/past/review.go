@@ -54,19 +54,37 @@ func namesSharedFile(row *pb.AccessReviewRow) bool { return row.Delegated.GetFil
 
 // HistoryCommand is the noun "acl history".
 func HistoryCommand(g *cli.Globals) *cobra.Command {
-	return cli.Noun("history", "Show how far back permissions are known, and set the retention", cli.Commands(g, []cli.Verb{{
+	return cli.Noun("history", "Show how far back permissions are known, and set the retention", keepCommand(g), cli.Verb{
 		Method:  pb.History_Status_FullMethodName,
 		Use:     "show",
 		Short:   "Show when the history of permissions starts, and its retention",
 		Example: "  acquired acl history show",
-	}, {
+	}.Command(g))
+}
+
+func keepCommand(g *cli.Globals) *cobra.Command {
+	cmd := cli.Verb{
 		Method:  pb.History_SetRetention_FullMethodName,
 		Use:     "keep --days N",
 		Flags:   map[string]string{"days": "how many days to keep"},
 		Short:   "Set for how many days the history of permissions is kept",
-		Confirm: true,
 		Long:    "keep requires Admin on /. History that is older than the retention is deleted at once, and for good.",
 		Says:    "The history of permissions is kept for {days} days",
 		Example: "  acquired acl history keep --days 2555",
-	}})...)
+	}.Command(g)
+	return cli.AskFirst(cmd, func([]string) bool {
+		days, _ := cmd.Flags().GetUint32("days")
+		return shortensRetention(cmd.Context(), g, days)
+	})
+}
+
+// shortensRetention reports whether the history is known to be kept for longer than days.
+func shortensRetention(ctx context.Context, g *cli.Globals, days uint32) bool {
+	c, err := g.Connect(ctx)
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	status, err := c.History.Status(ctx, &pb.HistoryStatusRequest{})
+	return err == nil && days < status.RetentionDays
 }

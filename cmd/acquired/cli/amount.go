@@ -1,0 +1,134 @@
+package cli
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"acquired/fsm/unit"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// groupDigits is how many digits follow a separator of thousands.
+const groupDigits = 3
+
+var otherSeparator = regexp.MustCompile(`\d[^\d.,\pL]\d`)
+
+// mixesSeparators reports whether a number is like "1 234,567", whose comma does not separate thousands.
+func mixesSeparators(text string) bool {
+	return strings.Contains(text, ",") && otherSeparator.MatchString(text)
+}
+
+// mayHaveDecimalComma reports whether a number is like "1,500", which is 1.5 in many countries.
+func mayHaveDecimalComma(text string) bool {
+	return strings.Count(text, ",") == 1 && !strings.Contains(text, ".")
+}
+
+// plainAmountIn removes the separators of thousands and the asset's code, unless the text has two meanings
+// or names another asset.
+func plainAmountIn(asset *pb.AssetResponse, text string) string {
+	number, err := unit.ParseAmount(text, asset.Code)
+	isAmbiguous := asset.Scale >= groupDigits && mayHaveDecimalComma(text)
+	if err != nil || isAmbiguous || mixesSeparators(text) {
+		return text
+	}
+	return number
+}
+
+// plainAmount is plainAmountIn for a price, and for an amount whose asset is unknown.
+func plainAmount(text string) string {
+	return plainAmountIn(&pb.AssetResponse{Scale: groupDigits}, text)
+}
+
+func plainInteger(text string) string { return plainAmountIn(&pb.AssetResponse{}, text) }
+
+// inPair applies a rewriting to the amount of NAME=AMOUNT.
+func inPair(rewrite func(string) string) func(string) string {
+	return func(text string) string {
+		start := strings.LastIndexByte(text, '=') + 1
+		return text[:start] + rewrite(text[start:])
+	}
+}
+
+// rewriteAmounts replaces each amount in a command's arguments and flags, except prices.
+func rewriteAmounts(cmd *cobra.Command, args []string, rewrite func(string) string) {
+	if at := amountPosition(cmd, args); at >= 0 {
+		args[at] = rewrite(args[at])
+	}
+	cmd.Flags().Visit(func(flag *pflag.Flag) {
+		// String flags accept any text.
+		if list, ok := flag.Value.(rewrittenList); ok {
+			_ = list.Replace(Described(list.GetSlice(), inPair(rewrite)))
+		} else if isAmountFlag(flag) && !isPriceFlag(flag) {
+			_ = flag.Value.Set(rewrite(flag.Value.String()))
+		}
+	})
+}
+
+func isPriceFlag(flag *pflag.Flag) bool {
+	return isAmountFlag(flag) && strings.HasSuffix(flag.Name, "price")
+}
+
+func amountsOf(cmd *cobra.Command, args []string) (amounts []string) {
+	rewriteAmounts(cmd, args, func(text string) string {
+		amounts = append(amounts, text)
+		return text
+	})
+	return amounts
+}
+
+func needsAsset(text string) bool {
+	number, _, err := unit.SplitAmount(text)
+	return err == nil && number != text
+}
+
+// resolveAmounts rewrites the amounts whose meaning depends on their asset, such as "1,500" and "5 SU".
+// It connects only if there is one, and leaves them to be refused if it cannot tell the asset.
+func (g *Globals) resolveAmounts(cmd *cobra.Command, args []string) error {
+	if !slices.ContainsFunc(amountsOf(cmd, args), needsAsset) {
+		return nil
+	}
+	c, err := g.Connect(cmd.Context())
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	asset, err := findAsset(c, cmd, args)
+	if errors.Is(err, fault.Unavailable) {
+		return HintRead(err)
+	}
+	if err == nil && asset != nil {
+		rewriteAmounts(cmd, args, func(text string) string { return plainAmountIn(asset, text) })
+	}
+	return nil
+}
+
+var (
+	decoratedNumber = regexp.MustCompile(`^\d[\d.]*[^\d.]`)
+	groupedByPoints = regexp.MustCompile(`^[1-9]\d{0,2}(\.\d{3})+$`)
+)
+
+// hintAmount adds how to write an amount to the refusal of a command whose amount is not a plain number.
+func hintAmount(cmd *cobra.Command, args []string, err error) error {
+	if !errors.Is(err, fault.Invalid) {
+		return err
+	}
+	amounts := amountsOf(cmd, args)
+	if slices.ContainsFunc(amounts, groupedByPoints.MatchString) {
+		return WithHint(err, "a point starts the decimals: write thousands as in 250000")
+	}
+	cmd.Flags().Visit(func(flag *pflag.Flag) {
+		if isPriceFlag(flag) && !strings.Contains(flag.Value.String(), " per ") {
+			amounts = append(amounts, flag.Value.String())
+		}
+	})
+	if slices.ContainsFunc(amounts, decoratedNumber.MatchString) {
+		return WithHint(err, "write the amount as in 1500 or 1.5: a comma can mean thousands or decimals, and a unit may be the wrong one")
+	}
+	return err
+}
