@@ -35,6 +35,8 @@ type Finding struct {
 	cancel  *pb.ProjectAllocation
 	changes []*pb.ChangeAllocationRequest
 	grant   *pb.GrantAllocationRequest
+	// regained is the amount that an extension takes back from the source.
+	regained string
 }
 
 // List returns all allocations of a project, without those that it inherits.
@@ -72,7 +74,7 @@ func (f Finding) Apply(ctx context.Context, c *client.Client) (err error) {
 
 // Cost returns what Apply takes from the award's source. It is negative if money returns.
 func (f Finding) Cost() *big.Rat {
-	cost := amountOf(f.grant.GetAmount())
+	cost := add(amountOf(f.grant.GetAmount()), amountOf(f.regained))
 	if f.cancel.GetSource() == f.grant.GetSource() {
 		cost.Sub(cost, amountOf(f.cancel.GetLeft()))
 	}

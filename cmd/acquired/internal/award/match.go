@@ -12,7 +12,8 @@ import (
 // allocations that match none of them.
 func (b *Books) Compare(awards []*Award, now time.Time) (findings []Finding, unlisted []*pb.ProjectAllocation) {
 	current := slices.DeleteFunc(slices.Clone(b.Allocations), isOver)
-	matches, unmatched := match(awards, current, now)
+	matches, unmatched := match(awards, append(current, b.extensible()...), now)
+	unmatched = slices.DeleteFunc(unmatched, isOver)
 	targets := make([]*target, len(awards))
 	for i, w := range awards {
 		targets[i] = &target{Award: w, granted: w.left()}
@@ -39,7 +40,7 @@ func (b *Books) Compare(awards []*Award, now time.Time) (findings []Finding, unl
 
 func (b *Books) findingFor(t *target, matched *pb.ProjectAllocation, now time.Time) Finding {
 	if t.kept != nil {
-		return t.compareWith(t.kept, t.granted)
+		return t.compareWith(t.kept, t.granted).extending(t.kept)
 	}
 	note := usage.ImportNote{Text: t.Text, Award: t.Terms()}
 	finding := t.grantRest(t.granted, describe(note, sub(t.Amount, t.granted)))
@@ -47,7 +48,7 @@ func (b *Books) findingFor(t *target, matched *pb.ProjectAllocation, now time.Ti
 		return finding.replacing(matched, t.whyReplace(matched))
 	}
 	for _, a := range b.Allocations {
-		wasStopped := isOver(a) && t.hasFundsOf(a) && noteOf(a).Award == t.Terms()
+		wasStopped := isOver(a) && (t.hasFundsOf(a) && noteOf(a).Award == t.Terms() || t.continues(a))
 		if wasStopped || t.isPartOfBalance(a, now) {
 			finding = finding.despite(a)
 		}
@@ -69,6 +70,8 @@ const (
 	usedUpBalance
 	overlapping
 	similarByHand
+	endedEarlier
+	sameStart
 	enteredByHand
 	samePeriod
 	sameTerms
@@ -96,6 +99,12 @@ func match(awards []*Award, allocations []*pb.ProjectAllocation, now time.Time) 
 }
 
 func (w *Award) likenessTo(a *pb.ProjectAllocation, now time.Time) likeness {
+	if isOver(a) {
+		if w.extends(a) {
+			return endedEarlier
+		}
+		return unrelated
+	}
 	note := noteOf(a)
 	isImported := note.Award != ""
 	hasTerms := note.Award == w.Terms()
@@ -121,6 +130,8 @@ func (w *Award) likenessTo(a *pb.ProjectAllocation, now time.Time) likeness {
 		return usedUpBalance
 	case w.left().Sign() <= 0: // it needs no allocation, and must not take another award's
 		return unrelated
+	case isImported && w.hasFundsOf(a) && w.Start == a.StartUnixNanos:
+		return sameStart
 	case hasTerms, isImported && a.Source == w.Source && w.overlaps(a), w.isPartOfBalance(a, now):
 		return overlapping
 	case isByHand(a) && w.resembles(a):

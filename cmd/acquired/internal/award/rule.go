@@ -117,7 +117,8 @@ func (b *Books) usedSinceExport(s balance) (cost, rounding *big.Rat, isKnown boo
 func (b *Books) paidByOthers(s balance) *big.Rat {
 	paid := new(big.Rat)
 	for _, a := range b.Allocations {
-		isLeftAlone := !slices.Contains(s.allocations, a) && (isByHand(a) || a.State == "ended")
+		isCompared := slices.ContainsFunc(s.allocations, func(other *pb.ProjectAllocation) bool { return other.Id == a.Id })
+		isLeftAlone := !isCompared && (isByHand(a) || a.State == "ended")
 		if isLeftAlone && a.EndUnixNanos > b.AsOf.UnixNano() && a.Asset == s.asset && ShareResource(a.Resources, s.resources) {
 			paid.Add(paid, amountOf(a.Used))
 		}

@@ -1,0 +1,70 @@
+package award
+
+import (
+	"fmt"
+	"math/big"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+// continues reports whether an allocation that is over stood for the first part of the award.
+func (w *Award) continues(a *pb.ProjectAllocation) bool {
+	if !w.overlaps(a) || w.Start > a.StartUnixNanos {
+		return false
+	}
+	hasStart := w.Start == a.StartUnixNanos
+	if !FromPortal(a) {
+		return isByHand(a) && hasStart && w.resembles(a)
+	}
+	hasText := slices.Contains(Texts(a), w.Text)
+	hasAmount := strings.HasPrefix(noteOf(a).Award, Format(w.Amount)+" ")
+	return hasText && w.Text != "" || hasStart && (hasText || hasAmount)
+}
+
+// extends reports whether the portal has moved the end of an allocation that has ended here.
+func (w *Award) extends(a *pb.ProjectAllocation) bool {
+	return w.continues(a) && w.hasFundsOf(a) && noteOf(a).Award != w.Terms() && w.left().Sign() > 0
+}
+
+// extensible returns copies of the ended allocations, newest first, with what an extension would leave them.
+func (b *Books) extensible() (ended []*pb.ProjectAllocation) {
+	for _, a := range slices.Backward(b.Allocations) {
+		if a.State != "ended" {
+			continue
+		}
+		regained := add(amountOf(a.Returned), b.unspentCarryOver(a))
+		extended := proto.CloneOf(a)
+		extended.Left = Format(add(amountOf(a.Left), regained))
+		ended = append(ended, extended)
+	}
+	return ended
+}
+
+// unspentCarryOver returns what an allocation's renewal still has of its remainder.
+func (b *Books) unspentCarryOver(a *pb.ProjectAllocation) *big.Rat {
+	for _, next := range b.Allocations {
+		if next.Id == a.RenewedBy {
+			return minAmount(amountOf(a.CarriedOut), minAmount(amountOf(next.CarriedIn), amountOf(next.Left)))
+		}
+	}
+	return new(big.Rat)
+}
+
+// extending adds what an allocation gets back, if it had ended.
+func (f Finding) extending(a *pb.ProjectAllocation) Finding {
+	if !isOver(a) || f.Kind != Differs {
+		return f
+	}
+	f.regained = a.Returned
+	if returned := amountOf(a.Returned); returned.Sign() > 0 {
+		f.Detail += fmt.Sprintf("; it gets back the %s %s that it returned at its end", Format(returned), a.Asset)
+	}
+	if carried := amountOf(a.CarriedOut); carried.Sign() > 0 {
+		f.Detail += fmt.Sprintf("; it gets back the %s %s that it carried over, as far as its renewal still has that", Format(carried), a.Asset)
+	}
+	return f
+}
