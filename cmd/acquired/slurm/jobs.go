@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math/big"
 	"slices"
 	"strings"
 	"time"
@@ -26,8 +27,11 @@ requeued job (JOBIDRAW-SUBMITTIME). Without ids, --from and --until are required
 ended, and match all flags. "acquired slurm jobs" with --all or --user previews the selection. It
 always lists all tasks of an array: to change them all, add --whole-arrays.
 
-Either all runs are changed or none, but a large array or period is corrected in steps. It is safe to
-repeat the command. It requires Admin on the resource.`
+Either all runs are changed or none, but a large array or period is corrected in steps. The command
+requires Admin on the resource.`
+
+const aboutRepeatedRefunds = `It is safe to repeat a refund of whole jobs. With --amount, each command moves that amount again,
+unless it has the same --request-id.`
 
 // withSelector adds the flags by which jobs, refund and move all select jobs, unless flags has its own help.
 func withSelector(flags map[string]string) map[string]string {
@@ -66,11 +70,11 @@ You see the jobs of the projects that you may Read.`,
 		Method: pb.Usage_RefundSlurmJobs_FullMethodName,
 		Use:    "refund [JOBID...] --reason TEXT",
 		Short:  "Refund Slurm jobs",
-		Long:   "refund returns the cost of jobs to the funds that paid. No connector or import charges them again.\n\n" + aboutJobIDs,
+		Long:   "refund returns the cost of jobs to the funds that paid. No connector or import charges them again.\n" + aboutRepeatedRefunds + "\n\n" + aboutJobIDs,
 		Example: "  acquired slurm refund 4711 --reason 'the file system hung'\n" +
 			"  acquired slurm refund --partition gpu --from 2027-01-20T08:00:00Z --until 2027-01-20T11:00:00Z --reason 'a power cut'",
 		Flags: withSelector(map[string]string{
-			"amount":    "refund only this much of one job; a later refund returns the rest",
+			"amount":    "refund only this much of one job, in addition to its earlier refunds",
 			"undo":      "take back the partial refunds of one job, or --amount of them",
 			"reason":    "why, for the job list, the monthly file and the audit log",
 			"refund-to": billchange.RefundToHelp,
@@ -80,7 +84,7 @@ You see the jobs of the projects that you may Read.`,
 		Method:  pb.Usage_MoveSlurmJobs_FullMethodName,
 		Use:     "move [JOBID...] --to PROJECT",
 		Short:   "Charge Slurm jobs to another project",
-		Long:    "move refunds jobs, and charges them to the funds that another project had when they ran. What these\ncannot pay stays due.\n\n" + aboutJobIDs,
+		Long:    "move refunds jobs, and charges them to the funds that another project had when they ran. What these\ncannot pay stays due. It is safe to repeat the command.\n\n" + aboutJobIDs,
 		Example: "  acquired slurm move 4711 --to /project/chemistry --reason 'submitted to the wrong account'",
 		Flags: withSelector(map[string]string{
 			"to": "the project that pays instead", "reason": "why, for the monthly file and the audit log",
@@ -105,10 +109,15 @@ func jobCommands(g *cli.Globals) []*cobra.Command {
 	refunding.verb.Print = func(w io.Writer, answer proto.Message) {
 		printRefund(w, refund, answer.(*pb.CorrectSlurmJobsResponse))
 	}
+	refundCommand := refunding.command(g)
+	refunding.warn = func(ctx context.Context, c *client.Client, res *pb.CorrectSlurmJobsResponse) string {
+		isPreview, _ := refundCommand.Flags().GetBool("dry-run")
+		return warnOfEarlierRefunds(ctx, c, refund, res.Runs, isPreview)
+	}
 	moving := &correction{
 		verb: moveJobs, req: move, jobs: &move.Jobs, stepSize: &move.StepSize, nextStep: &move.NextStep, wholeArrays: &move.WholeArrays,
 	}
-	return []*cobra.Command{list, refunding.command(g), moving.command(g)}
+	return []*cobra.Command{list, refundCommand, moving.command(g)}
 }
 
 func printRefund(w io.Writer, req *pb.RefundSlurmJobsRequest, res *pb.CorrectSlurmJobsResponse) {
@@ -120,6 +129,31 @@ func printRefund(w io.Writer, req *pb.RefundSlurmJobsRequest, res *pb.CorrectSlu
 	default:
 		printCorrection("Refunded", "Already refunded")(w, res)
 	}
+}
+
+// warnOfEarlierRefunds says what else was refunded of a run that gets a partial refund, or returns "". It ignores
+// errors, because the refund has succeeded.
+func warnOfEarlierRefunds(ctx context.Context, c *client.Client, req *pb.RefundSlurmJobsRequest, runs []string, isPreview bool) string {
+	amount, isPartial := new(big.Rat).SetString(req.Amount)
+	if !isPartial || req.Undo || len(runs) != 1 {
+		return ""
+	}
+	res, _ := c.Usage.SlurmJobs(ctx, &pb.SlurmJobsRequest{Job: runs[0], Resource: req.Resource, Cluster: req.Cluster, All: true})
+	if len(res.GetJobs()) != 1 {
+		return ""
+	}
+	job := res.Jobs[0]
+	earlier, ok := new(big.Rat).SetString(job.RefundedPart)
+	if ok && !isPreview {
+		earlier.Sub(earlier, amount)
+	}
+	if !ok || earlier.Sign() <= 0 {
+		return ""
+	}
+	_, fraction, _ := strings.Cut(job.RefundedPart, ".")
+	format := func(x *big.Rat) string { return x.FloatString(len(fraction)) + " " + job.Asset }
+	total := new(big.Rat).Add(earlier, amount)
+	return fmt.Sprintf("%s of job %s was refunded before, so this makes %s; --undo with --amount takes a refund back", format(earlier), job.Id, format(total))
 }
 
 func warnOfJobs(ctx context.Context, c *client.Client, request, answer proto.Message) string {

@@ -43,6 +43,8 @@ type correction struct {
 	verb cli.Verb
 	once cli.RequestFlag
 	req  correctionRequest
+	// warn returns a warning that only this command has, or "". It may be nil.
+	warn func(context.Context, *client.Client, *pb.CorrectSlurmJobsResponse) string
 	// These point into req.
 	jobs        *[]string
 	stepSize    *uint32
@@ -54,7 +56,12 @@ func (x *correction) command(g *cli.Globals) *cobra.Command {
 	verb := x.verb
 	verb.Use = strings.Replace(verb.Use, " [JOBID...]", "", 1) // a Verb cannot fill a list from arguments
 	verb.Hint = cli.HintVisible
-	verb.Warning = func(ctx context.Context, c *client.Client, _, _ proto.Message) string { return x.warnOfRest(ctx, c) }
+	verb.Warning = func(ctx context.Context, c *client.Client, _, res proto.Message) string {
+		if x.warn == nil {
+			return x.warnOfRest(ctx, c)
+		}
+		return cmp.Or(x.warn(ctx, c, res.(*pb.CorrectSlurmJobsResponse)), x.warnOfRest(ctx, c))
+	}
 	cmd := billchange.Correction{Verb: verb, Request: x.req, Send: x.send}.Command(g)
 	x.once.Register(cmd.Flags())
 	cmd.Flags().BoolVar(x.wholeArrays, "whole-arrays", false, "the id of an array names all its tasks, and not only the one with that JobIDRaw")

@@ -1,16 +1,19 @@
 package usage
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/billchange"
 	"acquired/cmd/acquired/internal/datehelp"
+	"acquired/fsm/money"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -69,7 +72,7 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 		Use:      "write-off PROJECT --resource RESOURCE --reason TEXT",
 		Short:    "Cancel the unpaid part of a project's bills",
 		Everyday: true,
-		Long:     "write-off collects what the project can pay, and cancels the rest. It requires Admin on the resource.",
+		Long:     "write-off collects what the project can pay, and cancels the rest. It requires Admin on the resource.\nTo cancel only part of a debt, use \"acquired usage credit\" with an amount.",
 		Example:  "  acquired usage write-off /project/physics --resource /resource/vm --month 2027-01 --reason 'the grant has ended'",
 		Flags: map[string]string{
 			"resource": "the resource of the bills", "plan": "only the bill of this plan", "reason": "why, for the bill, the monthly file and the audit log",
@@ -108,10 +111,31 @@ func correctionCommands(g *cli.Globals) []*cobra.Command {
 	list := running.Command(g)
 	list.AddCommand(billchange.Command(g, stop, &pb.StopUsageRequest{}))
 	off, held, released := &pb.WriteOffRequest{}, &pb.HoldMonthRequest{}, &pb.HoldMonthRequest{}
+	writingOff := billchange.Command(g, writeOff, off)
+	hintCreditForAmount(writingOff)
 	return []*cobra.Command{
-		billchange.Command(g, void, &pb.VoidUsageRequest{}), list, withMonth(billchange.Command(g, writeOff, off), &off.MonthUnixNanos),
+		billchange.Command(g, void, &pb.VoidUsageRequest{}), list, withMonth(writingOff, &off.MonthUnixNanos),
 		withMonth(hold.With(g, held), &held.MonthUnixNanos), withMonth(release.With(g, released), &released.MonthUnixNanos),
 	}
+}
+
+// hintCreditForAmount names the command that takes an amount, if write-off is given one.
+func hintCreditForAmount(cmd *cobra.Command) {
+	const hint = "to cancel part of a debt: acquired usage credit PROJECT AMOUNT --resource RESOURCE --month MONTH --reason TEXT"
+	checkArguments := cmd.Args
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		err := checkArguments(cmd, args)
+		if len(args) == 2 && money.Check(args[1]) == nil {
+			return cli.WithHint(cli.Usage("%v", err), hint)
+		}
+		return err
+	}
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedName() == "amount" {
+			return cli.WithHint(cli.Usage("%w", err), hint)
+		}
+		return cmd.Root().FlagErrorFunc()(cmd, err)
+	})
 }
 
 // withMonth adds --month, which fills a field of the request.

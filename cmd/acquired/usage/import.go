@@ -65,7 +65,7 @@ To take an import back as a whole, see "acquired usage imports undo".`,
 	flags.BoolVar(&f.noConnector, "no-connector", false, "the Slurm connector does not report these jobs, so Submit and JobIDRaw may be missing")
 	flags.Var(&cli.Choice[string]{Value: &f.MissingBilling, Allowed: sacct.MissingBillingPolicies}, "missing-billing", "what a Slurm job without billing in its AllocTRES costs: zero, or cpus (default: refuse it)")
 	flags.BoolVar(&f.replaceVoided, "replace-voided", false, "count a refunded or voided job again if its record has changed; requires Admin on the resource")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "read the file and show its totals, but send nothing")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "show the file's totals and, with --charge, its cost, but change nothing")
 	flags.BoolVar(&f.listAll, "list-all", false, "list job steps and similar lines one by one, instead of together")
 	for _, name := range []string{"account", "map", "measure", "usage-factor"} {
 		flags.Lookup(name).DefValue = "" // or the help says (default [])
@@ -142,6 +142,9 @@ func importFile(cmd *cobra.Command, g *cli.Globals, name string, f *importFlags)
 		}
 		if im.label != nil && im.summary.Counted+im.summary.Failed > 0 {
 			im.summary.Import, im.summary.resource = im.label.Name, f.resource
+		}
+		if f.charge && stopped == nil {
+			im.summary.Charges = im.findCharges(ctx, c)
 		}
 		return im.summary.finish(), nil
 	})

@@ -27,6 +27,8 @@ type importSummary struct {
 	Failed    int `json:"failed"`
 	// Totals cover all records that could be read, whether or not they were counted.
 	Totals []*importTotal `json:"totals"`
+	// Charges is set with --charge.
+	Charges *importCharges `json:"charges,omitempty"`
 	// Import is the name by which it can be undone.
 	Import   string `json:"import,omitempty"`
 	resource string
@@ -110,6 +112,9 @@ func (s *importSummary) Table(w io.Writer) {
 	uncounted := s.Totals[len(s.Totals)-1].Records - s.Counted
 	if uncounted > 0 && !s.DryRun {
 		fmt.Fprintf(w, "The table includes %s that this import read but did not count\n", cli.Count(uncounted, "record"))
+	}
+	if s.Charges != nil {
+		s.Charges.print(w)
 	}
 	if s.Import != "" {
 		fmt.Fprintf(w, "To undo this import: acquired usage imports undo %s %s --reason TEXT\n", s.resource, s.Import)

@@ -40,6 +40,8 @@ type importer struct {
 	digits   int
 	// sendTasks says that the cluster accepts the ids of Slurm's array tasks.
 	sendTasks bool
+	// unsent has the first records of a dry run, up to one more than fit a call.
+	unsent []*pb.UsageRecord
 
 	mu      sync.Mutex // guards the rest
 	notes   io.Writer
@@ -133,6 +135,9 @@ func (im *importer) run(ctx context.Context, c *client.Client, in io.Reader) err
 		}
 		if im.admit(&l) {
 			batch = append(batch, l)
+			if im.dryRun && len(im.unsent) <= maxRecords {
+				im.unsent = append(im.unsent, l.Record)
+			}
 		}
 		if len(batch) == maxRecords {
 			flush()

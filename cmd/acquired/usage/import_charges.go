@@ -1,0 +1,85 @@
+package usage
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// importCharges is what an import with --charge adds to the bills.
+type importCharges struct {
+	Bills []importCharge `json:"bills"`
+	// Unknown says why the bills cannot be listed, or is empty.
+	Unknown string `json:"unknown,omitempty"`
+}
+
+type importCharge struct {
+	Project string `json:"project"`
+	Month   string `json:"month"`
+	Amount  string `json:"amount"`
+	Asset   string `json:"asset"`
+}
+
+// findCharges returns the opposite of what undoing the import would change, because an import's response has no amounts.
+func (im *importer) findCharges(ctx context.Context, c *client.Client) *importCharges {
+	charges := &importCharges{Bills: []importCharge{}}
+	changes, err := im.previewUndo(ctx, c)
+	if err != nil {
+		charges.Unknown = err.Error()
+	}
+	for _, change := range changes {
+		if change.BilledIn == "" {
+			continue
+		}
+		amount, isCharge := strings.CutPrefix(change.Difference, "-")
+		if !isCharge && change.Before != change.After {
+			amount = "-" + amount
+		}
+		charges.Bills = append(charges.Bills, importCharge{change.Project, change.Month, amount, change.Asset})
+	}
+	return charges
+}
+
+// previewUndo changes nothing. With --dry-run, its transaction also makes the import.
+func (im *importer) previewUndo(ctx context.Context, c *client.Client) ([]*pb.BillChange, error) {
+	switch records := im.summary.Counted + len(im.unsent); {
+	case records == 0:
+		return nil, nil
+	case records > maxRecords:
+		return nil, fmt.Errorf("the import has more than %d records", maxRecords)
+	}
+	tx, label := client.NewTransaction(c), im.label
+	if im.dryRun {
+		label = &pb.ImportLabel{Name: strings.ToLower(rand.Text()), File: "a preview", ReplaceVoided: im.replaceVoided}
+		_, _ = tx.Usage.Import(ctx, &pb.ImportUsageRequest{Records: im.unsent, Charge: true, Label: label}) // DryRun returns its error
+	}
+	undone, _ := tx.Usage.UndoImport(ctx, &pb.UndoImportRequest{Resource: im.resource, Name: label.GetName(), Reason: "a preview", Limit: maxRecords})
+	err := tx.DryRun(ctx)
+	if f, ok := errors.AsType[*fault.Fault](err); ok && f.Kind == fault.NotFound && f.Details["name"] == label.GetName() {
+		return nil, nil // an import that counts nothing is not stored
+	}
+	return undone.GetChanges(), err
+}
+
+func (c *importCharges) print(w io.Writer) {
+	switch {
+	case c.Unknown != "":
+		fmt.Fprintln(w, "The charges are not shown:", cli.Printable(c.Unknown))
+	case len(c.Bills) == 0:
+		fmt.Fprintln(w, "The import adds no charges")
+	default:
+		cli.Row(w, "PROJECT", "MONTH", "NEW CHARGES", "ASSET")
+		for _, b := range c.Bills {
+			cli.Row(w, b.Project, b.Month, b.Amount, b.Asset)
+		}
+		fmt.Fprintln(w)
+	}
+}
