@@ -54,6 +54,17 @@ func (b *Books) unspentCarryOver(a *pb.ProjectAllocation) *big.Rat {
 	return new(big.Rat)
 }
 
+// warnOfExcessCarryOver names a reduction that is impossible because later allocations have the money.
+func (b *Books) warnOfExcessCarryOver(t *target) {
+	a := t.kept
+	reduction := sub(amountOf(a.Granted), t.granted)
+	excess := minAmount(sub(reduction, amountOf(a.Left)), amountOf(a.CarriedOut))
+	if isOver(a) && excess.Sign() > 0 {
+		const warning = "allocation %s of %s has carried over %s %s more than the file leaves it: reduce a later allocation by that amount"
+		b.Warnings = append(b.Warnings, fmt.Sprintf(warning, a.Id, b.Project, Format(excess), a.Asset))
+	}
+}
+
 // extending adds what an allocation gets back, if it had ended.
 func (f Finding) extending(a *pb.ProjectAllocation) Finding {
 	if !isOver(a) || f.Kind != Differs {

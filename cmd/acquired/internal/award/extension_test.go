@@ -1,11 +1,25 @@
 package award
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	pb "acquired/proto/acquired/v1"
 )
+
+func TestUsageOfARemainderThatIsGoneIsReported(t *testing.T) {
+	const day = int64(24 * time.Hour)
+	w := &Award{Start: day, End: 9 * day, Amount: amountOf("250"), Used: amountOf(""), HasUsage: true}
+	books := booksOf(&pb.ProjectAllocation{
+		Id: "1", State: "ended", Granted: "250", CarriedOut: "250", StartUnixNanos: w.Start, EndUnixNanos: w.End, Description: w.Description(),
+	})
+	w.End, w.Used = 30*day, amountOf("20")
+	books.Compare([]*Award{w}, time.Unix(0, 12*day))
+	if len(books.Warnings) != 1 || !strings.Contains(books.Warnings[0], "carried over 20 ") {
+		t.Errorf("got the warnings %q, want one about 20", books.Warnings)
+	}
+}
 
 // An award of 250 has paid 100 and ended. The portal then gives it a later end.
 func TestLaterEndForAnAwardThatHasEnded(t *testing.T) {

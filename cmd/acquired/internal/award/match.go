@@ -40,6 +40,7 @@ func (b *Books) Compare(awards []*Award, now time.Time) (findings []Finding, unl
 
 func (b *Books) findingFor(t *target, matched *pb.ProjectAllocation, now time.Time) Finding {
 	if t.kept != nil {
+		b.warnOfExcessCarryOver(t)
 		return t.compareWith(t.kept, t.granted).extending(t.kept)
 	}
 	note := usage.ImportNote{Text: t.Text, Award: t.Terms()}
