@@ -159,7 +159,7 @@ func (im *importer) Table(w io.Writer) {
 	imported.PrintAccess(w, im.Access)
 	im.printDifferences(w)
 	if hasBalances && im.grants.resource == "" {
-		fmt.Fprintln(w, "To grant the balances as allocations, add: --allocations RESOURCE --end DATE")
+		fmt.Fprintln(w, "To grant the balances as allocations, add: --allocations RESOURCE --end DATE (not if they come from a portal)")
 	}
 	if im.beforeFormat4 {
 		fmt.Fprintln(w, "The accounts are not bound yet: run the import again after acquired cluster upgrade")
