@@ -70,6 +70,21 @@ func TestSummaryOfAReassignment(t *testing.T) {
 	e.wantSummary("2026-05", "!Corrections")
 }
 
+func TestSummaryNamesWhatARestoreHasUndone(t *testing.T) {
+	t.Parallel()
+	e := withCluster(newEstate(t))
+	e.pays(physics, "1000", ownAccount)
+	e.at("2026-03-10T00:00:00Z")
+	e.connect(e.run(101, "ada", physics, 60))
+	e.wait(2)
+	backup := e.Save()
+	fsmtest.Must(e.Operator, usage.RefundSlurmJobs, &pb.RefundSlurmJobsRequest{Jobs: []string{"101"}, Reason: "lost"})
+	e.at("2026-04-05T00:00:00Z")
+	e.Restore(backup)
+	e.wait(2)
+	e.wantSummary("2026-04", "a backup was restored 101 hpc 2026-03 "+ownAccount+" 60.00", "!Corrections")
+}
+
 func TestSummaryFromBeforePostingsShowsNoDebt(t *testing.T) {
 	t.Parallel()
 	e := withGrants(t, 4)

@@ -43,7 +43,7 @@ func Summarize(s *pb.UsageStatementResponse) (all []Summary) {
 			usageTable("Usage", linesOf(a, chargeKinds...)),
 			correctionsTable("Changes already included in Usage", s.Project, inUsage),
 			correctionsTable("Corrections", s.Project, linesOf(a, "correction")),
-			correctionsTable("Reassigned between funds", s.Project, reassigned),
+			correctionsTable("Reassigned or restored", s.Project, reassigned),
 			correctionsTable("Written off", s.Project, linesOf(a, "write-off")),
 			projectsTable(s.Project, linesOf(a, chargeKinds...)),
 			peopleTable(a.ByPerson),

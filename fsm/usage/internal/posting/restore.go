@@ -41,3 +41,6 @@ func (s *Files) postDifference(tx *command.Tx, p Posting) {
 	p.FileMonth, p.Reason, p.Step = s.FirstOpen, restoreReason, ""
 	p.store(tx)
 }
+
+// IsFromRestore reports whether the posting is a difference between a closed file and the restored ledger.
+func (p *Posting) IsFromRestore() bool { return p.Reason == restoreReason && p.Step == "" }

@@ -134,13 +134,18 @@ func sumOfPostings(postings []posting.Posting) *big.Int {
 
 func (p *postedProject) addAsNotes(postings []posting.Posting) {
 	for _, one := range postings {
-		note := one.Note(posting.CostChanged)
-		note.Jobs = posting.AbridgeJobs(p.shownJobs(&one))
-		if one.NamesErasedPerson(p.v) {
-			note.Reason = "the reason was erased"
-		}
-		p.addNote(kindCorrection, note)
+		p.addNote(kindCorrection, p.noteOf(&one, posting.CostChanged))
 	}
+}
+
+func (p *postedProject) noteOf(one *posting.Posting, kind posting.NoteKind) posting.Note {
+	note := one.Note(kind)
+	note.Account = one.Account
+	note.Jobs = posting.AbridgeJobs(p.shownJobs(one))
+	if one.NamesErasedPerson(p.v) {
+		note.Reason = "the reason was erased"
+	}
+	return note
 }
 
 // shownJobs leaves out the submit times of Slurm's runs.

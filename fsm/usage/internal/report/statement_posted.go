@@ -144,7 +144,9 @@ func (p *postedProject) readFile(month int64) {
 			kind: row.Kind, project: row.Project, resource: row.Resource, period: row.UsageMonth,
 			account: row.Account, costCode: row.CostCode, allocation: row.Allocation,
 		}, schema.Sub(nil, one.Amount))
-		if one.Reason != "" {
+		if one.IsFromRestore() && one.Kind != posting.Credit {
+			p.addNote(kindAdjustment, p.noteOf(&one, posting.Reassigned))
+		} else if one.Reason != "" {
 			p.withReasons = append(p.withReasons, one)
 		}
 	}
