@@ -24,7 +24,7 @@ var Personal = &personal.Hook{Identify: past.AddLogins, EndStep: past.EraseNames
 func personalRules() []personal.TableRule {
 	ofBreakdowns := schema.ReasonRule(func(b *format4.Breakdown) []*string { return []*string{&b.WhyWrittenOff} })
 	rules := []personal.TableRule{
-		tenure.Rule, item.PersonalRule, slurm.PersonalRule,
+		tenure.Rule, item.PersonalRule, item.RefundRule, slurm.PersonalRule,
 		posting.PersonalRule, posting.NoteRule(), personal.For(format4.Breakdowns, ofBreakdowns),
 	}
 	return slices.Concat(rules, bill.PersonalRules(), daily.PersonalRules(), funds.PersonalRules(), meter.PersonalRules(), sale.PersonalRules())

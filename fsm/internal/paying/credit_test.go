@@ -105,6 +105,36 @@ func TestCreditsAreTakenBack(t *testing.T) {
 	})
 }
 
+func TestACreditOfEverythingNeverCoversLaterUsage(t *testing.T) {
+	laterJob := importJob{use{ID: "4", Project: lab, Quantity: 10}}
+	lastJob := importJob{use{ID: "5", Project: lab, Quantity: 20}}
+	lowerPrice := correctPrice{Resource: slurm, Metric: "amount", Asset: "USD", Month: march, Price: 500}
+	all := forMonth(0)
+	testCredits(t, map[string]creditCase{
+		"a void before the settlement": {[]step{
+			use{ID: "early", Project: lab, Resource: slurm, Quantity: 10}, all,
+			unsettled{laterJob}, void{ID: "early"},
+		}, nil, 0, 1003, 0},
+		"a move before the settlement": {[]step{all, unsettled{laterJob}, moveSlurmJob{void{ID: "3"}, solo}}, nil, 0, 1003, 1003},
+		"a lower price first":          {[]step{all, lowerPrice, laterJob}, nil, 0, 500, 0},
+		"a lower price afterwards":     {[]step{all, laterJob, lowerPrice}, nil, 0, 500, 0},
+		"with a partial refund":        {[]step{refundOf("3", 200), all, laterJob, lowerPrice}, nil, 0, 500, 0},
+		"two credits and a price":      {[]step{all, laterJob, all, lastJob, lowerPrice}, nil, 0, 1000, 0},
+		"two credits and a refund":     {[]step{all, laterJob, all, lastJob, refundOf("3", 0)}, nil, 0, 2006, 0},
+	})
+}
+
+func TestAFallbackAccountReturnsOnlyWhatIsUndone(t *testing.T) {
+	diverted := forMonth(900)
+	diverted.RefundTo = "usd-c"
+	laterJob := importJob{use{ID: "4", Project: lab, Quantity: 10}}
+	undo := undoCredit(forMonth(100))
+	testCredits(t, map[string]creditCase{
+		"with a debt":          {[]step{freeze{"usd-b"}, diverted, laterJob, undo, undo}, nil, 1003, 1003, -700},
+		"with unsettled usage": {[]step{freeze{"usd-b"}, diverted, unfreeze{"usd-b"}, unsettled{laterJob}, undo}, nil, 1003, 2006, -800},
+	})
+}
+
 func testCredits(t *testing.T, cases map[string]creditCase) {
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -177,6 +207,22 @@ func TestAPartialRefundIsListedInTheAssetOfItsJob(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestErasureReachesTheReasonOfAPartialRefund(t *testing.T) {
+	afterThreeJobs(t, system.Format, func(r *run) {
+		const clerk = "/user/office0/okafor"
+		r.take(hireClerk{Login: "okafor", Name: "Kim Lee"})
+		refund := &pb.RefundSlurmJobsRequest{Resource: slurm, Jobs: []string{"3"}, Amount: "4", Reason: "asked for by " + clerk}
+		if err := do(r.centre, usage.RefundSlurmJobs, refund); err != nil {
+			r.Fatalf("%v", err)
+		}
+		r.take(eraseClerks{})
+		job := ask(r.centre, usage.SlurmJobs(func(uint64) *usage.Queue { return nil }), &pb.SlurmJobsRequest{Resource: slurm, Job: "3", All: true}).Jobs[0]
+		if job.RefundedPart != "4.00" || strings.Contains(job.Note, clerk) {
+			r.Fatalf("the job is listed as %v", job)
+		}
+	})
 }
 
 func TestAPartialRefundFreesTheMembersCap(t *testing.T) {

@@ -379,6 +379,23 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 			unsettled{use{ID: "pending", Project: solo, Resource: calls, Quantity: 7}},
 			unsettled{void{ID: "free"}},
 		},
+		"an undone credit of a job is a correction": {
+			setPayer{Project: lab, Accounts: []string{"usd-a"}, Budget: unlimited},
+			startJob{"job", lab, 6},
+			wait{day},
+			endJob{"job", 6},
+			credit{Bill: billName{lab, cluster, march}},
+			undoCredit{Bill: billName{lab, cluster, march}},
+		},
+		"a credit of everything does not pass to later usage": {
+			setPayer{Project: lab, Accounts: []string{"usd-a"}, Budget: unlimited},
+			use{ID: "early", Project: lab, Resource: calls, Quantity: 15, Peak: 7},
+			credit{Bill: billName{lab, calls, march}},
+			use{ID: "later", Project: lab, Resource: calls, Quantity: 25, Peak: 3},
+			correctPrice{Resource: calls, Metric: "amount", Asset: "USD", Month: march, Price: 333},
+			unsettled{use{ID: "last", Project: lab, Resource: calls, Quantity: 35}},
+			void{ID: "early"},
+		},
 		"closing a month tries its debts once more": {
 			setPayer{Project: lab, Accounts: []string{"usd-a"}, Budget: unlimited},
 			freeze{"usd-a"},

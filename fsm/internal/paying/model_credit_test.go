@@ -15,6 +15,8 @@ type creditPart struct {
 	// moves is false in a credit without an amount.
 	moves, ofDebt bool
 	amount        cents
+	// covered has the usage that the item had when it was given, less the sums that were voided.
+	covered map[line]int64
 	// refunds has what each payment of a purchase got back.
 	refunds []cents
 	// inPlaceOf is the number of the month's credit that made room for it, or 0.
@@ -68,6 +70,10 @@ func (m *model) giveCredit(b *bill, it *item, c creditPart, amount cents, ofDebt
 	part := find(it.credits, func(p *creditPart) bool { return latestFirst(p, &c) == 0 })
 	if part == nil {
 		part = &c
+		part.covered = make(map[line]int64)
+		for _, q := range it.quantities {
+			part.covered[q.line] = q.quantity
+		}
 		it.credits = append(it.credits, part)
 	}
 	part.amount += amount
@@ -111,21 +117,48 @@ func (m *model) giveSpareCredits(b *bill) {
 	}
 }
 
-// lowerCreditOfEverything takes a voided record's cost off such a credit, if that was given after it.
-func (m *model) lowerCreditOfEverything(r *record) {
-	b, it := r.bill, r.item
-	parts := sorted(filter(it.credits, func(p *creditPart) bool { return !p.moves && p.amount > 0 }), latestFirst)
-	if len(parts) == 0 || parts[0].number <= r.creditsBefore {
-		return
+// leaveCredits takes a voided record out of the credits that were given after it.
+func (r *record) leaveCredits() {
+	for _, p := range r.item.credits {
+		if p.number > r.creditsBefore {
+			p.covered[line{"amount", r.bill.month}] -= r.amount
+		}
 	}
-	price := m.price(b.roundingKey(it, line{"amount", b.month}).priceKey)
-	fall := max(0, min(price.times(r.amount, unitOf(b.resource, "amount")), it.settledCost-it.cost))
-	for _, p := range parts {
-		taken := min(fall, p.amount)
-		p.amount -= taken
-		fall -= taken
-		m.addCredit(b, it, -taken)
+}
+
+// limitCreditsOfEverything keeps them from covering later usage.
+func (m *model) limitCreditsOfEverything(b *bill, it *item) {
+	var given cents
+	for _, p := range filter(it.credits, func(p *creditPart) bool { return !p.moves }) {
+		var covered, later cents
+		for _, l := range []line{{"amount", b.month}, {"peak", b.month}, {"level", b.month}} {
+			quantity := it.quantityOf(l)
+			kept := min(quantity, p.covered[l])
+			if quantity != 0 || kept != 0 {
+				price, per := m.price(b.roundingKey(it, l).priceKey), unitOf(b.resource, l.metric)
+				covered += price.times(kept, per)
+				later += price.times(quantity-kept, per)
+			}
+		}
+		if covered > 0 {
+			covered = max(covered, it.cost-later)
+		}
+		if excess := given + p.amount - covered; later > 0 && excess > it.lines {
+			taken := min(excess, p.amount)
+			p.amount -= taken
+			m.addCredit(b, it, -taken)
+		}
+		given += p.amount
 	}
+}
+
+func (it *item) quantityOf(l line) int64 {
+	for _, q := range it.quantities {
+		if q.line == l {
+			return q.quantity
+		}
+	}
+	return 0
 }
 
 func latestFirst(x, y *creditPart) int {

@@ -41,7 +41,7 @@ type bill struct {
 	diverted []*divertedRefund
 	// lastCredit was given, and undone were taken back, since the last settlement.
 	lastCredit int
-	undone     []int
+	undone     map[creditInAsset]cents
 }
 
 type item struct {
@@ -134,7 +134,7 @@ func (m *model) openBill(of subject) *bill {
 	if b := m.findBill(of); b != nil {
 		return b
 	}
-	b := &bill{subject: of, released: make(map[*account]cents)}
+	b := &bill{subject: of, released: make(map[*account]cents), undone: make(map[creditInAsset]cents)}
 	m.bills = sorted(append(m.bills, b), func(a, b *bill) int {
 		byResource := cmp.Compare(slices.Index(resources, a.resource), slices.Index(resources, b.resource))
 		return cmp.Or(cmp.Compare(a.project.born, b.project.born), cmp.Compare(a.month, b.month), byResource)

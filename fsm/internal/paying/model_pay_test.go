@@ -142,6 +142,7 @@ func (b *bill) keep(covers []*cover, amount cents) cents {
 // trim releases what covers more than the items cost.
 func (m *model) trim(b *bill) {
 	for _, it := range b.items {
+		m.limitCreditsOfEverything(b, it)
 		cost := max(0, it.cost)
 		switch {
 		case cost < it.settledCost:
@@ -204,7 +205,8 @@ func (s *settlement) run() {
 		s.writeOffDebts(s.bill)
 	}
 	s.payRefunds()
-	s.bill.lastCredit, s.bill.undone = 0, nil
+	s.bill.lastCredit = 0
+	clear(s.bill.undone)
 	for _, a := range s.allocations {
 		if s.sent[a.account]+s.takenBack[a.account] > 0 {
 			s.passRemainder(a)

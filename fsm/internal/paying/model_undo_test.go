@@ -52,7 +52,7 @@ func (m *model) undoCredits(b *bill, given []givenPart, selects func(givenPart) 
 			continue
 		}
 		m.addCredit(b, g.item, -taken)
-		b.undone = append(b.undone, g.number)
+		b.undone[creditInAsset{g.number, g.item.funds.asset}] += taken
 		madeRoom := func(other givenPart) bool {
 			isOlder := other.item == nil || other.item != g.item && other.item.time.last.midnight() <= g.day
 			return other.number == g.inPlaceOf && isOlder
@@ -80,7 +80,7 @@ func (m *model) chargeAgain(g givenPart, amounts []cents) bool {
 		}
 		p.payments[i].amount += amount
 		m.postInPlaceOf(p.subject, p.payments[i].account, from, amount)
-		m.enter(p.project, from.asset, charges, amount)
+		m.enter(p.project, from.asset, corrections, amount)
 		m.passRemainderOf(from)
 	}
 	return true
@@ -93,6 +93,11 @@ func (m *model) postInPlaceOf(of subject, paid, from *account, amount cents) {
 	paid.used += amount
 }
 
+type creditInAsset struct {
+	number int
+	asset  string
+}
+
 // divertedRefund is money of a credit that went to a substitute.
 type divertedRefund struct {
 	credit   int
@@ -102,7 +107,7 @@ type divertedRefund struct {
 
 // divertedFrom returns what the undone credits have sent elsewhere in place of an account.
 func (b *bill) divertedFrom(a *account) []*divertedRefund {
-	return filter(b.diverted, func(d *divertedRefund) bool { return d.paid == a && slices.Contains(b.undone, d.credit) })
+	return filter(b.diverted, func(d *divertedRefund) bool { return d.paid == a && b.undone[creditInAsset{d.credit, a.asset}] > 0 })
 }
 
 // collect pays up to an amount for an account, first with that money, and returns how much it was.
@@ -114,7 +119,10 @@ func (s *settlement) collect(a *account, amount cents) (sent cents) {
 		return part
 	}
 	for _, d := range s.bill.divertedFrom(a) {
-		d.amount -= send(d.to, d.amount)
+		undone := creditInAsset{d.credit, a.asset}
+		returned := send(d.to, min(d.amount, s.bill.undone[undone]))
+		d.amount -= returned
+		s.bill.undone[undone] -= returned
 	}
 	send(a, amount)
 	return sent

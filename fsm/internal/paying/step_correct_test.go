@@ -155,7 +155,7 @@ func (s void) predict(m *model) bool {
 		changed = append(changed, m.remove(r)...)
 		m.separateBefore(r, existing, append(slices.Clone(changed), r.bill))
 		recounted := m.recount(r.bill.project, r.bill.resource)
-		m.lowerCreditOfEverything(r)
+		r.leaveCredits()
 		current := m.showingCorrections(slices.Concat(changed, recounted))
 		if r.peak != 0 {
 			changed = append(changed, r.bill)

@@ -45,7 +45,7 @@ type Bill struct {
 	spareCredits []spareCredit
 	// lastCredit was last given to an item by this command, and undoneCredits were taken back by it.
 	lastCredit    command.ID
-	undoneCredits []command.ID
+	undoneCredits schema.Tally[creditInAsset]
 	// cachedTimeline is read when it is first needed.
 	cachedTimeline *funds.Timeline
 }

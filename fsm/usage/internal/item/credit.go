@@ -23,17 +23,17 @@ type CreditPart struct {
 	Amount *big.Int
 	// InPlaceOf is the month's credit that made room for it, or zero.
 	InPlaceOf command.ID
-	// of describes the Record, if there is one. Rows share it.
-	of *creditedRecord
+	// of is nil in a credit that moves. Rows share it.
+	of *creditedUsage
 }
 
 func (p *CreditPart) fields(f kv.Fields) kv.Fields {
 	f = schema.BigField(&p.Amount, f.With(p.Credit.Fields, p.InPlaceOf.Fields).Bool(&p.OfDebt))
-	if p.Record == (command.ID{}) {
+	if p.Moves {
 		return f
 	}
 	if f.Reading() {
-		p.of = &creditedRecord{}
+		p.of = &creditedUsage{}
 	}
 	return f.With(p.of.sums.fields).Text(&p.of.reason)
 }
@@ -77,6 +77,9 @@ func (b *Bill) ChangeCredit(it *Item, part CreditPart, by *big.Int, reason strin
 	if i < 0 {
 		i = len(it.credits)
 		part.Amount = nil
+		if part.isOfEverything() {
+			part.of = &creditedUsage{sums: it.Quantities}
+		}
 		it.credits = append(it.credits, part)
 	}
 	it.credits[i].Amount = schema.Add(it.credits[i].Amount, by)
@@ -112,12 +115,6 @@ func (b *Bill) lowerCredits(it *Item, parts []CreditPart, amount *big.Int) (lost
 		}
 	}
 	return lost
-}
-
-func (it *Item) creditsWith(matches func(CreditPart) bool) []CreditPart {
-	parts := slices.DeleteFunc(slices.Clone(it.credits), func(p CreditPart) bool { return !matches(p) })
-	slices.SortFunc(parts, LatestFirst)
-	return parts
 }
 
 // HasCredits reports whether an item lists a credit, or has just lost one.

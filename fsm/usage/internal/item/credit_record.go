@@ -15,10 +15,11 @@ import (
 // Two kinds of credit are for certain records, and fall with their cost: the partial refund of one record, and a
 // credit of all that had been counted.
 
-// creditedRecord is a record with a partial refund.
-type creditedRecord struct {
-	// sums is empty once the record has left the item.
-	sums   Quantities
+// creditedUsage is what such a credit was given for.
+type creditedUsage struct {
+	// sums excludes the records that have left the item.
+	sums Quantities
+	// reason is that of a partial refund.
 	reason string
 }
 
@@ -36,7 +37,7 @@ func (b *Bill) CreditingFor(tx *command.Tx, r *bill.Record, reason string) Credi
 	return Crediting{
 		Credit: funds.Credit{ID: tx.NewID(), Day: funds.CreditedDay(r.Key.End), Record: r.Key.ID},
 		only:   b.Find(b.KeyOf(r)),
-		of:     &creditedRecord{sumsOf(r, &b.Versions[r.Version-1]), reason},
+		of:     &creditedUsage{sumsOf(r, &b.Versions[r.Version-1]), reason},
 	}
 }
 
@@ -70,21 +71,23 @@ func PartialRefundOf(r kv.Reader, key schema.BillKey, record *bill.Record) (refu
 	return refund
 }
 
-func (p CreditPart) isOfEverything() bool { return !p.Moves && p.of == nil }
+func (p CreditPart) isPartialRefund() bool { return p.Record != command.ID{} }
+
+func (p CreditPart) isOfEverything() bool { return !p.Moves && !p.isPartialRefund() }
 
 // noteRemoval tells the credits that a record leaves the item. The next settlement lowers and posts them.
 func (it *Item) noteRemoval(r *bill.Record, version *plan.Version) {
 	it.credits = slices.Clone(it.credits)
-	wasCredited := false
 	for i, p := range it.credits {
-		if p.Record == r.Key.ID {
-			it.credits[i].of = &creditedRecord{}
-		}
-		wasCredited = wasCredited || p.isOfEverything() && r.Key.ID.Before(p.ID)
-	}
-	if wasCredited {
-		for _, q := range sumsOf(r, version) {
-			it.removed.Add(q.LineID, q.Quantity)
+		switch {
+		case p.Record == r.Key.ID:
+			it.credits[i].of = &creditedUsage{}
+		case p.isOfEverything() && r.Key.ID.Before(p.ID):
+			rest := p.of.sums
+			for _, q := range sumsOf(r, version) {
+				rest.Add(q.LineID, schema.Sub(nil, q.Quantity))
+			}
+			it.credits[i].of = &creditedUsage{sums: rest}
 		}
 	}
 }
@@ -102,22 +105,56 @@ func (b *Bill) costOf(sums Quantities, in plan.Tariff) *big.Int {
 // limitRecordCredits lowers the credits whose records have left, or cost less.
 func (b *Bill) limitRecordCredits() {
 	for _, it := range b.Items {
-		if len(it.credits)+len(it.removed) == 0 {
+		if len(it.credits) > 0 {
+			b.limitPartialRefunds(it)
+			b.limitCreditsOfEverything(it)
+		}
+	}
+}
+
+// limitCreditsOfEverything keeps them from covering later usage. Each shares its usage with the earlier credits
+// that cannot move.
+func (b *Bill) limitCreditsOfEverything(it *Item) {
+	given := new(big.Int)
+	for _, p := range it.credits {
+		if !p.Moves {
+			given.Add(given, p.Amount)
+		}
+		if !p.isOfEverything() {
 			continue
 		}
-		before := it.Credited
-		b.limitPartialRefunds(it)
-		// The cost has not fallen if the record was counted again.
-		fall := schema.Min(b.costOf(it.removed, b.FundsOf(it).Tariff), schema.Sub(it.SettledCost, it.Cost))
-		b.lowerCredits(it, it.creditsWith(CreditPart.isOfEverything), schema.Sub(fall, schema.Sub(before, it.Credited)))
-		it.removed = nil
+		for _, lost := range b.lowerCredits(it, []CreditPart{p}, b.coverOfLaterUsage(it, p.of, given)) {
+			given.Sub(given, lost.Amount)
+		}
 	}
+}
+
+// coverOfLaterUsage returns by how much an amount exceeds the cost of the credited usage. It returns 0 if the item
+// has no other usage, or if rounding can explain the difference.
+func (b *Bill) coverOfLaterUsage(it *Item, credited *creditedUsage, amount *big.Int) *big.Int {
+	kv.MeterOf(b.r).Charge(workOfQuantity * len(it.Quantities))
+	var kept, later Quantities
+	for _, q := range it.Quantities {
+		quantity := schema.Min(q.Quantity, schema.OrZero(credited.sums.Of(q.LineID)))
+		kept.addInPlace(q.LineID, quantity)
+		later.addInPlace(q.LineID, schema.Sub(q.Quantity, quantity))
+	}
+	tariff := b.FundsOf(it).Tariff
+	cost, laterCost := b.costOf(kept, tariff), b.costOf(later, tariff)
+	if cost.Sign() > 0 { // it takes the odd minor units
+		cost = schema.Max(cost, schema.Sub(it.Cost, laterCost))
+	}
+	excess := schema.Sub(amount, cost)
+	if laterCost.Sign() <= 0 || excess.Cmp(big.NewInt(int64(len(it.Quantities)))) <= 0 {
+		return new(big.Int)
+	}
+	return excess
 }
 
 func (b *Bill) limitPartialRefunds(it *Item) {
 	refunded := make(map[command.ID]*big.Int)
 	for _, p := range it.credits {
-		if p.of == nil {
+		if !p.isPartialRefund() {
 			continue
 		}
 		kv.MeterOf(b.r).Charge(workOfQuantity)
@@ -135,7 +172,7 @@ func (b *Bill) limitPartialRefunds(it *Item) {
 func (b *Bill) convertPartialRefunds(it, old *Item) {
 	from, to := b.FundsOf(old).Tariff, b.FundsOf(it).Tariff
 	for _, p := range old.credits {
-		if p.of != nil && from.Asset != to.Asset {
+		if p.isPartialRefund() && from.Asset != to.Asset {
 			giving := Crediting{Credit: p.Credit, Reason: p.of.reason, only: it, of: p.of}
 			giving.Cover([]*Bill{b}, to.Asset, schema.MulDiv(p.Amount, b.costOf(p.of.sums, to), b.costOf(p.of.sums, from)))
 		}

@@ -12,11 +12,16 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
+type creditInAsset struct {
+	id    command.ID
+	asset string
+}
+
 // UndoCredit takes back an amount of a part of a credit. The bill must then be priced and settled.
 func (b *Bill) UndoCredit(it *Item, part CreditPart, amount *big.Int, reason string) {
 	b.ChangeCredit(it, part, schema.Sub(nil, amount), reason)
 	b.Explain(Explanation{Reason: reason, Charges: true})
-	b.undoneCredits = append(b.undoneCredits, part.ID)
+	b.undoneCredits.Add(creditInAsset{part.ID, b.FundsOf(it).Asset}, amount)
 }
 
 // noteDiverted remembers who got an account's refund, if that comes from a credit.
@@ -27,11 +32,17 @@ func (s *settlement) noteDiverted(a *account) {
 	}
 }
 
+// returnable returns how much of a diverted refund has been undone, and not collected yet.
+func (s *settlement) returnable(d *funds.DivertedRefund, asset string) money.Amount {
+	undone := schema.OrZero(s.undoneCredits.Sums[creditInAsset{d.Credit, asset}])
+	return schema.MinAmount(d.Amount, schema.ClampToAmount(undone))
+}
+
 // divertedFrom returns what the undone credits have sent elsewhere in place of an account.
 func (s *settlement) divertedFrom(a *account) (found []*funds.DivertedRefund) {
 	s.diverted = slices.Clone(s.diverted)
 	for i, d := range s.diverted {
-		if d.Paid == a.Paying && slices.Contains(s.undoneCredits, d.Credit) {
+		if d.Paid == a.Paying && !s.returnable(&d, a.asset).IsZero() {
 			found = append(found, &s.diverted[i])
 		}
 	}
@@ -41,7 +52,9 @@ func (s *settlement) divertedFrom(a *account) (found []*funds.DivertedRefund) {
 // collectDiverted takes back up to an amount of that money as the account's payment, and returns the rest.
 func (s *settlement) collectDiverted(a *account, revenue project.Paying, amount money.Amount) (rest money.Amount) {
 	for _, d := range s.divertedFrom(a) {
-		moved := d.Collect(s.tx, s.Row.NextStep(), s.Row.Purpose(false), revenue, amount)
+		most := schema.MinAmount(amount, s.returnable(d, a.asset))
+		moved := d.Collect(s.tx, s.Row.NextStep(), s.Row.Purpose(false), revenue, most)
+		s.undoneCredits.Add(creditInAsset{d.Credit, a.asset}, schema.Sub(nil, moved.Big()))
 		s.countStep(a)
 		a.transferred = schema.Add(a.transferred, moved.Big())
 		a.fromOthers = schema.Add(a.fromOthers, moved.Big())

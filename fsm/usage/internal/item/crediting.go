@@ -16,7 +16,7 @@ type Crediting struct {
 	Reason string
 	// only is the item of the Record, and of describes that. Both are nil in other credits.
 	only *Item
-	of   *creditedRecord
+	of   *creditedUsage
 	// Covered lists the debts that were cancelled and the payments that were replaced, in order.
 	Covered []CoveredAmount
 }

@@ -42,8 +42,6 @@ type Item struct {
 	starts, cuts Quantities
 	// credits is replaced on every change, because rows share it.
 	credits []CreditPart
-	// removed has the sums of the records that have left a credit of everything since the last settlement.
-	removed Quantities
 }
 
 func (it *Item) fields(f kv.Fields) kv.Fields {
@@ -51,7 +49,7 @@ func (it *Item) fields(f kv.Fields) kv.Fields {
 	if f.End(len(it.cuts) == 0 && len(it.credits) == 0) {
 		return f
 	}
-	return kv.List(f.With(it.cuts.fields, it.removed.fields), &it.credits, schema.MaxStored, (*CreditPart).fields)
+	return kv.List(f.With(it.cuts.fields), &it.credits, schema.MaxStored, (*CreditPart).fields)
 }
 
 // sumFields are those that the totals of a bill store too.
@@ -169,7 +167,7 @@ func (it *Item) hasPaymentsOf(other *Item) bool {
 func (it *Item) isStoredAs(row *Item) bool {
 	return it.Funds == row.Funds && it.Time == row.Time && slices.Equal(it.recordIDs, row.recordIDs) &&
 		slices.Equal(it.Quantities, row.Quantities) && slices.Equal(it.levels, row.levels) &&
-		slices.Equal(it.cuts, row.cuts) && slices.Equal(it.credits, row.credits) && slices.Equal(it.removed, row.removed) &&
+		slices.Equal(it.cuts, row.cuts) && slices.Equal(it.credits, row.credits) &&
 		isEqual(it.Carried, row.Carried) && isEqual(it.SettledCost, row.SettledCost) &&
 		isEqual(it.Credited, row.Credited) && isEqual(it.WrittenOff, row.WrittenOff) && it.hasPaymentsOf(row)
 }

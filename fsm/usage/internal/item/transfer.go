@@ -64,7 +64,7 @@ func (s *settlement) findMoney() fill.Money {
 		case !s.isRevenueBlocked(a.asset): // or else an ended one would reclaim and return its remainder every hour
 			found.Free[a.Paying] = s.mostFromAllocation(a.allocation)
 			for _, d := range s.divertedFrom(a) {
-				found.Free[a.Paying] = schema.Add(found.Free[a.Paying], d.Amount.Big())
+				found.Free[a.Paying] = schema.Add(found.Free[a.Paying], s.returnable(d, a.asset).Big())
 			}
 		}
 	}
