@@ -71,6 +71,29 @@ func TestGrammarOtherFlagsAreLeftAlone(t *testing.T) {
 	}
 }
 
+// Only these types of flags have their names replaced.
+func TestGrammarFlagsWithNamesHoldText(t *testing.T) {
+	for _, cmd := range commandsFrom(commandTree()) {
+		cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
+			_, isList := flag.Value.(pflag.SliceValue)
+			isKnown := isList || slices.Contains([]string{"string", "stringToString", "bool"}, flag.Value.Type())
+			if cli.FlagDirectory(cmd, flag) != "" && !isKnown {
+				t.Errorf("%s --%s: short names are not replaced in a %s", cmd.CommandPath(), flag.Name, flag.Value.Type())
+			}
+		})
+	}
+}
+
+func TestGrammarWritesNeverSearch(t *testing.T) {
+	for _, cmd := range commandsFrom(commandTree()) {
+		for _, flag := range []string{"request-id", "yes", "dry-run", "apply"} {
+			if cmd.Flag(flag) != nil && cli.SearchesNames(cmd) {
+				t.Errorf("%s has --%s, but searches for short names", cmd.CommandPath(), flag)
+			}
+		}
+	}
+}
+
 func TestGrammarListingsNeedNoArgument(t *testing.T) {
 	for _, cmd := range commandsFrom(commandTree()) {
 		usage := strings.Fields(cmd.Use)[1:]

@@ -150,6 +150,11 @@ func TestGrammarGuessesLeadToTheCommand(t *testing.T) {
 		"delete user ada":       "did you mean user rm?",
 		"ssh-key add":           "did you mean identity ssh-key add?",
 		"job create-queu":       "did you mean queue create?",
+		"project suspend":       "did you mean project archive?",
+		"project resume":        "did you mean project unarchive?",
+		"usage me":              "did you mean usage report --by person?",
+		"budget remaining":      "did you mean allocation list?",
+		"allocation limit":      "did you mean project cap set PROJECT AMOUNT --member PERSON or budget set or quota set?",
 		"quota join":            "the commands of quota: list, rm, set",
 	} {
 		verb, hint := tryWords(root, strings.Fields(guess)...)

@@ -7,8 +7,10 @@ import (
 	"github.com/spf13/cobra"
 )
 
+type topic struct{ words, commands string }
+
 // topics are the usual words for a task, which people try in place of a noun.
-var topics = []struct{ words, commands string }{
+var topics = []topic{
 	{"quota limit", "acquired quota set or acquired quota list"},
 	{"cap caps student course", "acquired project cap set or acquired project cap list"},
 	{"budget spending", "acquired budget set or acquired budget list"},
@@ -20,7 +22,7 @@ var topics = []struct{ words, commands string }{
 	{"ldap active-directory saml federation idp", "acquired identity source"},
 	{"logout signout logoff", "acquired logout or acquired identity revoke"},
 	{"2fa mfa totp otp two-factor passwd", "acquired identity password"},
-	{"token", "acquired identity login or acquired identity access-key or acquired identity inspect"},
+	{"token", "acquired identity access-key create --expires +7d or acquired identity login or acquired identity inspect"},
 	{"api-key apikey", "acquired identity access-key"},
 	{"s3 bucket dataset sts minio", "acquired drive lend or acquired drive place or acquired drive store"},
 	{"unlock", "acquired identity enable"},
@@ -51,7 +53,7 @@ var topics = []struct{ words, commands string }{
 }
 
 // topicCommands returns the commands for a word of a topic, in the singular or the plural, or "".
-func topicCommands(word string) string {
+func topicCommands(topics []topic, word string) string {
 	for _, topic := range topics {
 		if slices.ContainsFunc(strings.Fields(topic.words), func(w string) bool { return word == w || word == plural(w) }) {
 			return topic.commands
@@ -65,6 +67,9 @@ func topicCommands(word string) string {
 var guesses = []struct{ noun, words, commands string }{
 	{"account", "transfer pay deposit fund top-up", "acquired ledger transfer"},
 	{"account", "history transactions", "acquired ledger statement"},
+	{"account", "suspend lock disable", "acquired account freeze or acquired user disable"},
+	{"account", "resume unlock enable", "acquired account unfreeze or acquired user enable"},
+	{"account", "limit limits", "acquired account set-limits"},
 	{"acl", "add", "acquired acl allow or acquired role grant or acquired acl create"},
 	{"acl", "can can-i", "acquired acl check"},
 	{"allocation", "add", "acquired allocation grant or acquired allocation change"},
@@ -72,6 +77,7 @@ var guesses = []struct{ noun, words, commands string }{
 	{"allocation", "increase raise top-up topup reduce decrease", "acquired allocation change"},
 	{"allocation", "request ask", "acquired request make"},
 	{"allocation", "balance left status", "acquired allocation list"},
+	{"allocation", "transfer move", "acquired allocation change FROM --reduce AMOUNT, then acquired allocation change TO --add AMOUNT"},
 	{"allocation", "import load", "acquired project import"},
 	{"allocation", "end revoke", "acquired allocation cancel"},
 	{"audit", "list show log search", "acquired audit"},
@@ -109,20 +115,24 @@ var guesses = []struct{ noun, words, commands string }{
 	{"ledger hold", "list", "acquired ledger holds"},
 	{"ledger receipt", "list", "acquired ledger documents"},
 	{"notify", "create", "acquired notify put-mail or acquired notify put-webhook"},
+	{"price", "history versions", "acquired price show"},
 	{"project", "join", "acquired project invitation accept CODE or acquired request make -- project member add PROJECT YOU"},
 	{"project", "invite add-user adduser", "acquired project member add"},
 	{"project", "remove-user", "acquired project member rm"},
 	{"project", "user users", "acquired project member"},
 	{"project", "balance left", "acquired allocation list"},
 	{"project", "usage", "acquired usage report or acquired usage statement"},
+	{"project", "transfer manager set-manager owner", "acquired project change PROJECT --manager PERSON"},
+	{"project", "extend renew", "acquired allocation extend or acquired allocation renew"},
 	{"project", "load", "acquired project import"},
 	{"project", "rename", "acquired project change --title TITLE or acquired acl mv"},
-	{"project", "restore reopen", "acquired project unarchive"},
-	{"project", "close end", "acquired project archive"},
+	{"project", "restore reopen resume unsuspend unfreeze enable unlock activate reactivate", "acquired project unarchive"},
+	{"project", "close end suspend pause freeze disable lock deactivate", "acquired project archive"},
 	{"project invitation", "create send", "acquired project member add --invite"},
+	{"project member", "promote", "acquired project deputy add or acquired project role give"},
 	{"project role", "grant assign", "acquired project role give"},
 	{"project role", "revoke unassign", "acquired project role take"},
-	{"queue", "pause resume", "acquired queue change"},
+	{"queue", "pause resume suspend stop start disable enable", "acquired queue change"},
 	{"queue", "submit", "acquired job submit"},
 	{"quota", "increase raise", "acquired quota set"},
 	{"request", "submit", "acquired request make"},
@@ -134,6 +144,7 @@ var guesses = []struct{ noun, words, commands string }{
 	{"role", "unassign take", "acquired role revoke"},
 	{"slurm", "list status", "acquired slurm jobs or acquired slurm accounts"},
 	{"usage", "show list", "acquired usage report or acquired usage statement or acquired usage records"},
+	{"usage", "me mine my user top", "acquired usage report --by person"},
 	{"user", "suspend lock block deactivate", "acquired user disable"},
 	{"user", "unlock unblock activate", "acquired user enable"},
 	{"user", "search find", "acquired user list"},
@@ -143,6 +154,26 @@ var guesses = []struct{ noun, words, commands string }{
 	{"user", "passwd reset-password set-password", "acquired identity password set"},
 	{"user", "invite", "acquired project member add --invite"},
 	{"worker", "start", "acquired worker run"},
+}
+
+// fundsNouns are the nouns that a newcomer cannot tell apart, because each is about what a project may spend.
+var fundsNouns = []string{"account", "allocation", "budget", "invoice", "project", "quota", "usage"}
+
+// fundsTopics are suggested after any of fundsNouns that has nothing closer.
+var fundsTopics = []topic{
+	{"refund credit reimburse", "acquired usage credit PROJECT AMOUNT --resource RESOURCE --reason TEXT or acquired slurm refund or acquired job refund or acquired ledger refund"},
+	{"limit cap", "acquired project cap set PROJECT AMOUNT --member PERSON or acquired budget set or acquired quota set"},
+	{"balance left remaining", "acquired allocation list"},
+	{"bill cost charge spending statement report", "acquired usage statement or acquired usage report"},
+	{"top-up topup fund", "acquired allocation change PROJECT --add AMOUNT or acquired allocation grant"},
+}
+
+// fundsCommands returns the commands for a word after one of fundsNouns, or "".
+func fundsCommands(noun *cobra.Command, word string) string {
+	if !slices.Contains(fundsNouns, noun.Name()) {
+		return ""
+	}
+	return topicCommands(fundsTopics, word)
 }
 
 // guessedCommands returns the commands for a word after a noun, or "".

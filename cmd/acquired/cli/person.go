@@ -72,7 +72,7 @@ func (g *Globals) findPeopleFirst(cmd *cobra.Command) {
 		for i, word := range strings.Fields(cmd.Use)[1:] {
 			if strings.Trim(word, "[]") == "PRINCIPAL" && i < len(args) && !strings.Contains(cmd.Use, "--") {
 				if args[i], err = g.FindPerson(cmd.Context(), args[i]); err != nil {
-					return err
+					return hintOptional(cmd, word, err)
 				}
 			}
 		}
@@ -87,7 +87,15 @@ func (g *Globals) findPeopleFirst(cmd *cobra.Command) {
 	}
 }
 
-// FindPerson returns the path of a user or a workload, and connects only if the name is not a path.
+// hintOptional explains an optional PRINCIPAL that matches nobody: it may have been meant as a key's name.
+func hintOptional(cmd *cobra.Command, word string, err error) error {
+	if word != "[PRINCIPAL]" || !errors.Is(err, fault.NotFound) {
+		return err
+	}
+	return WithHint(err, "PRINCIPAL is a person, and can be left out: %s", cmd.UseLine())
+}
+
+// FindPerson returns the path of a user, and connects only if the name is not a path.
 func (g *Globals) FindPerson(ctx context.Context, name string) (string, error) {
 	if name == "" || person.IsPath(name) {
 		return name, nil
@@ -100,19 +108,15 @@ func (g *Globals) FindPerson(ctx context.Context, name string) (string, error) {
 	return findPrincipal(ctx, c, name)
 }
 
-// findPrincipal is FindPerson, but returns /workload/NAME if that exists and no user has or resembles the name.
+// findPrincipal is FindPerson, but suggests /workload/NAME. It never uses that, because the user may only be hidden.
 func findPrincipal(ctx context.Context, c *client.Client, name string) (string, error) {
 	found, err := FindPerson(ctx, c, name)
-	refusal, ok := errors.AsType[*fault.Fault](err)
-	if !ok || refusal.Kind != fault.NotFound {
+	if !errors.Is(err, fault.NotFound) {
 		return found, err
 	}
 	workload := "/workload/" + name
 	if _, unseen := c.Acl.Describe(ctx, &pb.DescribeRequest{Path: workload}); unseen != nil {
 		return "", err
 	}
-	if refusal.Details["candidates"] != "" {
-		return "", WithHint(err, "if you mean the workload, use %s", workload)
-	}
-	return workload, nil
+	return "", WithHint(err, "if you mean the workload, use %s", workload)
 }

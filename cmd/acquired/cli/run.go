@@ -68,6 +68,9 @@ func Run(ctx context.Context, nouns func(g *Globals) []*cobra.Command, args []st
 	}
 	f := FailureOf(err)
 	f.print(errOut, g.Output)
+	if g.Output != FormatJSON {
+		printUsage(errOut, cmd, err)
+	}
 	return f.Status
 }
 

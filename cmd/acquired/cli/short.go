@@ -63,7 +63,8 @@ func (k nameKind) replaceIn(value string, replace nameReplacer) string {
 	case wholeValue:
 		return replaceOne(value)
 	case commaList:
-		return strings.Join(Described(strings.Split(value, ","), replaceOne), ",")
+		names := Described(strings.Split(value, ","), strings.TrimSpace)
+		return strings.Join(Described(names, replaceOne), ",")
 	case afterKey:
 		if at := strings.LastIndex(value, "="); at >= 0 {
 			return value[:at+1] + k.in(commaList).replaceIn(value[at+1:], replace)

@@ -15,9 +15,11 @@ type nameKind struct {
 	directory string
 	lookup    lookup
 	syntax    nameSyntax
+	// mayBeLocal marks a place where people also type local paths by mistake.
+	mayBeLocal bool
 }
 
-// A lookup is a way to get from a short name to a path.
+// A lookup is a way to get from a short name to a path. Writes use a search for paths only in hints.
 type lookup int
 
 const (
@@ -55,6 +57,7 @@ var (
 	accountName  = nameKind{directory: "/account", lookup: bySuffix}
 	poolName     = nameKind{directory: "/account", lookup: byCommand}
 	driveName    = nameKind{directory: "/drive", lookup: byDrive}
+	copiedName   = nameKind{directory: "/drive", lookup: byDrive, mayBeLocal: true}
 	personName   = nameKind{directory: "/user", lookup: byPerson}
 	anyName      = nameKind{directory: "/", lookup: bySuffix}
 )
@@ -98,9 +101,10 @@ var nameRules = []nameRule{
 
 	{"drive", "lend lent objects place unplace sign", "PATH", datasetName},
 	{"drive", "create", "PATH", driveName.exact()},
-	{"drive", "", "PATH FROM TO", driveName},
-	{"drive", "restore salvage", "--to", driveName},
-	{"job", "", "--in --out", driveName},
+	{"drive", "put cp mv", "PATH FROM TO", copiedName},
+	{"drive", "", "PATH", driveName},
+	{"drive", "restore salvage", "--to", copiedName},
+	{"job", "", "--in --out", copiedName},
 	{"job", "", "--uses", datasetName},
 	{"job queue", "", "PATH", queueName},
 	{"claim resource", "", "PATH --part --under", resourceName},

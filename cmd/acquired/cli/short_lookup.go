@@ -28,64 +28,77 @@ func (g *Globals) applyNameRules(cmd *cobra.Command) {
 		g.applyNameRules(below)
 	}
 	markOwnOptional(cmd)
-	checks := cmd.PreRunE
-	cmd.PreRunE = g.lookUpNames
-	if checks != nil {
-		Check(cmd, checks)
+	checks, run := cmd.PreRunE, cmd.RunE
+	if run == nil {
+		return
+	}
+	var names []shortName
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
+		names, err = g.resolveNames(cmd, args)
+		if err == nil && checks != nil {
+			err = checks(cmd, args)
+		}
+		return g.hintShortNames(cmd.Context(), names, err)
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return g.hintShortNames(cmd.Context(), names, run(cmd, args))
 	}
 }
 
-// lookUpNames replaces the short names that ExpandShortNames left. It connects only if there is one.
-func (g *Globals) lookUpNames(cmd *cobra.Command, args []string) (err error) {
-	var c *client.Client
+// resolveNames replaces the short names that ExpandShortNames left, and returns those that are not of people.
+func (g *Globals) resolveNames(cmd *cobra.Command, args []string) (names []shortName, err error) {
 	replaceNames(cmd, args, func(kind nameKind, name string) (found string) {
-		if err != nil || kind.lookup == byCommand {
+		switch {
+		case err != nil, kind.lookup == byCommand:
 			return name
+		case kind.lookup == byPerson:
+			found, err = g.FindPerson(cmd.Context(), name)
+			return found
+		case SearchesNames(cmd):
+			found, err = g.searchName(cmd, kind, name)
+		default:
+			found = kind.exactPath(name)
 		}
-		if c == nil {
-			if c, err = g.Connect(cmd.Context()); err != nil {
-				return name
-			}
-		}
-		found, err = kind.find(cmd.Context(), c, name)
-		isObvious := found == name || found == kind.directory+"/"+name || found == "/project/"+name || kind == personName
-		if err == nil && !isObvious && g.Output == FormatTable {
-			fmt.Fprintf(cmd.ErrOrStderr(), "%s is %s\n", name, found)
-		}
+		names = append(names, shortName{kind: kind, typed: name, path: found})
 		return found
 	})
-	if c != nil {
-		c.Close()
-	}
-	return err
+	return names, err
 }
 
-// find returns the path for a short name. If nothing matches, the command is left to report that.
-func (k nameKind) find(ctx context.Context, c *client.Client, name string) (string, error) {
-	if k.lookup == byPerson {
-		return findPrincipal(ctx, c, name)
+// searchName returns the path for a short name in a read, and prints it if it is not the obvious one.
+func (g *Globals) searchName(cmd *cobra.Command, kind nameKind, name string) (string, error) {
+	c, err := g.Connect(cmd.Context())
+	if err != nil {
+		return "", err
 	}
+	defer c.Close()
+	found, err := kind.find(cmd.Context(), c, name)
+	if err == nil && found != kind.exactPath(name) && found != kind.directory+"/"+name {
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s is %s\n", name, found)
+	}
+	return found, err
+}
+
+// find returns the only visible match for a name, or else its exact path.
+func (k nameKind) find(ctx context.Context, c *client.Client, name string) (string, error) {
 	matches, err := k.matches(ctx, c, name)
 	switch {
 	case err != nil:
 		return "", HintRead(err)
 	case len(matches) > 0:
 		return onlyMatch(name, matches)
-	case k.lookup == byLevels:
-		return "/project/" + name, nil
-	case k.directory == "/":
-		return name, nil
+	case k == accountName: // as a filter, a guessed path would give an empty list
+		return "", WithHint(fault.NotFound.New("no account that you can see is named %q", name), "use the full path, or see acquired account list")
+	case k == driveName: // a project may have no drives yet
+		return k.directory + "/" + name, nil
 	}
-	return k.directory + "/" + name, nil
+	return k.exactPath(name), nil
 }
 
-// FindAccount returns the visible account with a short name, or "" if there is none.
-func FindAccount(ctx context.Context, c *client.Client, name string) (string, error) {
-	matches, err := accountName.matches(ctx, c, name)
-	if err != nil || len(matches) == 0 {
-		return "", err
-	}
-	return onlyMatch(name, matches)
+// IsAccount reports whether the caller can read an account at a path.
+func IsAccount(ctx context.Context, c *client.Client, path string) bool {
+	_, err := c.Ledger.Account(ctx, &pb.AccountRequest{Path: path})
+	return err == nil
 }
 
 func onlyMatch(name string, matches []string) (string, error) {
@@ -119,7 +132,13 @@ func (k nameKind) matches(ctx context.Context, c *client.Client, name string) ([
 		}
 		return pathsEndingIn(ctx, c, name, "/data", "/drive", "/project", "/queue", "/resource", "/workload")
 	}
-	return pathsEndingIn(ctx, c, name, k.directory)
+	exact := k.exactPath(name)
+	if k.directory == accountName.directory && IsAccount(ctx, c, exact) {
+		return []string{exact}, nil // as in a write
+	}
+	node, _, _ := strings.Cut(name, "#")
+	nodes, err := pathsEndingIn(ctx, c, node, k.directory)
+	return Described(nodes, func(p string) string { return p + name[len(node):] }), err
 }
 
 // pathsEndingIn returns the visible paths in some directories whose last parts are the name.
@@ -168,12 +187,12 @@ func visibleDrives(ctx context.Context, c *client.Client) ([]*pb.DriveInfo, erro
 	})
 }
 
-// pathsInDrives returns the paths for a name that starts with a drive, or with a project that has one.
+// pathsInDrives returns the paths for a name that starts with a project that has a drive, or else with a drive.
 func pathsInDrives(drives []*pb.DriveInfo, name string) (matches []string) {
 	first, _, _ := strings.Cut(name, "/")
 	for _, drive := range drives {
 		if strings.HasPrefix(drive.Path, "/drive/"+first+"/") {
-			matches = append(matches, "/drive/"+name)
+			return []string{"/drive/" + name}
 		}
 		for above := path.Dir(drive.Path); len(above) > 1; above = path.Dir(above) {
 			if full := above + "/" + name; strings.HasPrefix(full+"/", drive.Path+"/") {

@@ -50,7 +50,7 @@ func TestPathsInDrives(t *testing.T) {
 		"raw/a.csv":     "/drive/lab/sub/raw/a.csv",
 		"sub/raw":       "/drive/lab/sub/raw",
 		"data/a.csv":    "/drive/lab/data/a.csv /drive/sky/data/a.csv",
-		"sky/data":      "/drive/lab/sky/data /drive/sky/data",
+		"sky/data":      "/drive/sky/data",
 		"database":      "",
 		"hidden/data/a": "",
 	} {

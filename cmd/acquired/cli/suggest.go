@@ -80,7 +80,17 @@ func suggest(noun *cobra.Command, word string, rest []string) string {
 	return cmp.Or(
 		suggestSwapped(noun, word, rest),
 		joinCommands(nouns, rest),
-		joinCommands(similarCommands(noun, word), rest))
+		joinCommands(similarCommands(noun, word), rest),
+		fundsCommands(noun, word),
+		suggestList(noun))
+}
+
+// suggestList returns the list verb of a noun that was typed in the plural, as in "project members physics".
+func suggestList(noun *cobra.Command) string {
+	if noun.CalledAs() != plural(noun.Name()) {
+		return ""
+	}
+	return joinCommands(verbsNamed(noun, []string{"list"}), nil)
 }
 
 // suggestNoun is suggest for the first word of a command line.
@@ -98,7 +108,7 @@ func suggestNoun(root *cobra.Command, word string, rest []string) string {
 	}
 	return cmp.Or(
 		suggestSwapped(root, word, rest),
-		topicCommands(word),
+		topicCommands(topics, word),
 		joinCommands(nounsNamed(root, word), rest),
 		joinCommands(same, nil),
 		joinCommands(similarCommands(root, word), rest),

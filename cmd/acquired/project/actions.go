@@ -174,7 +174,7 @@ error, and are fields in JSON. The exit status is 0 for both yes and no.`,
 func printReasons(w io.Writer, res *pb.MayResponse) {
 	note := func(subject, reason string) {
 		if reason != "" {
-			fmt.Fprintf(w, "note: %s: %s\n", subject, cli.Printable(reason))
+			fmt.Fprintf(w, "note: %s: %s\n", subject, cli.Printable(help.RespellRefusal(reason)))
 		}
 	}
 	note("enters", res.Reason)

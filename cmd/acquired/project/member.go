@@ -49,7 +49,7 @@ var memberVerbs = []cli.Verb{{
 memberships that they gave themselves in subprojects end too. Any member except the manager may leave.`,
 	Warning: warnOfEffects,
 	Example: "  acquired project member rm /project/physics /user/bo",
-	Hint:    cli.HintVisible,
+	Hint:    cli.HintList("to see the members: acquired project member list PROJECT"),
 }, {
 	Method:   pb.Project_Members_FullMethodName,
 	Use:      "list PROJECT",

@@ -68,6 +68,7 @@ func RespellRefusal(message string) string {
 	return strings.NewReplacer(
 		"usage plan correct", "price correct",
 		"usage plan put", "price put",
+		"acl grant)", "role grant)",
 		"job change-queue", "queue change",
 	).Replace(message)
 }

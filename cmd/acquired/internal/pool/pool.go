@@ -16,8 +16,8 @@ import (
 // Help describes --from.
 const Help = "the account that funds the allocation, or the name of a pool (default: the only pool)"
 
-// Find returns the account that a name means: a path itself, the pool or else the account that has this
-// name, or for an empty name the only pool.
+// Find returns the account that a name means: a path itself, the pool that has this name or else
+// /account/NAME, or for an empty name the only pool.
 func Find(ctx context.Context, c *client.Client, name string) (string, error) {
 	if strings.HasPrefix(name, "/") || strings.HasPrefix(name, "am://") {
 		return cli.ParsePath(name)
@@ -33,11 +33,18 @@ func Find(ctx context.Context, c *client.Client, name string) (string, error) {
 			matching = append(matching, offered.Account)
 		}
 	}
-	if name != "" && len(matching) == 0 {
-		if account, err := cli.FindAccount(ctx, c, name); account != "" || err != nil {
-			return account, err
-		}
+	if name == "" || len(matching) > 0 {
+		return onlyPool(name, matching, all)
 	}
+	if account := "/account/" + name; cli.IsAccount(ctx, c, account) {
+		return account, nil
+	}
+	_, err = onlyPool(name, nil, all)
+	return "", cli.HintAccounts(ctx, c, name, err)
+}
+
+// onlyPool returns the one matching pool, or an error that lists all pools.
+func onlyPool(name string, matching, all []string) (string, error) {
 	switch {
 	case len(matching) == 1:
 		return matching[0], nil

@@ -1,0 +1,70 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"acquired/cmd/acquired/internal/help"
+)
+
+// flagGuesses are flags that people try, where the command's own flags do not lead to the answer. The first
+// row applies whose command is the start of the one that was typed.
+var flagGuesses = []struct{ command, flags, advice string }{
+	{"", "format json yaml csv", "for another format, use -o json, -o yaml or -o csv"},
+	{"project member", "role manager admin owner deputy", "for a second manager: acquired project deputy add PROJECT PERSON; for other roles: acquired project role give"},
+	{"invoice", "project month", "projects are billed automatically: acquired usage bills PROJECT, or acquired usage statement PROJECT --month MONTH"},
+	{"allocation", "user member", "to limit one member: acquired project cap set PROJECT AMOUNT --member PERSON"},
+	{"drive share", "read read-only readonly", "a share is read-only unless you add --write or --drop"},
+}
+
+// clauseEnd ends the part of a flag's help that says what the flag is for.
+var clauseEnd = regexp.MustCompile(`; |\. |: \d| \(default|\n`)
+
+// printUsage follows an error whose only hint is --help with the parts of the help that are needed to try again.
+func printUsage(w io.Writer, cmd *cobra.Command, err error) {
+	if help.IsNoun(cmd) || HintOf(err) != cmd.CommandPath()+" --help" {
+		return
+	}
+	unknown, isUnknownFlag := errors.AsType[*pflag.NotExistError](err)
+	if isUnknownFlag {
+		if advice := flagAdvice(cmd, unknown.GetSpecifiedName()); advice != "" {
+			fmt.Fprintf(w, "hint: %s\n", advice)
+		}
+	}
+	fmt.Fprintf(w, "\n%s\nUsage:\n  %s\n", cmd.Short, cmd.UseLine())
+	if cmd.HasExample() {
+		fmt.Fprintf(w, "Examples:\n%s\n", cmd.Example)
+	}
+	if isUnknownFlag {
+		printFlags(w, cmd)
+	}
+}
+
+func flagAdvice(cmd *cobra.Command, flag string) string {
+	for _, guess := range flagGuesses {
+		if strings.HasPrefix(cmd.CommandPath(), "acquired "+guess.command) && slices.Contains(strings.Fields(guess.flags), flag) {
+			return guess.advice
+		}
+	}
+	return ""
+}
+
+func printFlags(w io.Writer, cmd *cobra.Command) {
+	fmt.Fprintln(w, "Flags:")
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
+		if !flag.Hidden {
+			_, usage := pflag.UnquoteUsage(flag)
+			fmt.Fprintf(table, "  --%s\t%s\n", flag.Name, clauseEnd.Split(usage, 2)[0])
+		}
+	})
+	_ = table.Flush()
+}
