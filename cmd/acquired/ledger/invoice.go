@@ -32,7 +32,7 @@ func invoiceIssueCommand(g *cli.Globals) *cobra.Command {
 		Short:    "Issue an invoice",
 		Everyday: true,
 		Long: `issue creates an invoice for the sum of its lines. It credits REVENUE and debits RECEIVABLE, which tracks
-the amount owed and needs an overdraft (open-account --overdraft). It requires Spend on RECEIVABLE.
+the amount owed and needs an overdraft (account create --overdraft). It requires Spend on RECEIVABLE.
 The payer finds it with "invoice list", and anyone with the signed invoice can pay it.`,
 		Example: `  acquired invoice issue /account/centre/receivable /account/centre/revenue \
     --payer /user/physics --line "GPU hours, October=120.00" --line "storage=30.00" --due +30d --save invoice.note`,
