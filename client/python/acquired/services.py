@@ -7478,8 +7478,8 @@ class UsageService(Service):
         month the default month. Jobs on acquired's own queues and prepaid storage cannot be credited by day.
 
         undo: Takes back the amount, latest credit first, and charges it again. An empty amount is all. With
-        a day it applies to the credits for that day and its Slurm jobs, and otherwise to those for the
-        month. The response has only postings. Requires format 6.
+        a day it applies to the credits for that day, and otherwise to those for the month. The response has
+        only postings. Requires format 6.
         """
         return self._call(m.CreditResponse, "usage/credit", {
             "project": project or None,

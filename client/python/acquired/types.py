@@ -8223,8 +8223,8 @@ class CreditRequest:
     """
     undo: bool = False
     """Takes back the amount, latest credit first, and charges it again. An empty amount is all. With a day
-    it applies to the credits for that day and its Slurm jobs, and otherwise to those for the month. The
-    response has only postings. Requires format 6.
+    it applies to the credits for that day, and otherwise to those for the month. The response has only
+    postings. Requires format 6.
     """
 
 

@@ -44,7 +44,7 @@ type CreditRequest struct {
 	// default month. Jobs on acquired's own queues and prepaid storage cannot be credited by day.
 	DayUnixNanos int64 `protobuf:"varint,9,opt,name=day_unix_nanos,json=dayUnixNanos,proto3" json:"day_unix_nanos,omitempty"`
 	// Takes back the amount, latest credit first, and charges it again. An empty amount is all. With a
-	// day it applies to the credits for that day and its Slurm jobs, and otherwise to those for the
+	// day it applies to the credits for that day, and otherwise to those for the
 	// month. The response has only postings. Requires format 6.
 	Undo          bool `protobuf:"varint,10,opt,name=undo,proto3" json:"undo,omitempty"`
 	unknownFields protoimpl.UnknownFields
