@@ -69,6 +69,8 @@ type item struct {
 	credits              []*creditPart
 	// covers are in the order in which they first paid.
 	covers []*cover
+	// settledCovers is a copy of them from the last settlement or sale.
+	settledCovers []*cover
 }
 
 // line is a metric in the month of its usage.
@@ -352,7 +354,9 @@ func reduceCosts(items []*item, amount cents) cents {
 
 // keepsItsCost reports whether rounding alone could explain why a corrected item differs from what covers it.
 func (it *item) keepsItsCost() bool {
-	isCorrected := it.credited > 0 || it.writtenOff > 0 || slices.ContainsFunc(it.covers, func(c *cover) bool { return c.named != nil && c.amount() > 0 })
+	cancelsDebt := slices.ContainsFunc(it.credits, func(p *creditPart) bool { return p.ofDebt && p.amount > 0 })
+	isAllCredited := it.credited > 0 && it.credited == it.covered()
+	isCorrected := cancelsDebt || isAllCredited || it.writtenOff > 0 || slices.ContainsFunc(it.covers, func(c *cover) bool { return c.named != nil && c.amount() > 0 })
 	if !isCorrected || it.covered() != it.settledCost || it.cost < 0 {
 		return false
 	}

@@ -60,6 +60,13 @@ func (it *item) coverBy(s source) *cover {
 	return c
 }
 
+func (it *item) copyCovers() (copies []*cover) {
+	for _, c := range it.covers {
+		copies = append(copies, &cover{c.source, slices.Clone(c.paid), slices.Clone(c.owed)})
+	}
+	return copies
+}
+
 // release takes an amount off the payment of a cover's ith account.
 func (b *bill) release(c *cover, i int, amount cents) {
 	if amount > 0 {
@@ -198,6 +205,9 @@ func (s *settlement) run() {
 	s.takeBackRemainders()
 	s.offerAll()
 	s.evenShares()
+	for _, it := range s.bill.items {
+		it.settledCovers = it.copyCovers()
+	}
 	for a, amount := range s.takenBack {
 		a.held -= amount
 	}

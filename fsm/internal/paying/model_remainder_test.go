@@ -2,7 +2,6 @@ package paying
 
 import (
 	"maps"
-	"slices"
 )
 
 // An ended allocation and its renewal draw on the same money. The one that ends first takes what it
@@ -53,10 +52,7 @@ func (s *settlement) neededFrom(a *account) cents {
 
 func (it *item) clone() *item {
 	clone := *it
-	clone.covers = nil
-	for _, c := range it.covers {
-		clone.covers = append(clone.covers, &cover{c.source, slices.Clone(c.paid), slices.Clone(c.owed)})
-	}
+	clone.covers = it.copyCovers()
 	return &clone
 }
 

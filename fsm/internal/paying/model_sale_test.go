@@ -49,6 +49,7 @@ func (m *model) paySale(s *sale, r *record) {
 		if parts[h] > 0 && isOwn && m.revenue(s.asset).isOpen() {
 			it.coverBy(from).paid[slices.Index(from.accounts(), h.account)] += parts[h]
 			it.settledCost = max(it.settledCost, it.covered())
+			it.settledCovers = it.copyCovers()
 			due -= parts[h]
 			m.capture(r.bill.subject, h, parts[h])
 		}

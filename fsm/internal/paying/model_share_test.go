@@ -100,6 +100,15 @@ func (s *settlement) evenShares() {
 	}
 }
 
+// sharesInRefund reports whether a payer's ith account had paid for an item of which the payer now pays less.
+func (b *bill) sharesInRefund(from source, i int) bool {
+	return slices.ContainsFunc(b.items, func(it *item) bool {
+		before := find(it.settledCovers, func(c *cover) bool { return c.is(from) })
+		now := it.findCover(from)
+		return before != nil && before.paid[i] > 0 && (now == nil || now.amount() < before.amount())
+	})
+}
+
 func (s *settlement) moveOddCent(from source) bool {
 	b, accounts := s.bill, from.accounts()
 	var covers []*cover
@@ -122,7 +131,7 @@ func (s *settlement) moveOddCent(from source) bool {
 	switch {
 	case excess[over] == 0 || excess[over] > cents(len(covers)+2) || c == nil:
 		return false
-	case !isRefunded(giver) && s.sent[giver] == 0:
+	case !isRefunded(giver) && s.sent[giver] == 0 && !b.sharesInRefund(from, over):
 		return false
 	case isRefunded(taker):
 		b.reuse(taker, 1)

@@ -10,8 +10,9 @@ import (
 
 // EvenShares gives each account its share of all that its payer has on a filled bill, so that the odd minor
 // units do not depend on the order of corrections. It moves them only among the accounts that are charged or
-// refunded anyway. before and left are the money that Fill was given and has returned.
-func EvenShares(b Bill, before, left Money) (Bill, Money) {
+// refunded anyway, or that have a share in a refund. earlier returns what covered an item before it was trimmed.
+// before and left are the money that Fill was given and has returned.
+func EvenShares(b Bill, earlier func(item int) Covers, before, left Money) (Bill, Money) {
 	if !slices.ContainsFunc(b.Sources, func(s Source) bool { return len(s.Shares) > 0 }) {
 		return b, left
 	}
@@ -19,7 +20,7 @@ func EvenShares(b Bill, before, left Money) (Bill, Money) {
 	d.Free, d.Owed = left.Free.CopyFor(b.Sources), left.Owed
 	for source := range b.Sources {
 		for again := len(b.Sources[source].Shares) > 0; again; {
-			again = d.moveOddUnit(source, before.Free)
+			again = d.moveOddUnit(source, earlier, before.Free)
 		}
 	}
 	left.Free = d.Free
@@ -28,7 +29,7 @@ func EvenShares(b Bill, before, left Money) (Bill, Money) {
 
 // moveOddUnit moves a minor unit of the latest item from the account that is furthest above its share to the one
 // that is furthest below. It reports whether it could.
-func (d *draft) moveOddUnit(source int, freeBefore Balances) bool {
+func (d *draft) moveOddUnit(source int, earlier func(item int) Covers, freeBefore Balances) bool {
 	over, under, excess := d.furthestFromShares(source)
 	var latest *Item
 	// Rounding explains a unit for each item, and two for the total. A larger difference has another cause,
@@ -45,7 +46,11 @@ func (d *draft) moveOddUnit(source int, freeBefore Balances) bool {
 	}
 	accounts := d.Sources[source].Accounts
 	isRounding := excess.Sign() > 0 && excess.Cmp(big.NewInt(tolerance)) <= 0
-	if !isRounding || latest == nil || !d.exchangeUnit(accounts[over], accounts[under], freeBefore) {
+	if !isRounding || latest == nil {
+		return false
+	}
+	isInvolved := d.isRefunded(accounts[over]) || d.isCharged(accounts[over], freeBefore) || d.sharesInRefund(source, over, earlier)
+	if !isInvolved || !d.exchangeUnit(accounts[over], accounts[under], freeBefore) {
 		return false
 	}
 	p := d.paymentBy(latest, source)
@@ -71,17 +76,33 @@ func (d *draft) furthestFromShares(source int) (over, under int, excess *big.Int
 	return over, under, excesses[over]
 }
 
-// exchangeUnit releases a minor unit for one account and takes one from another, if money moves for both anyway.
+func (d *draft) isRefunded(a project.Paying) bool { return d.Released.Of(a).Cmp(d.Owed.Of(a)) > 0 }
+
+func (d *draft) isCharged(a project.Paying, freeBefore Balances) bool {
+	return d.Free.Of(a).Cmp(freeBefore.Of(a)) < 0
+}
+
+// sharesInRefund reports whether the source's jth account had paid for an item of which the source now pays less.
+// Its part of the difference may have been rounded to 0.
+func (d *draft) sharesInRefund(source, j int, earlier func(item int) Covers) bool {
+	for i := range d.Items {
+		covers := earlier(i)
+		paid := d.paymentBy(&d.Items[i], source).Paid
+		paidBefore := covers.PaymentBy(source, len(paid)).Paid
+		if paidBefore[j].Sign() > 0 && paid.Sum().Cmp(paidBefore.Sum()) < 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// exchangeUnit releases a minor unit for one account and takes one from another, if money moves for that one anyway.
 func (d *draft) exchangeUnit(over, under project.Paying, freeBefore Balances) bool {
-	isRefunded := func(a project.Paying) bool { return d.Released.Of(a).Cmp(d.Owed.Of(a)) > 0 }
-	isCharged := func(a project.Paying) bool { return d.Free.Of(a).Cmp(freeBefore.Of(a)) < 0 }
 	unit := big.NewInt(1)
 	switch {
-	case !isRefunded(over) && !isCharged(over):
-		return false
-	case isRefunded(under):
+	case d.isRefunded(under):
 		d.Released.withdraw(under, unit)
-	case isCharged(under) && d.Free.Of(under).Sign() > 0:
+	case d.isCharged(under, freeBefore) && d.Free.Of(under).Sign() > 0:
 		d.Free.withdraw(under, unit)
 	default:
 		return false

@@ -165,11 +165,21 @@ func (b *Bill) keepClosedItems(all []*Item) {
 	shiftCost(order, difference)
 }
 
-// isClosedByHand reports whether the item has a credit, a write-off or a payment by hand, and had nothing
+// isClosedByHand reports whether the item has a closing credit, a write-off or a payment by hand, and had nothing
 // due when it was last settled.
 func (b *Bill) isClosedByHand(it *Item) bool {
-	isWaived := !isEqual(it.Credited, nil) || !isEqual(it.WrittenOff, nil)
+	isWaived := it.hasClosingCredit() || !isEqual(it.WrittenOff, nil)
 	return (isWaived || slices.ContainsFunc(it.Payments, b.isByHand)) && isEqual(it.Covered(), it.SettledCost)
+}
+
+// hasClosingCredit reports whether the item has credits, unless they only replace a part of its payments. Credits
+// from before format 6 are not listed, and always count.
+func (it *Item) hasClosingCredit() bool {
+	if isEqual(it.Credited, nil) {
+		return false
+	}
+	ofPayments := it.sumCredits(func(p CreditPart) bool { return !p.OfDebt })
+	return it.Paid().Sign() == 0 || !isEqual(it.Credited, ofPayments)
 }
 
 func (b *Bill) isByHand(p fill.Payment) bool { return b.Sources[p.Source].Kind == fill.ByHand }

@@ -187,12 +187,17 @@ func (s *settlement) fillAndCollect() fill.Bill {
 		kv.MeterOf(s.tx).Charge(workOfItem * len(s.Items))
 		result, left := s.fill()
 		if s.tx.Format >= CorrectionFormat {
-			result, left = fill.EvenShares(result, s.money, left)
+			result, left = fill.EvenShares(result, s.storedCovers, s.money, left)
 		}
 		if s.collectAll(left.Free, result.Released) && s.captureAll(left.Holds) {
 			return result
 		}
 	}
+}
+
+// storedCovers returns those of the ith item as it was last read or written.
+func (b *Bill) storedCovers(i int) fill.Covers {
+	return cmp.Or(b.stored[b.Items[i].Key], &Item{}).Covers
 }
 
 // collectAll pays from the accounts until they have what is left or released. It returns false as soon as one falls short.
