@@ -24,9 +24,14 @@ func drawLateUsage(s *script) comparison {
 	s.billEveryMonth()
 	s.addEarlierSteps(isScarce)
 	way, timely := s.usageToDelay(isScarce)
+	missing := s.missingUsageOf(timely[0].(unsettled).step)
+	if isScarce {
+		s.enlargeEarlyRenewals(missing)
+		s.cancelBudgetCuts(missing)
+	}
 	then := s.m.now
 	s.add(either{first: timely})
-	s.addStepsUntilClosed(then, isScarce)
+	s.addStepsUntilClosed(then, missing, isScarce)
 
 	before := &moneyBefore{}
 	late := []step{before}
@@ -128,7 +133,7 @@ func (s *script) pickWay(resource string, ago hours, ways ...string) string {
 }
 
 // addStepsUntilClosed adds the funds, classes and usage of later days, until the month of a time has closed.
-func (s *script) addStepsUntilClosed(then hours, isScarce bool) {
+func (s *script) addStepsUntilClosed(then hours, missing missingUsage, isScarce bool) {
 	s.add(settle{Project: s.favourite})
 	until := closingOf(then.month()) + pick(s.drawer, hour, 10*day, 29*day)
 	for s.m.now < until {
@@ -136,13 +141,16 @@ func (s *script) addStepsUntilClosed(then hours, isScarce bool) {
 		start := max(then+hour, s.m.now.month())
 		switch s.IntN(5) {
 		case 0:
-			s.add(setPayer{Project: s.favourite, Accounts: []string{laterAccount}, Budget: s.amount(250), Start: start})
+			p := setPayer{Project: s.favourite, Accounts: []string{laterAccount}, Budget: s.amount(250), Start: start}
+			s.addUnlessAssetChanges(p, missing)
 		case 1:
-			s.add(grant{ID: s.id(), Project: s.favourite, Asset: s.asset(), Amount: s.amount(300), Start: start, End: start + 70*day})
+			g := grant{ID: s.id(), Project: s.favourite, Asset: s.asset(), Amount: s.amount(300), Start: start, End: start + 70*day}
+			s.addUnlessAssetChanges(g, missing)
 		case 2:
 			s.add(setClass{Project: s.favourite, Class: pick(s.drawer, "external", "standard"), Start: start})
 		}
-		if !isScarce && s.m.now >= then.nextMonth() {
+		takesItsCredit := missing.offsetsNegativeBill && missing.resource == calls
+		if !isScarce && !takesItsCredit && s.m.now >= then.nextMonth() {
 			s.add(importUse{use{ID: s.id(), Project: s.favourite, Resource: calls, Quantity: s.quantity(40)}})
 		}
 	}
