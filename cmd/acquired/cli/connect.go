@@ -152,6 +152,7 @@ func (g *Globals) Ask(cmd *cobra.Command, do func(ctx context.Context, c *client
 	}
 	if table, ok := answer.(Answer); ok && g.Output == FormatTable {
 		statement.RoundForDisplay(cmd.Context(), c.Ledger, table.Interface())
+		defer noteNoJobs(cmd, table)
 	}
 	return g.Output.Show(cmd.OutOrStdout(), answer)
 }

@@ -129,7 +129,7 @@ var guesses = []struct{ noun, words, commands string }{
 	{"project", "restore reopen resume unsuspend unfreeze enable unlock activate reactivate", "acquired project unarchive"},
 	{"project", "close end suspend pause freeze disable lock deactivate", "acquired project archive"},
 	{"project invitation", "create send", "acquired project member add --invite"},
-	{"project member", "promote", "acquired project deputy add or acquired project role give"},
+	{"project member", "promote set-role", "acquired project deputy add or acquired project role give"},
 	{"project role", "grant assign", "acquired project role give"},
 	{"project role", "revoke unassign", "acquired project role take"},
 	{"queue", "pause resume suspend stop start disable enable", "acquired queue change"},

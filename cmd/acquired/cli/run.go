@@ -29,13 +29,13 @@ func Run(ctx context.Context, nouns func(g *Globals) []*cobra.Command, args []st
 	root.SetErr(errOut)
 	// What is wrong before the command begins, the words are at fault.
 	begun := false
-	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+	root.PersistentPreRunE = func(cmd *cobra.Command, positional []string) error {
 		if err := help.RefuseAll(cmd); err != nil {
 			return HintHelp(cmd, err)
 		}
-		ExpandShortNames(cmd, args)
-		fingerprintRelativeTimes(cmd, args)
-		err := refuseEmptyFlag(cmd)
+		ExpandShortNames(cmd, positional)
+		fingerprintRelativeTimes(cmd, positional)
+		err := cmp.Or(refuseFlagWithoutVerb(cmd, args), refuseEmptyFlag(cmd))
 		if limit := cmd.Flags().Lookup("limit"); g.Output == FormatCSV && limit != nil && !limit.Changed {
 			err = errors.Join(err, limit.Value.Set("0")) // all
 		}
@@ -69,7 +69,7 @@ func Run(ctx context.Context, nouns func(g *Globals) []*cobra.Command, args []st
 	f := FailureOf(err)
 	f.print(errOut, g.Output)
 	if g.Output != FormatJSON {
-		printUsage(errOut, cmd, err)
+		printAdvice(errOut, cmd, args, err)
 	}
 	return f.Status
 }

@@ -17,14 +17,51 @@ const longWord = 7
 // hintVerbs adds the hint for an unknown word after a noun: what it may mean, and the noun's verbs.
 func hintVerbs(noun *cobra.Command, args []string, err error) error {
 	noun = preferred(noun)
-	var lines []string
-	if suggestion := suggest(noun, strings.ToLower(args[0]), args[1:]); suggestion != "" {
+	return hintSuggestion(noun, suggest(noun, strings.ToLower(args[0]), args[1:]), err)
+}
+
+// verbError is a missing or unknown verb, with the command lines that were suggested for it.
+type verbError struct {
+	error
+	suggested []string
+}
+
+func (e *verbError) Unwrap() error { return e.error }
+
+// refuseFlagWithoutVerb returns the error for a noun that has a flag in place of a verb, as in "usage --mine".
+func refuseFlagWithoutVerb(noun *cobra.Command, line []string) error {
+	flags := unknownFlags(noun, line)
+	if !help.IsNoun(noun) || !noun.HasParent() || noun.Flags().NArg() > 0 || len(flags) == 0 {
+		return nil
+	}
+	err := Usage("%s needs a command, and has no flag --%s", noun.CommandPath(), Printable(flags[0]))
+	noun = preferred(noun)
+	return hintSuggestion(noun, suggestForFlag(noun, flags[0]), err)
+}
+
+// suggestForFlag returns the verbs that a flag names, or else those that accept it, or else those that list.
+func suggestForFlag(noun *cobra.Command, flag string) string {
+	accepting := slices.DeleteFunc(slices.Clone(noun.Commands()), func(verb *cobra.Command) bool { return verb.Flag(flag) == nil })
+	if list := childNamed(noun, "list"); slices.Contains(accepting, list) {
+		accepting = []*cobra.Command{list}
+	}
+	return cmp.Or(
+		joinCommands(verbsNamed(noun, []string{flag}), nil),
+		guessedCommands(noun, flag),
+		joinCommands(accepting, nil),
+		suggest(noun, "list", nil))
+}
+
+func hintSuggestion(noun *cobra.Command, suggestion string, err error) error {
+	var lines, suggested []string
+	if suggestion != "" {
+		suggested = strings.Split(suggestion, " or ")
 		lines = append(lines, "did you mean "+suggestion+"?")
 	}
 	if noun.HasParent() || len(lines) == 0 {
 		lines = append(lines, describeVerbs(noun))
 	}
-	return WithHint(err, "%s", strings.Join(lines, "\n      "))
+	return WithHint(&verbError{err, suggested}, "%s", strings.Join(lines, "\n      "))
 }
 
 // hintAfterHelp adds the error for an unknown verb to the noun's help, which cobra prints for "project invite --help".

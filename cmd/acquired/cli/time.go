@@ -23,9 +23,23 @@ func ParseTime(flag, s string, now time.Time) (int64, error) {
 		at, err = time.Parse(time.RFC3339, s)
 	}
 	if err != nil || at.Unix() <= 0 || at.Year() > lastYear {
-		return 0, Usage("--%s %q is not a time between 1970 and %d, such as 2027-01-31, 2027-01-31T15:04:05Z or +8h", flag, s, lastYear)
+		err = Usage("--%s %q is not a time between 1970 and %d, such as 2027-01-31, 2027-01-31T15:04:05Z or +8h", flag, s, lastYear)
+		return 0, hintDay(err, flag, s, now)
 	}
 	return at.UnixNano(), nil
+}
+
+// namedDays are not accepted as dates, because the caller's day may not be that of UTC.
+var namedDays = map[string]int{"yesterday": -1, "today": 0, "tomorrow": 1}
+
+// hintDay adds the date to type for a word such as "yesterday".
+func hintDay(err error, flag, word string, now time.Time) error {
+	offset, ok := namedDays[strings.ToLower(word)]
+	if !ok {
+		return err
+	}
+	day := now.UTC().AddDate(0, 0, offset)
+	return WithHint(err, "for %s in UTC, use --%s %s", word, flag, day.Format(time.DateOnly))
 }
 
 // FormatNanos gives a time in nanoseconds since 1970 as RFC 3339, or "" for 0.

@@ -22,11 +22,61 @@ var flagGuesses = []struct{ command, flags, advice string }{
 	{"project member", "role manager admin owner deputy", "for a second manager: acquired project deputy add PROJECT PERSON; for other roles: acquired project role give"},
 	{"invoice", "project month", "projects are billed automatically: acquired usage bills PROJECT, or acquired usage statement PROJECT --month MONTH"},
 	{"allocation", "user member", "to limit one member: acquired project cap set PROJECT AMOUNT --member PERSON"},
+	{"usage", "mine me user member person", "for each person's usage: acquired usage report --by person"},
+	{"job list", "user all mine running pending failed account partition", slurmJobsAdvice},
 	{"drive share", "read read-only readonly", "a share is read-only unless you add --write or --drop"},
 }
 
 // clauseEnd ends the part of a flag's help that says what the flag is for.
 var clauseEnd = regexp.MustCompile(`; |\. |: \d| \(default|\n`)
+
+// maxSynopses is the most suggestions whose usage is printed.
+const maxSynopses = 2
+
+// printAdvice follows the error of a command line with what is needed to try again.
+func printAdvice(w io.Writer, cmd *cobra.Command, line []string, err error) {
+	wrongVerb, ok := errors.AsType[*verbError](err)
+	if !ok {
+		hintElsewhere(w, cmd, err)
+		printUsage(w, cmd, err)
+		return
+	}
+	for _, flag := range unknownFlags(cmd, line) {
+		if advice := flagAdvice(cmd, flag); advice != "" {
+			fmt.Fprintf(w, "hint: %s\n", advice)
+			break
+		}
+	}
+	if len(wrongVerb.suggested) > maxSynopses {
+		return
+	}
+	for _, suggestion := range wrongVerb.suggested {
+		if verb, _, _ := cmd.Root().Find(strings.Fields(suggestion)[1:]); !help.IsNoun(verb) {
+			printSynopsis(w, verb)
+		}
+	}
+}
+
+// unknownFlags returns the names of the long flags in a command line that a command does not have.
+func unknownFlags(cmd *cobra.Command, line []string) (names []string) {
+	for _, word := range line {
+		if word == "--" {
+			break
+		}
+		word, _, _ = strings.Cut(word, "=")
+		if name, ok := strings.CutPrefix(word, "--"); ok && cmd.Flag(name) == nil {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func printSynopsis(w io.Writer, cmd *cobra.Command) {
+	fmt.Fprintf(w, "\n%s\nUsage:\n  %s\n", cmd.Short, cmd.UseLine())
+	if cmd.HasExample() {
+		fmt.Fprintf(w, "Examples:\n%s\n", cmd.Example)
+	}
+}
 
 // printUsage follows an error whose only hint is --help with the parts of the help that are needed to try again.
 func printUsage(w io.Writer, cmd *cobra.Command, err error) {
@@ -39,10 +89,7 @@ func printUsage(w io.Writer, cmd *cobra.Command, err error) {
 			fmt.Fprintf(w, "hint: %s\n", advice)
 		}
 	}
-	fmt.Fprintf(w, "\n%s\nUsage:\n  %s\n", cmd.Short, cmd.UseLine())
-	if cmd.HasExample() {
-		fmt.Fprintf(w, "Examples:\n%s\n", cmd.Example)
-	}
+	printSynopsis(w, cmd)
 	if isUnknownFlag {
 		printFlags(w, cmd)
 	}

@@ -3,6 +3,7 @@ package ledger
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
@@ -41,13 +42,19 @@ which you have Read or Spend.`,
 		Example: "  acquired invoice list --mine --unpaid",
 		Args:    cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+			var isEmpty bool
+			err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				invoices, cursor, err := gatherDocuments(ctx, c, &list, &pb.DocumentsRequest{Invoices: filter})
 				if errors.Is(err, fault.Invalid) && !cmd.Flags().Changed("cursor") {
 					err = cli.WithHint(err, "nodes of earlier releases list invoices only by account: acquired ledger documents ACCOUNT")
 				}
+				isEmpty = len(invoices) == 0
 				return invoiceList{invoices, cursor}, err
 			})
+			if err == nil && isEmpty && g.Output == cli.FormatTable {
+				fmt.Fprintln(cmd.ErrOrStderr(), "note:", cli.BillsAdvice)
+			}
+			return err
 		},
 	}
 	cmd.Flags().BoolVar(&filter.Mine, "mine", false, "only invoices addressed to you, or to an account from which you may Spend")

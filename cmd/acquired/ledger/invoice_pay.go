@@ -95,7 +95,7 @@ func fetchInvoice(ctx context.Context, g *cli.Globals, id string) (*client.Docum
 	defer c.Close()
 	found, err := askDocument(ctx, c, "invoice", id)
 	if errors.Is(err, fault.NotFound) {
-		return nil, cli.WithHint(cli.Usage("%q is neither a file nor the id of one of your invoices", id), "acquired invoice list")
+		return nil, cli.WithHint(cli.Usage("%q is neither a file nor the id of one of your invoices", id), "acquired invoice list\n      %s", cli.BillsAdvice)
 	}
 	if err != nil {
 		return nil, err

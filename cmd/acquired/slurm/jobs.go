@@ -95,7 +95,7 @@ You see the jobs of the projects that you may Read.`,
 )
 
 func jobCommands(g *cli.Globals) []*cobra.Command {
-	list := listJobs.Command(g)
+	list := listJobsCommand(g)
 	cli.Check(list, func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 && cmd.Flags().Changed("project") {
 			return cli.Usage("give PROJECT or --project, not both")

@@ -14,6 +14,7 @@ import (
 	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/statement"
 )
 
 // Verbs with flags that fill no field, or with several calls.
@@ -25,7 +26,8 @@ var (
 		Everyday: true,
 		Long: `report sums the usage of a project and its subprojects, of a resource and those below it, or
 both. --by chooses how rows are grouped. The table rounds amounts down to their asset's scale,
-and shows a smaller one as <0.01. JSON and CSV are exact.`,
+and shows a smaller one as <0.01. It also shortens quantities with more than six decimals.
+JSON and CSV are exact.`,
 		Example: `  acquired usage report /project/physics --month 2027-01
   acquired usage report --resource /resource/vm --by project,month --month 2027-01 --to 2027-06
   acquired usage report /project/physics --by person --count`,
@@ -149,6 +151,19 @@ func recordCount(r *pb.UsageRow) string {
 	return fmt.Sprint(r.Records)
 }
 
+// roundedQuantity shortens the long fractions that a division leaves, such as that of seconds into hours.
+func roundedQuantity(row *pb.UsageRow) string {
+	const usualDigits, maxDigits = 2, 6
+	whole, fraction, _ := strings.Cut(row.Quantity, ".")
+	switch {
+	case len(fraction) <= maxDigits:
+		return row.Quantity
+	case strings.TrimPrefix(whole, "-") == "0":
+		return statement.AtScale(row.Quantity, maxDigits)
+	}
+	return statement.AtScale(row.Quantity, usualDigits)
+}
+
 // printReport leaves out columns that are empty.
 func printReport(w io.Writer, answer proto.Message, by []string) {
 	consumer := "CONSUMER"
@@ -162,7 +177,7 @@ func printReport(w io.Writer, answer proto.Message, by []string) {
 	}{
 		{"MONTH", (*pb.UsageRow).GetMonth}, {"DAY", (*pb.UsageRow).GetDay}, {"PROJECT", (*pb.UsageRow).GetProject}, {"RESOURCE", (*pb.UsageRow).GetResource},
 		{"PLAN", (*pb.UsageRow).GetPlan}, {"SPACE", (*pb.UsageRow).GetSpace}, {consumer, (*pb.UsageRow).GetConsumer},
-		{"INSTANCE", (*pb.UsageRow).GetInstance}, {"METRIC", (*pb.UsageRow).GetMetric}, {"QUANTITY", (*pb.UsageRow).GetQuantity},
+		{"INSTANCE", (*pb.UsageRow).GetInstance}, {"METRIC", (*pb.UsageRow).GetMetric}, {"QUANTITY", roundedQuantity},
 		{"UNIT", (*pb.UsageRow).GetUnit}, {"AMOUNT", (*pb.UsageRow).GetAmount}, {"ASSET", (*pb.UsageRow).GetAsset}, {"RECORDS", recordCount},
 	}
 	table := make([][]string, len(list.Rows)+1)
