@@ -133,7 +133,7 @@ var guesses = []struct{ noun, words, commands string }{
 	{"project role", "grant assign", "acquired project role give"},
 	{"project role", "revoke unassign", "acquired project role take"},
 	{"queue", "pause resume suspend stop start disable enable", "acquired queue change"},
-	{"queue", "submit", "acquired job submit"},
+	{"queue", "submit send", "acquired job submit"},
 	{"quota", "increase raise", "acquired quota set"},
 	{"request", "submit", "acquired request make"},
 	{"request", "accept grant", "acquired request approve"},

@@ -59,7 +59,8 @@ type shortName struct {
 // hint returns what else the name may have meant, or "" if its path exists or nothing resembles it.
 func (n shortName) hint(ctx context.Context, c *client.Client) string {
 	if n.kind.isLocalFile(n.typed) {
-		return n.typed + " exists on this machine: name a file in a drive by its full path, /drive/PROJECT/DRIVE/FILE"
+		return n.typed + " exists on this machine: upload with \"acquired drive put\", download with \"acquired drive get\", " +
+			"and name a file in a drive by its full path, /drive/PROJECT/DRIVE/FILE"
 	}
 	matches, err := n.kind.matches(ctx, c, n.typed)
 	isAccount := func(path string) bool { return IsAccount(ctx, c, path) }
