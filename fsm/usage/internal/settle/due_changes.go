@@ -20,8 +20,8 @@ const dueChangesFormat = 6
 const costOfReplay = 6
 
 // DueChangesSince compares the bills that have changed since a mark of the transaction with what they were.
-// It returns nil if there are none. It uses at most a BillingStep, and only if the command has half of its
-// budget left, so that a large correction gets an incomplete report instead of a refusal.
+// It returns nil if there are none. It uses at most a BillingStep. A large correction that has used half of its
+// budget gets an incomplete report instead of a refusal.
 func DueChangesSince(tx *command.Tx, mark int) *pb.DueChanges {
 	if tx.Format < dueChangesFormat {
 		return nil
@@ -31,7 +31,7 @@ func DueChangesSince(tx *command.Tx, mark int) *pb.DueChanges {
 		return nil
 	}
 	work := kv.MeterOf(tx)
-	if work.HalfUsed() {
+	if work.StepDone() && work.HalfUsed() {
 		return &pb.DueChanges{Incomplete: true}
 	}
 	changes := &pb.DueChanges{}
