@@ -71,6 +71,7 @@ id=$(acquired --context ./una.context request make -o json -- claim limit /proje
 
 # Projects
 acquired project list | has /project/sun
+acquired project export -o json | has /project/sun
 acquired project change /project/sun --title Sun
 acquired project role take /project/sun /user/tomas sysadmin
 acquired project member add /project/moon /user/guest
