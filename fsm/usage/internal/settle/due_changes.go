@@ -132,6 +132,7 @@ func (c *comparison) addNextSettlement(key schema.BillKey, unsettled *bill.Summa
 	row, _ := bill.Table.Get(c.trial, key)
 	run := Run{Cause: &posting.Cause{}}
 	run.One(c.trial, &row)
+	run.Each(c.trial, negativeBillsBeside(c.trial, key))
 	postings, settled := run.Cause.Describe(c.trial), c.summarize(c.trial, key)
 	for _, change := range changes {
 		expected := &pb.ExpectedSettlement{}
@@ -145,4 +146,15 @@ func (c *comparison) addNextSettlement(key schema.BillKey, unsettled *bill.Summa
 			change.NextSettlement = expected
 		}
 	}
+}
+
+// negativeBillsBeside returns the scheduled bills of other months that would pass their credit to a bill.
+func negativeBillsBeside(tx *command.Tx, key schema.BillKey) (keys []schema.BillKey) {
+	for _, row := range bill.OfProject(tx, key.Project) {
+		isOtherMonth := row.Key.ProjectPlanKey == key.ProjectPlanKey && row.Key != key
+		if isOtherMonth && row.Next != 0 && Open(tx, &row).IsNegative() {
+			keys = append(keys, row.Key)
+		}
+	}
+	return keys
 }
