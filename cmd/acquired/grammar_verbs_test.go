@@ -162,7 +162,8 @@ func TestGrammarGuessesLeadToTheCommand(t *testing.T) {
 		if verb != nil {
 			got = "runs " + verb.CommandPath()
 		}
-		if got = strings.ReplaceAll(got, "acquired ", ""); got != want {
+		got = strings.ReplaceAll(got, "acquired ", "")
+		if got != want {
 			t.Errorf("%s: got %q, want %q", guess, got, want)
 		}
 	}

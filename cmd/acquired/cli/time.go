@@ -29,7 +29,7 @@ func ParseTime(flag, s string, now time.Time) (int64, error) {
 	return at.UnixNano(), nil
 }
 
-// namedDays are not accepted as dates, because the caller's day may not be that of UTC.
+// namedDays are not accepted as dates, because the caller's date may differ from the date in UTC.
 var namedDays = map[string]int{"yesterday": -1, "today": 0, "tomorrow": 1}
 
 // hintDay adds the date to type for a word such as "yesterday".

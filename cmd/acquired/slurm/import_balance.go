@@ -28,7 +28,7 @@ type balanceGrants struct {
 	update               bool
 
 	asset string
-	// price is that of a billing second, and scale the number of the asset's decimals.
+	// price is per billing second, and scale is the number of the asset's decimals.
 	price *big.Rat
 	scale int
 

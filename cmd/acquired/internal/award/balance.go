@@ -10,7 +10,7 @@ import (
 
 // CompareBalance compares the balance of a Slurm account with a project's allocations. Slurm has one limit
 // for all awards on a resource, so it compares their sum.
-// An overdraft is the award's Used. A difference within the tolerance is none.
+// An overdraft is the award's Used. A difference within the tolerance is ignored.
 func (b *Books) CompareBalance(w *Award, tolerance *big.Rat) Finding {
 	var active, inactive []*pb.ProjectAllocation
 	var beside string

@@ -22,7 +22,7 @@ import (
 type slurmResource struct {
 	connector.Progress
 	rows []*awardRow
-	// price is that of a billing second.
+	// price is per billing second.
 	price *big.Rat
 	// exported is the latest time of the rows. A row without one counts as exported just now.
 	exported time.Time
