@@ -3,7 +3,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -47,13 +46,22 @@ func run(names []string) error {
 			return fmt.Errorf("unknown mutant %q: see jepsen/mutants/mutants.go", name)
 		}
 	}
+	dir, err := os.MkdirTemp("", "acquired-mutants-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	overlays, err := writeOverlays(mutants, ".", dir)
+	if err != nil {
+		return err
+	}
 	fmt.Println("| mutant | caught by | try | seconds | complaint |\n| --- | --- | ---: | ---: | --- |")
 	survivors := 0
 	for _, m := range mutants {
 		if len(names) > 0 && !slices.Contains(names, m.name) {
 			continue
 		}
-		if err := m.hunt(); err != nil {
+		if err := m.hunt(overlays[m.name]); err != nil {
 			fmt.Printf("| %s | NOT CAUGHT | | | |\n", m.name)
 			fmt.Fprintf(os.Stderr, "%s: %v\n", m.name, err)
 			survivors++
@@ -66,14 +74,9 @@ func run(names []string) error {
 }
 
 // hunt prints a row of the table if the mutant is caught.
-func (m mutant) hunt() error {
-	dir, err := os.MkdirTemp("", "acquired-mutant-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	overlay, err := m.writeOverlay(".", dir)
-	if err != nil {
+func (m mutant) hunt(overlay string) error {
+	// The check and the programs that it starts inherit this.
+	if err := os.Setenv(selectorVariable, m.name); err != nil {
 		return err
 	}
 	begin := time.Now()
@@ -90,38 +93,6 @@ func (m mutant) hunt() error {
 	return fmt.Errorf("survived %d tries of %s", tries, m.catcher)
 }
 
-// writeOverlay writes the edited files of the module at root into dir, and returns the overlay file.
-func (m mutant) writeOverlay(root, dir string) (overlay string, err error) {
-	replace := make(map[string]string)
-	for i, e := range m.edits {
-		original, err := filepath.Abs(filepath.Join(root, e.file))
-		if err != nil {
-			return "", err
-		}
-		current := original
-		if edited, ok := replace[original]; ok {
-			current = edited
-		}
-		source, err := os.ReadFile(current)
-		if err != nil {
-			return "", err
-		}
-		if count := strings.Count(string(source), e.old); count != 1 {
-			return "", fmt.Errorf("%s contains %q %d times, want once", e.file, e.old, count)
-		}
-		replace[original] = filepath.Join(dir, strconv.Itoa(i)+".go")
-		if err := os.WriteFile(replace[original], []byte(strings.Replace(string(source), e.old, e.new, 1)), 0o600); err != nil {
-			return "", err
-		}
-	}
-	encoded, err := json.Marshal(map[string]map[string]string{"Replace": replace})
-	if err != nil {
-		return "", err
-	}
-	overlay = filepath.Join(dir, "overlay.json")
-	return overlay, os.WriteFile(overlay, encoded, 0o600)
-}
-
 // runner is a run of ../run with all workloads and some faults. Only INVALID counts as a catch.
 type runner struct {
 	faults   string
@@ -131,9 +102,13 @@ type runner struct {
 func (r runner) String() string { return "runner: " + r.faults }
 
 func (r runner) catch(overlay string, try int) (string, error) {
+	results, err := os.MkdirTemp(filepath.Dir(overlay), "results-")
+	if err != nil {
+		return "", err
+	}
 	standby := "-standby=" + strconv.FormatBool(strings.Contains(r.faults, "rebuild"))
 	output, _ := exec.Command("go", "run", "./jepsen/run", "-overlay", overlay, "-faults", r.faults, "-time", r.duration.String(),
-		"-seed", strconv.Itoa(try), "-rate", "150", standby, "-dir", filepath.Join(filepath.Dir(overlay), "results")).CombinedOutput()
+		"-seed", strconv.Itoa(try), "-rate", "150", standby, "-dir", results).CombinedOutput()
 	if _, reasons, invalid := strings.Cut(string(output), "\nINVALID\n"); invalid {
 		return firstLine(reasons), nil
 	}
@@ -153,7 +128,7 @@ func (t test) catch(overlay string, try int) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	cmd := exec.Command("go", "test", "./"+t.pkg, "-count", "1", "-timeout", "20m", "-run", "^"+t.name+"$")
+	cmd := exec.Command("go", "test", "./"+t.pkg, "-vet=off", "-count", "1", "-timeout", "20m", "-run", "^"+t.name+"$")
 	cmd.Args = append(cmd.Args, strings.Fields(t.args)...)
 	// In the environment, the overlay also reaches programs that the test builds.
 	cmd.Env = append(os.Environ(), "GOFLAGS="+strings.TrimSpace(string(flags))+" -overlay="+overlay)

@@ -13,7 +13,7 @@ const root = "../.."
 // TestMutantsMatchTheSource fails when a change of the program has outdated a mutant.
 func TestMutantsMatchTheSource(t *testing.T) {
 	for _, m := range mutants {
-		if _, err := m.writeOverlay(root, t.TempDir()); err != nil {
+		if _, err := m.applyEdits(root); err != nil {
 			t.Errorf("mutant %s: %v", m.name, err)
 		}
 		if catcher, ok := m.catcher.(test); ok && !hasTest(t, catcher) {
