@@ -284,10 +284,11 @@ check-releases: compiled tools ## the binaries of all earlier releases, and make
 check-dates: compiled tools ## the demo and the billing scripts on 1 January, 29 February and a 31st, or on DATES
 	$(run-tests)
 
-# -exec true links each test without running it.
+# -exec true links each test without running it, so the compiler need not optimize.
+LINK_TESTS = $(TOOL) go test $(QUICK) -vet=off -gcflags='all=-dwarf=false -N -l' -exec true $(QUICK_PACKAGES)
 check-platforms: ## compile the quick tests for macOS and Linux on arm64
-	@echo darwin/arm64 && GOOS=darwin GOARCH=arm64 $(TOOL) go test $(QUICK) -vet=off -exec true $(QUICK_PACKAGES)
-	@echo linux/arm64 && GOOS=linux GOARCH=arm64 $(TOOL) go test $(QUICK) -vet=off -exec true $(QUICK_PACKAGES)
+	@echo darwin/arm64 && GOOS=darwin GOARCH=arm64 $(LINK_TESTS)
+	@echo linux/arm64 && GOOS=linux GOARCH=arm64 $(LINK_TESTS)
 
 ### Maintenance
 .PHONY: release programs playwright screens
