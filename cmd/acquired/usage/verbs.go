@@ -108,17 +108,6 @@ var verbs = []cli.Verb{{
 	Short:    "Show when a month closes, and how long its records are kept",
 	Everyday: true,
 }, {
-	Method:  pb.Usage_SetTerms_FullMethodName,
-	Use:     "set-terms --slack-days DAYS --keep-days DAYS",
-	Short:   "Set when months close, and how long records are kept",
-	Says:    "Months now close {slack_days} days after their end, and records are kept for {keep_days} more days",
-	Long:    "set-terms applies from the current month on. It does not reopen closed months. A longer retention\nalso applies to the earlier months whose records are still kept.",
-	Example: `  acquired usage set-terms --slack-days 5 --keep-days 400`,
-	Flags: map[string]string{
-		"slack-days": "how many days after its end a month closes, 0 to 31",
-		"keep-days":  "how many days after a month closes its records are deleted, 1 to 3660",
-	},
-}, {
 	Method:   pb.Usage_Verify_FullMethodName,
 	Use:      "verify",
 	Short:    "Check totals and running instances against the records",
