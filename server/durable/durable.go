@@ -1,4 +1,4 @@
-// Package durable makes files and folders last, whatever ends the machine.
+// Package durable writes files and directories so that they survive a crash or a power failure.
 package durable
 
 import (
@@ -6,8 +6,8 @@ import (
 	"os"
 )
 
-// Close writes a file to the disk and closes it. It does not write when err says that the file is
-// not whole, and gives that error.
+// Close syncs and closes a file. Pass the error from writing it as err: if that is not nil, Close skips
+// the sync and returns it.
 func Close(file *os.File, err error) error {
 	if err == nil {
 		err = file.Sync()
@@ -15,7 +15,7 @@ func Close(file *os.File, err error) error {
 	return errors.Join(err, file.Close())
 }
 
-// SyncFolder makes last what was created, renamed or removed in a folder.
+// SyncFolder syncs a directory, which makes the creation, renaming and removal of its files durable.
 func SyncFolder(path string) error {
 	folder, err := os.Open(path)
 	if err != nil {

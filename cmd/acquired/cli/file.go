@@ -56,21 +56,9 @@ func WriteSecret(path string, content []byte) error {
 	return durable.Close(file, err)
 }
 
-// ReplaceFile writes a file that only its owner may read, all of it or none.
+// ReplaceFile atomically and durably writes a file that only its owner may read.
 func ReplaceFile(path string, content []byte) error {
-	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	_, err = file.Write(content)
-	if err = durable.Close(file, err); err == nil {
-		err = os.Rename(file.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(file.Name())
-		return err
-	}
-	return durable.SyncFolder(filepath.Dir(path))
+	return durable.ReplaceFile(path, content, durable.ReplaceOptions{})
 }
 
 // MakeFolder makes folder with all that fill writes into it, or changes

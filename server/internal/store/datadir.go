@@ -145,19 +145,7 @@ func (d *dataDir) quarantine(reason string) error {
 // close gives the lock up.
 func (d *dataDir) close() { d.lock.Close() }
 
-// writeFile replaces a file so that after a crash it is whole, old or new.
+// writeFile atomically and durably replaces a file in a data directory that this process has locked.
 func writeFile(path string, content []byte) error {
-	partial := path + ".partial"
-	f, err := os.OpenFile(partial, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	if err = durable.Close(f, err); err == nil {
-		err = os.Rename(partial, path)
-	}
-	if err != nil {
-		return err
-	}
-	return durable.SyncFolder(filepath.Dir(path))
+	return durable.ReplaceFile(path, content, durable.ReplaceOptions{SoleWriter: true})
 }

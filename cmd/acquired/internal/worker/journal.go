@@ -12,6 +12,7 @@ import (
 
 	"acquired/client/work"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/durable"
 )
 
 // journal is what a worker needs to store the results of a finished run, also after a restart.
@@ -97,16 +98,14 @@ func bootID() string {
 	return string(id)
 }
 
-// saveJSON replaces a file in one step.
+// saveJSON atomically replaces a file in one of the worker's own directories. It does not sync: see
+// workspace.sync.
 func saveJSON[T any](name string, value T) error {
 	data, err := json.Marshal(value)
-	if err == nil {
-		err = os.WriteFile(name+".new", data, 0o600)
-	}
 	if err != nil {
 		return err
 	}
-	return os.Rename(name+".new", name)
+	return durable.ReplaceFile(name, data, durable.ReplaceOptions{SoleWriter: true, NoSync: true})
 }
 
 func loadJSON[T any](name string) (value T, err error) {

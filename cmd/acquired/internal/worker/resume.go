@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"acquired/client/work"
+	"acquired/server/durable"
 )
 
 // resumeDirectory is a private directory in a job's shared directory. A script that finds a checkpoint
@@ -135,14 +136,11 @@ func (d resumeDirectory) load() (record resumeRecord, err error) {
 
 // save is saveJSON for a directory in which the user may have put anything.
 func (d resumeDirectory) save(record resumeRecord) error {
-	file, err := os.CreateTemp(string(d), "new-")
+	data, err := json.Marshal(record)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(json.NewEncoder(file).Encode(record), file.Close()); err != nil {
-		return errors.Join(err, os.Remove(file.Name()))
-	}
-	return os.Rename(file.Name(), d.record())
+	return durable.ReplaceFile(d.record(), append(data, '\n'), durable.ReplaceOptions{NoSync: true})
 }
 
 // endRun records the end of a run before other jobs may write to "out". It removes the directory if the job
