@@ -30,7 +30,7 @@ func (s *Store) Forward(ctx context.Context, c *statev1.Command) fsm.Result {
 	if leader := s.LeaderID(); leader == "" || leader == s.config.Node {
 		return fsm.Result{Err: s.NotLeader()}
 	}
-	return s.forwarder.submitAll(ctx, []*statev1.Command{c})[0]
+	return s.forwarder.SubmitAll(ctx, []*statev1.Command{c})[0]
 }
 
 // forwardEntry is Propose for a follower.

@@ -66,7 +66,7 @@ func (s *Store) Collectors() []prometheus.Collector {
 			}
 			return 0
 		}),
-		call.Gauge("acquired_queued_commands", "Commands that wait for the log.", func() float64 { return float64(len(s.batcher.queue) + len(s.forwarder.queue)) }),
+		call.Gauge("acquired_queued_commands", "Commands that wait for the log.", func() float64 { return float64(s.batcher.Queued() + s.forwarder.Queued()) }),
 		call.Gauge("acquired_state_age_seconds", "How old the state may be; +Inf without a state to serve.", func() float64 {
 			age, ok := s.age()
 			if !ok {

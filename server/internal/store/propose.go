@@ -166,7 +166,7 @@ func (s *Store) Command(name string) (*command.Definition, bool) { return s.mach
 // SubmitAll puts callers' commands into the log, and returns their results. It works on the leader
 // only. A command that was not served has the index 0.
 func (s *Store) SubmitAll(ctx context.Context, commands []*statev1.Command) []fsm.Result {
-	return s.batcher.submitAll(ctx, commands)
+	return s.batcher.SubmitAll(ctx, commands)
 }
 
 // HasAnswer reports whether this node stores an answer for the caller's request id.

@@ -27,16 +27,16 @@ func (s *Store) HandOver(ctx context.Context) {
 // StopProposing refuses the commands that wait for the log, and all later ones.
 func (s *Store) StopProposing() {
 	if s.batcher != nil {
-		s.batcher.refuse()
-		s.forwarder.refuse()
+		s.batcher.Stop()
+		s.forwarder.Stop()
 	}
 }
 
 // WaitProposed returns when every proposed command has its answer, which may require StopRaft.
 func (s *Store) WaitProposed() {
 	if s.batcher != nil {
-		s.batcher.wait()
-		s.forwarder.wait()
+		s.batcher.Wait()
+		s.forwarder.Wait()
 	}
 }
 

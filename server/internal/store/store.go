@@ -1,7 +1,7 @@
 // Package store replicates the state machine: it owns Raft, the log, the state on disk, snapshots and
 // cluster membership. It knows no domain, and no call of the public API.
 //
-// A command goes through forward.go on a follower, batcher.go and propose.go into the log, and comes
+// A command goes through forward.go on a follower, the batcher and propose.go into the log, and comes
 // back through replica.go.
 // A read waits in read.go until the state is new enough, for which readindex.go asks the leader.
 package store
@@ -24,6 +24,7 @@ import (
 	"acquired/proto/fault"
 	"acquired/server/engine"
 	"acquired/server/gossip"
+	"acquired/server/internal/batcher"
 	"acquired/server/internal/call"
 	"acquired/server/internal/clock"
 	"acquired/server/logstore"
@@ -70,8 +71,8 @@ type Store struct {
 	idle      idleAppends
 	hungUp    chan struct{} // holds a token after a Raft connection has closed
 	refused   func(net.Addr, error)
-	batcher   *batcher // of commands for the log
-	forwarder *batcher // of commands for the leader
+	batcher   *batcher.Batcher // of commands for the log
+	forwarder *batcher.Batcher // of commands for the leader
 	reads     *readIndexer
 	transfers transferAttempts
 
@@ -129,7 +130,9 @@ func (s *Store) Open() error {
 		return err
 	}
 	s.measureDisk()
-	s.batcher, s.forwarder = newBatcher(s.config.Limits, s.Propose), newBatcher(s.config.Limits, s.forwardEntry)
+	limits := s.config.Limits
+	s.batcher = batcher.New(limits.QueuedCommands, limits.QueuedBytes, s.Propose)
+	s.forwarder = batcher.New(limits.QueuedCommands, limits.QueuedBytes, s.forwardEntry)
 	return nil
 }
 

@@ -1,4 +1,4 @@
-package store
+package batcher
 
 import (
 	"context"
@@ -7,8 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"acquired/fsm"
 	"acquired/fsm/acl"
+	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
@@ -34,7 +37,7 @@ func TestDeferredCommandsAreProposedAgain(t *testing.T) {
 		}
 		return results, nil
 	}
-	raise := SystemCommand(system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: system.Format})
+	raise := systemCommand(t, system.RaiseFormat.Name, &statev1.RaiseFormatRequest{Format: system.Format})
 	if _, err := apply(&statev1.Entry{Commands: []*statev1.Command{raise}}); err != nil {
 		t.Fatal(err)
 	}
@@ -46,12 +49,12 @@ func TestDeferredCommandsAreProposedAgain(t *testing.T) {
 		for range annotations {
 			req.Changes = append(req.Changes, &pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: "/data/" + id, Annotation: text}}})
 		}
-		c := SystemCommand(acl.Change.Name, req)
+		c := systemCommand(t, acl.Change.Name, req)
 		c.Caller, c.RequestId = &statev1.Caller{Principal: principal, Operator: true, Method: "certificate"}, id
 		return c
 	}
 	// The test is the only worker, so the order is certain.
-	b := &batcher{send: apply, queue: make(chan *proposal, 16), maxBytes: 1 << 20}
+	b := &Batcher{send: apply, queue: make(chan *proposal, 16), maxBytes: 1 << 20}
 	var batch []*proposal
 	for i := range 3 {
 		batch = append(batch, &proposal{command: annotate("/user/heavy", fmt.Sprint("heavy", i), tree.MaxAnnotations)})
@@ -75,4 +78,13 @@ func TestDeferredCommandsAreProposedAgain(t *testing.T) {
 	if want := []string{"heavy0", "light", "heavy1", "heavy2"}; !slices.Equal(served, want) {
 		t.Errorf("served %v, want %v", served, want)
 	}
+}
+
+func systemCommand(t *testing.T, name string, req proto.Message) *statev1.Command {
+	t.Helper()
+	body, err := proto.Marshal(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &statev1.Command{Name: name, Caller: &statev1.Caller{Principal: string(command.System)}, Body: body}
 }

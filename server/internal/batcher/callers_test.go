@@ -1,4 +1,4 @@
-package store
+package batcher
 
 import (
 	"testing"
@@ -7,11 +7,14 @@ import (
 )
 
 func TestOneCallerCannotFillTheQueue(t *testing.T) {
-	for name, limits := range map[string]Limits{
-		"commands": {QueuedCommands: 8, QueuedBytes: 1 << 20},
-		"bytes":    {QueuedCommands: 100, QueuedBytes: 8 * 1020},
+	for name, limits := range map[string]struct {
+		commands int
+		bytes    int64
+	}{
+		"commands": {commands: 8, bytes: 1 << 20},
+		"bytes":    {commands: 100, bytes: 8 * 1020},
 	} {
-		b := &batcher{queue: make(chan *proposal, limits.QueuedCommands), maxBytes: limits.QueuedBytes} // without workers
+		b := &Batcher{queue: make(chan *proposal, limits.commands), maxBytes: limits.bytes} // without workers
 		submitAll := func(principal string) (accepted int) {
 			for {
 				if _, err := b.submit(&statev1.Command{Caller: &statev1.Caller{Principal: principal}, Body: make([]byte, 1000)}, true); err != nil {

@@ -1,4 +1,4 @@
-package store
+package batcher
 
 import (
 	"sync"
@@ -12,7 +12,7 @@ import (
 
 // slowLog is a batcher whose entries each take the same virtual time.
 type slowLog struct {
-	*batcher
+	*Batcher
 	mu      sync.Mutex
 	entries int
 }
@@ -21,7 +21,7 @@ const slowEntryTime = 2 * time.Millisecond
 
 func newSlowLog(t *testing.T) *slowLog {
 	log := new(slowLog)
-	log.batcher = newBatcher(Limits{QueuedCommands: 10_000, QueuedBytes: 1 << 20}, func(entry *statev1.Entry) ([]fsm.Result, error) {
+	log.Batcher = New(10_000, 1<<20, func(entry *statev1.Entry) ([]fsm.Result, error) {
 		time.Sleep(slowEntryTime)
 		log.mu.Lock()
 		defer log.mu.Unlock()
@@ -29,8 +29,8 @@ func newSlowLog(t *testing.T) *slowLog {
 		return make([]fsm.Result, len(entry.Commands)), nil
 	})
 	t.Cleanup(func() {
-		log.refuse()
-		log.wait()
+		log.Stop()
+		log.Wait()
 	})
 	return log
 }
@@ -42,7 +42,7 @@ func (l *slowLog) call(t *testing.T, count int) (delay time.Duration) {
 		commands[i] = new(statev1.Command)
 	}
 	start := time.Now()
-	for _, result := range l.submitAll(t.Context(), commands) {
+	for _, result := range l.SubmitAll(t.Context(), commands) {
 		if result.Err != nil {
 			t.Error(result.Err)
 		}

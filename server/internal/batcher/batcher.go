@@ -1,4 +1,10 @@
-package store
+// Package batcher groups concurrent commands into batches, because a log entry or a gRPC call costs
+// much more than a command in it. The leader uses a Batcher to fill log entries, and a follower uses one
+// to forward commands to the leader.
+//
+// gather.go decides how long a batch waits for more commands, and callers.go keeps one caller from
+// filling the queue.
+package batcher
 
 import (
 	"context"
@@ -23,10 +29,10 @@ const (
 	entriesInFlight = 2
 )
 
-// batcher puts the commands that are waiting into one log entry, or on a follower into one call
+// Batcher puts the commands that are waiting into one log entry, or on a follower into one call
 // to the leader. A command that comes alone goes at once. Under load, commands wait for a place in
 // flight, and briefly for other callers, which fills entries.
-type batcher struct {
+type Batcher struct {
 	// send makes the cluster apply an entry.
 	send     func(*statev1.Entry) ([]fsm.Result, error)
 	queue    chan *proposal
@@ -59,9 +65,11 @@ const (
 	abandoned
 )
 
-func newBatcher(limits Limits, send func(*statev1.Entry) ([]fsm.Result, error)) *batcher {
-	b := &batcher{
-		send: send, queue: make(chan *proposal, limits.QueuedCommands), maxBytes: limits.QueuedBytes,
+// New starts a batcher that queues up to maxCommands and maxBytes, and passes each batch to send. Call
+// Stop and then Wait to shut it down.
+func New(maxCommands int, maxBytes int64, send func(*statev1.Entry) ([]fsm.Result, error)) *Batcher {
+	b := &Batcher{
+		send: send, queue: make(chan *proposal, maxCommands), maxBytes: maxBytes,
 		turn: make(chan *proposal, 1), stop: make(chan struct{}),
 	}
 	b.turn <- nil
@@ -71,9 +79,9 @@ func newBatcher(limits Limits, send func(*statev1.Entry) ([]fsm.Result, error)) 
 	return b
 }
 
-// submitAll queues the commands together, so that they share entries, and waits for their results.
+// SubmitAll queues the commands together, so that they share entries, and waits for their results.
 // A command that was not served has the index 0, and a fault that says whether it may be applied.
-func (b *batcher) submitAll(ctx context.Context, commands []*statev1.Command) []fsm.Result {
+func (b *Batcher) SubmitAll(ctx context.Context, commands []*statev1.Command) []fsm.Result {
 	proposals, results := make([]*proposal, len(commands)), make([]fsm.Result, len(commands))
 	for i, c := range commands {
 		proposals[i], results[i].Err = b.submit(c, i == len(commands)-1)
@@ -88,7 +96,7 @@ func (b *batcher) submitAll(ctx context.Context, commands []*statev1.Command) []
 }
 
 // submit queues the command, or refuses it when too much is waiting.
-func (b *batcher) submit(c *statev1.Command, endsCall bool) (*proposal, error) {
+func (b *Batcher) submit(c *statev1.Command, endsCall bool) (*proposal, error) {
 	p := &proposal{command: c, size: int64(proto.Size(c)), endsCall: endsCall, done: make(chan fsm.Result, 1)}
 	if err := b.enqueue(p); err != nil {
 		return nil, err
@@ -97,11 +105,11 @@ func (b *batcher) submit(c *statev1.Command, endsCall bool) (*proposal, error) {
 }
 
 // holdsFullEntry counts one command besides the queue, which the worker that waits has taken.
-func (b *batcher) holdsFullEntry() bool {
+func (b *Batcher) holdsFullEntry() bool {
 	return len(b.queue)+1 >= maxEntryCommands || b.bytes.Load() >= maxEntryBytes
 }
 
-func (b *batcher) enqueue(p *proposal) error {
+func (b *Batcher) enqueue(p *proposal) error {
 	if b.bytes.Add(p.size) > b.maxBytes {
 		b.bytes.Add(-p.size)
 		return call.Busy("%d bytes of commands are waiting", b.maxBytes)
@@ -133,7 +141,7 @@ func (p *proposal) wait(ctx context.Context) fsm.Result {
 }
 
 // run is a worker, which has one entry in flight at a time.
-func (b *batcher) run() {
+func (b *Batcher) run() {
 	for {
 		first := <-b.turn
 		if first == nil {
@@ -159,7 +167,7 @@ func (b *batcher) run() {
 }
 
 // fill returns the proposals of one entry, and the one that did not fit.
-func (b *batcher) fill(next *proposal) (batch []*proposal, left *proposal) {
+func (b *Batcher) fill(next *proposal) (batch []*proposal, left *proposal) {
 	var size int64
 	for {
 		if len(batch) > 0 && size+next.size > maxEntryBytes {
@@ -182,7 +190,7 @@ func (b *batcher) fill(next *proposal) (batch []*proposal, left *proposal) {
 	}
 }
 
-func (b *batcher) refuseAll(first *proposal) {
+func (b *Batcher) refuseAll(first *proposal) {
 	for p := first; ; {
 		if p != nil && p.state.CompareAndSwap(waiting, taken) {
 			p.done <- fsm.Result{Err: call.ErrStopping()}
@@ -196,7 +204,7 @@ func (b *batcher) refuseAll(first *proposal) {
 }
 
 // commit proposes a batch until each of its commands has a result or is back in the queue.
-func (b *batcher) commit(batch []*proposal) {
+func (b *Batcher) commit(batch []*proposal) {
 	for len(batch) > 0 {
 		batch = b.propose(batch)
 	}
@@ -205,7 +213,7 @@ func (b *batcher) commit(batch []*proposal) {
 // propose sends one entry. It returns the proposals that the entry deferred and that should be sent
 // again at once. Those of the caller who used most of the entry's budget go to the end of the queue
 // instead, so that one caller's expensive commands do not hold up the others.
-func (b *batcher) propose(batch []*proposal) (again []*proposal) {
+func (b *Batcher) propose(batch []*proposal) (again []*proposal) {
 	entry := new(statev1.Entry)
 	for _, p := range batch {
 		entry.Commands = append(entry.Commands, p.command)
@@ -262,7 +270,7 @@ func heaviestCaller(batch []*proposal, results []fsm.Result) (heaviest string) {
 }
 
 // requeue puts a deferred proposal at the end of the queue, unless its caller has given up.
-func (b *batcher) requeue(p *proposal) {
+func (b *Batcher) requeue(p *proposal) {
 	if !p.state.CompareAndSwap(taken, waiting) {
 		return
 	}
@@ -271,9 +279,12 @@ func (b *batcher) requeue(p *proposal) {
 	}
 }
 
-// refuse makes the batcher take nothing more.
-func (b *batcher) refuse() { close(b.stop) }
+// Queued returns the number of commands in the queue.
+func (b *Batcher) Queued() int { return len(b.queue) }
 
-// wait returns when everything that was taken is answered, which may need raft
+// Stop makes the batcher take nothing more.
+func (b *Batcher) Stop() { close(b.stop) }
+
+// Wait returns when everything that was taken is answered, which may need raft
 // to be shut down.
-func (b *batcher) wait() { b.running.Wait() }
+func (b *Batcher) Wait() { b.running.Wait() }
