@@ -15,7 +15,7 @@ import (
 
 	"acquired/proto/fault"
 	"acquired/server/gossip"
-	"acquired/server/internal/store"
+	"acquired/server/internal/datadir"
 )
 
 // Check returns an error if Start would refuse the configuration on this machine. It resolves host
@@ -41,7 +41,7 @@ func (c Config) Check(ctx context.Context) error {
 	if err := c.checkGossip(ctx); err != nil {
 		return err
 	}
-	if err := store.CheckDataDir(c.DataDir, c.Cluster, c.Node); err != nil {
+	if err := datadir.Check(c.DataDir, c.Cluster, c.Node); err != nil {
 		return err
 	}
 	if err := checkWritable(c.DataDir); err != nil {

@@ -13,6 +13,7 @@ import (
 	"acquired/proto/fault"
 	"acquired/server/archive"
 	"acquired/server/engine"
+	"acquired/server/internal/datadir"
 )
 
 // OpenBackup is OpenArchive for a copy that leaves the cluster. Once somebody was erased, it writes the
@@ -28,7 +29,7 @@ func (s *Store) OpenBackup(ctx context.Context, keepAlive func() error) (io.Read
 			slog.Uint64("state_bytes", s.stateBytes()))
 		return s.OpenArchive()
 	}
-	checkpoint := filepath.Join(s.data.in(temporary), "checkpoint-"+s.snapshots.newName(0))
+	checkpoint := filepath.Join(s.data.Join(datadir.TemporaryFolder), "checkpoint-"+s.snapshots.newName(0))
 	defer os.RemoveAll(checkpoint)
 	manifest, err := s.checkpoint(checkpoint)
 	if err != nil {

@@ -109,12 +109,12 @@ func (s *Store) openCommitMark() error {
 	if s.phase() == phaseFresh {
 		flags |= os.O_TRUNC
 	}
-	file, err := os.OpenFile(s.data.in(commitMarkFile), flags, 0o600)
+	file, err := os.OpenFile(s.data.Join(commitMarkFile), flags, 0o600)
 	if err != nil {
 		return err
 	}
 	s.committed = &commitMark{file: file}
-	if err := errors.Join(file.Sync(), durable.SyncFolder(s.data.path)); err != nil {
+	if err := errors.Join(file.Sync(), durable.SyncFolder(s.data.Path)); err != nil {
 		return err
 	}
 	index, term, err := s.committed.read()

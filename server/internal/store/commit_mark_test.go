@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"acquired/server/internal/call"
+	"acquired/server/internal/datadir"
 	"acquired/server/logstore"
 )
 
@@ -51,7 +52,7 @@ func TestCommitMarkAfterARestart(t *testing.T) {
 		},
 		"the log was deleted": {
 			change: func(s *Store) error {
-				return errors.Join(os.RemoveAll(s.data.in(logFolder)), os.RemoveAll(s.data.in(oldLogFile)))
+				return errors.Join(os.RemoveAll(s.data.Join(datadir.LogFolder)), os.RemoveAll(s.data.Join(datadir.OldLogFile)))
 			},
 		},
 		"the log has lost its end": {

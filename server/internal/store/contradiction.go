@@ -19,7 +19,7 @@ func (s *Store) stopIfContradicted(rpc raft.RPC) {
 		// The log of a deposed leader proves nothing.
 		if leaderTerm >= currentTerm && s.contradictsCommitted(mark, theirs) {
 			s.quarantine(fmt.Errorf("the leader contradicts committed entry %d: this may be the only copy of acknowledged writes, so save it first with `acquired cluster snapshot save FILE --data %s`",
-				min(theirs.index, mark.index), s.data.path))
+				min(theirs.index, mark.index), s.data.Path))
 		}
 	}
 	switch request := rpc.Command.(type) {

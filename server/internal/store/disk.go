@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"acquired/server/engine"
+	"acquired/server/internal/datadir"
 )
 
 // disk is the file system of the data directory, in bytes.
@@ -15,7 +16,7 @@ type disk struct{ free, size uint64 }
 // diskRoom returns zeros when the system does not say.
 func (s *Store) diskRoom() disk {
 	var stat unix.Statfs_t
-	if err := unix.Statfs(s.data.path, &stat); err != nil {
+	if err := unix.Statfs(s.data.Path, &stat); err != nil {
 		return disk{}
 	}
 	block := uint64(stat.Bsize)
@@ -24,8 +25,8 @@ func (s *Store) diskRoom() disk {
 
 // logBytes is the size of the files of the log.
 func (s *Store) logBytes() (sum uint64) {
-	files, _ := filepath.Glob(s.data.in(filepath.Join(logFolder, "*"))) // The pattern is good.
-	for _, path := range append(files, s.data.in(oldLogFile)) {
+	files, _ := filepath.Glob(s.data.Join(filepath.Join(datadir.LogFolder, "*"))) // The pattern is good.
+	for _, path := range append(files, s.data.Join(datadir.OldLogFile)) {
 		if info, err := os.Stat(path); err == nil {
 			sum += uint64(info.Size())
 		}

@@ -15,6 +15,7 @@ import (
 
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
+	"acquired/server/internal/datadir"
 )
 
 // A node's phase describes the contents of its disk.
@@ -114,7 +115,7 @@ func (s *Store) nodesChanged() <-chan struct{} {
 // one given: it may have voted in it before it lost its disk.
 func (s *Store) startEmpty(bootstrap bool, term uint64) error {
 	if bootstrap {
-		if err := s.admitDisk(admission{}); err != nil {
+		if err := s.admitDisk(datadir.Admission{}); err != nil {
 			return err
 		}
 	}
@@ -216,7 +217,7 @@ func (s *Store) announceDisk(ctx context.Context, leader string, answers map[str
 	if answers[leader], err = s.peers.hello(ctx, leader); err != nil {
 		return 0, fault.FromGRPC(err)
 	}
-	if err := s.admitDisk(admission{Disk: s.nextDiskNumber(answers), Site: answers[leader].Site.GetId()}); err != nil {
+	if err := s.admitDisk(datadir.Admission{Disk: s.nextDiskNumber(answers), Site: answers[leader].Site.GetId()}); err != nil {
 		return 0, err
 	}
 	// If nobody knew the number, an earlier disk could take the node's place, and be evicted by this one later.

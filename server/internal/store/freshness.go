@@ -15,6 +15,7 @@ import (
 	"acquired/proto/fault"
 	"acquired/server/durable"
 	"acquired/server/internal/call"
+	"acquired/server/internal/datadir"
 )
 
 // A node knows how old its state may be by asking, as a latest read does, for an
@@ -70,7 +71,7 @@ func (s *Store) whileUnconfirmed(replace func() error) error {
 		}
 	}
 	nextEpoch()
-	err := writeFile(s.data.in(incompleteFile), []byte(incompleteText))
+	err := datadir.WriteFile(s.data.Join(incompleteFile), []byte(incompleteText))
 	if err == nil {
 		err = replace()
 	}
@@ -88,9 +89,9 @@ func (s *Store) openAge() error {
 	s.fresh.replaced = make(chan struct{}, 1)
 	if s.machine.Position().Index == 0 {
 		s.fresh.incomplete = true
-		return writeFile(s.data.in(incompleteFile), []byte(incompleteText))
+		return datadir.WriteFile(s.data.Join(incompleteFile), []byte(incompleteText))
 	}
-	_, err := os.Stat(s.data.in(incompleteFile))
+	_, err := os.Stat(s.data.Join(incompleteFile))
 	s.fresh.incomplete = err == nil
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -162,7 +163,7 @@ func (s *Store) markFresh(q *freshnessProbe) {
 	}
 	if s.fresh.incomplete {
 		// A mark that stays is looked at after a start, and taken away then.
-		err := errors.Join(os.Remove(s.data.in(incompleteFile)), durable.SyncFolder(s.data.path))
+		err := errors.Join(os.Remove(s.data.Join(incompleteFile)), durable.SyncFolder(s.data.Path))
 		s.log.LogAttrs(s.life, slog.LevelInfo, "the state has caught up with the cluster",
 			slog.Uint64("index", s.machine.Position().Index), slog.Any("error", err))
 	}

@@ -16,6 +16,7 @@ import (
 	"acquired/fsm/kv"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/server/engine"
+	"acquired/server/internal/datadir"
 )
 
 // compareHashes checks, again and again, that the state of this node is that of
@@ -144,11 +145,11 @@ const reachTimeout = 2 * helloTimeout
 // quarantine ends the node for good: its data must not be served again.
 func (s *Store) quarantine(reason error) {
 	s.quarantineOnce.Do(func() {
-		if err := s.data.quarantine(reason.Error()); err != nil {
+		if err := s.data.Quarantine(reason.Error()); err != nil {
 			s.log.LogAttrs(s.life, slog.LevelError, "write the quarantine mark", slog.Any("error", err))
 		}
 	})
-	s.fatal(fmt.Errorf("quarantined: %w; see %s", reason, quarantineRunbook))
+	s.fatal(fmt.Errorf("quarantined: %w; see %s", reason, datadir.QuarantineRunbook))
 }
 
 // scrub reads the whole state slowly, to find disk corruption before the data is needed. It

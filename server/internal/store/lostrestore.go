@@ -5,6 +5,8 @@ import (
 	"log/slog"
 
 	"github.com/hashicorp/raft"
+
+	"acquired/server/internal/datadir"
 )
 
 // Raft restores a backup by installing it on the leader as a snapshot, at an index beyond the log,
@@ -21,7 +23,7 @@ import (
 // contradictsSnapshot reports whether a leader's request shows that the snapshot of this node comes
 // from a lost restore. Terms never fall along a log, so no entry up to the snapshot's index can have a
 // later term than the snapshot.
-func (s *Store) contradictsSnapshot(req *raft.AppendEntriesRequest, snapshot snapshotRecord) bool {
+func (s *Store) contradictsSnapshot(req *raft.AppendEntriesRequest, snapshot datadir.SnapshotRecord) bool {
 	if r := s.raft.Load(); r == nil || req.Term < r.CurrentTerm() {
 		return false // The log of a deposed leader proves nothing.
 	}
@@ -51,7 +53,7 @@ func (s *Store) forceSnapshotTransfer() {
 	if r.State() != raft.Leader || s.machine.Position().Term != term {
 		return
 	}
-	record, _, err := s.states.record()
+	record, _, err := s.states.Record()
 	if err == nil && record.Term != term {
 		err = awaitFuture(s.life, r.Snapshot())
 	}

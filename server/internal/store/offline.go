@@ -16,6 +16,7 @@ import (
 	"acquired/proto/fault"
 	"acquired/server/archive"
 	"acquired/server/engine"
+	"acquired/server/internal/datadir"
 	"acquired/server/logstore"
 )
 
@@ -48,7 +49,7 @@ func SnapshotDataDir(ctx context.Context, dir, tempDir, version string, to io.Wr
 	}
 	defer os.RemoveAll(scratch)
 
-	c := &offlineCopy{source: source, dir: &dataDir{path: scratch}}
+	c := &offlineCopy{source: source, dir: &datadir.Dir{Path: scratch}}
 	if err := source.copyTo(ctx, c.dir); err != nil {
 		return DataDirReport{}, fmt.Errorf("copy data directory %s: %w", dir, err)
 	}
@@ -82,7 +83,7 @@ func catchFatal(do func(fatal func(error)) error) error {
 // offlineCopy is a temporary copy of a stopped node's state and log. Opening either one writes to it.
 type offlineCopy struct {
 	source *stoppedDir
-	dir    *dataDir
+	dir    *datadir.Dir
 
 	// These are set by build.
 	report      DataDirReport
@@ -95,12 +96,12 @@ const checkpointFolder = "checkpoint"
 
 // build applies the whole log to the state, verifies the result, and makes a checkpoint of it.
 func (c *offlineCopy) build(ctx context.Context, fatal func(error)) (err error) {
-	logs, err := logstore.Open(logstore.Config{Path: c.dir.in(oldLogFile), Folder: c.dir.in(logFolder)})
+	logs, err := logstore.Open(logstore.Config{Path: c.dir.Join(datadir.OldLogFile), Folder: c.dir.Join(datadir.LogFolder)})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, logs.Close()) }()
-	state, err := engine.Open(engine.Config{Dir: c.dir.in(engineFolder), Fatal: fatal})
+	state, err := engine.Open(engine.Config{Dir: c.dir.Join(datadir.EngineFolder), Fatal: fatal})
 	if err != nil {
 		return err
 	}
@@ -124,7 +125,7 @@ func (c *offlineCopy) build(ctx context.Context, fatal func(error)) (err error) 
 		return err
 	}
 	c.hasErasures = fsm.HasErasures(view)
-	return state.Checkpoint(c.dir.in(checkpointFolder))
+	return state.Checkpoint(c.dir.Join(checkpointFolder))
 }
 
 // replay goes beyond the commit mark: a follower holds an acknowledged write before it learns of the commit.
@@ -187,7 +188,7 @@ func verifyState(ctx context.Context, state *engine.Pebble, view *command.Readin
 
 // writeArchive keeps erased names out of the archive, as OpenBackup does.
 func (c *offlineCopy) writeArchive(ctx context.Context, version string, to io.Writer) error {
-	dir := c.dir.in(checkpointFolder)
+	dir := c.dir.Join(checkpointFolder)
 	if c.hasErasures {
 		rewritten := dir + "-rewritten"
 		if err := engine.Rewrite(ctx, dir, rewritten, ctx.Err); err != nil {

@@ -14,17 +14,19 @@ import (
 	"golang.org/x/sys/unix"
 
 	"acquired/proto/fault"
+	"acquired/server/internal/datadir"
 )
 
 // stoppedDir is the data directory of a stopped node. It may be the only good copy, on a disk that is
 // full or read-only, so nothing in it is created or opened for writing.
 type stoppedDir struct {
-	data   dataDir
-	states stateDir
+	data       datadir.Dir
+	states     *datadir.States
+	sharedLock *os.File // nil if the directory has no lock file
 
-	owner      owner
+	owner      datadir.Owner
 	site       siteRecord
-	snapshot   snapshotRecord
+	snapshot   datadir.SnapshotRecord
 	committed  uint64 // the index of the commit mark
 	quarantine string
 	incomplete bool
@@ -32,7 +34,7 @@ type stoppedDir struct {
 
 // openStoppedDir locks the directory, and reads everything but the state and the log.
 func openStoppedDir(path string) (*stoppedDir, error) {
-	d := &stoppedDir{data: dataDir{path: path}}
+	d := &stoppedDir{data: datadir.Dir{Path: path}}
 	if err := d.checkIsDataDir(); err != nil {
 		return nil, err
 	}
@@ -47,7 +49,7 @@ func openStoppedDir(path string) (*stoppedDir, error) {
 }
 
 func (d *stoppedDir) checkIsDataDir() error {
-	path := d.data.path
+	path := d.data.Path
 	entries, err := os.ReadDir(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -56,23 +58,23 @@ func (d *stoppedDir) checkIsDataDir() error {
 		return fmt.Errorf("data directory: %w", err)
 	case len(entries) == 0:
 		return fault.Invalid.New("data directory %s is empty: is its disk mounted?", path)
-	case d.has(identityFile):
+	case d.has(datadir.IdentityFile):
 		return nil
-	case d.has(filepath.Join("data", identityFile)):
-		return fault.Invalid.New("%s is not a data directory: did you mean %s?", path, d.data.in("data"))
+	case d.has(filepath.Join("data", datadir.IdentityFile)):
+		return fault.Invalid.New("%s is not a data directory: did you mean %s?", path, d.data.Join("data"))
 	}
-	return fault.Invalid.New("%s is not a data directory: it has no %s", path, identityFile)
+	return fault.Invalid.New("%s is not a data directory: it has no %s", path, datadir.IdentityFile)
 }
 
 // has is true for a file that cannot be examined, so that reading it reports why.
 func (d *stoppedDir) has(name string) bool {
-	_, err := os.Stat(d.data.in(name))
+	_, err := os.Stat(d.data.Join(name))
 	return !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, unix.ENOTDIR)
 }
 
 // lock keeps an agent from starting. The lock is shared, because NFS grants an exclusive one only to writers.
 func (d *stoppedDir) lock() error {
-	file, err := os.Open(d.data.in(lockFile))
+	file, err := os.Open(d.data.Join(datadir.LockFile))
 	if errors.Is(err, fs.ErrNotExist) { // an agent would have created it
 		return nil
 	}
@@ -81,36 +83,36 @@ func (d *stoppedDir) lock() error {
 	}
 	err = unix.Flock(int(file.Fd()), unix.LOCK_SH|unix.LOCK_NB)
 	if err == nil {
-		d.data.lock = file
+		d.sharedLock = file
 		return nil
 	}
 	file.Close()
 	if errors.Is(err, unix.EWOULDBLOCK) {
-		return fault.Conflict.New("data directory %s is in use by another process: stop the node first", d.data.path)
+		return fault.Conflict.New("data directory %s is in use by another process: stop the node first", d.data.Path)
 	}
-	return fmt.Errorf("lock data directory %s: %w", d.data.path, err)
+	return fmt.Errorf("lock data directory %s: %w", d.data.Path, err)
 }
 
 func (d *stoppedDir) close() {
-	if d.data.lock != nil {
-		d.data.close()
+	if d.sharedLock != nil {
+		d.sharedLock.Close()
 	}
 }
 
 func (d *stoppedDir) readRecords() error {
-	if err := d.readJSON(identityFile, &d.owner); err != nil {
+	if err := d.readJSON(datadir.IdentityFile, &d.owner); err != nil {
 		return err
 	}
 	if err := d.readJSON(siteFile, &d.site); err != nil {
 		return fmt.Errorf("%w; it holds no data, so move it away and try again", err)
 	}
-	reason, err := os.ReadFile(d.data.in(quarantineFile))
+	reason, err := os.ReadFile(d.data.Join(datadir.QuarantineFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	d.quarantine = strings.TrimSpace(string(reason))
 	d.incomplete = d.has(incompleteFile)
-	if !d.has(logFolder) && !d.has(oldLogFile) {
+	if !d.has(datadir.LogFolder) && !d.has(datadir.OldLogFile) {
 		return errors.New("it is damaged: the log is missing")
 	}
 	if err := d.readCommitMark(); err != nil {
@@ -124,7 +126,7 @@ func (d *stoppedDir) readJSON(name string, value any) error {
 	if !d.has(name) {
 		return nil
 	}
-	content, err := os.ReadFile(d.data.in(name))
+	content, err := os.ReadFile(d.data.Join(name))
 	if err != nil {
 		return err
 	}
@@ -138,7 +140,7 @@ func (d *stoppedDir) readCommitMark() error {
 	if !d.has(commitMarkFile) {
 		return nil
 	}
-	file, err := os.Open(d.data.in(commitMarkFile))
+	file, err := os.Open(d.data.Join(commitMarkFile))
 	if err != nil {
 		return err
 	}
@@ -148,36 +150,36 @@ func (d *stoppedDir) readCommitMark() error {
 }
 
 func (d *stoppedDir) readCurrentState() error {
-	current := filepath.Join(stateFolder, currentFile)
+	current := filepath.Join(datadir.StateFolder, datadir.CurrentFile)
 	if !d.has(current) {
 		return fmt.Errorf("it is damaged: %s is missing", current)
 	}
-	content, err := os.ReadFile(d.data.in(current))
+	content, err := os.ReadFile(d.data.Join(current))
 	if err != nil {
 		return err
 	}
 	name := string(content)
-	if !filepath.IsLocal(name) || !d.has(filepath.Join(stateFolder, name, engineFolder)) {
+	if !filepath.IsLocal(name) || !d.has(filepath.Join(datadir.StateFolder, name, datadir.EngineFolder)) {
 		return fmt.Errorf("it is damaged: the state that %s names is missing", current)
 	}
-	d.states.path, d.states.name = d.data.in(stateFolder), name
-	d.snapshot, _, err = d.states.record()
+	d.states = datadir.InspectStates(d.data.Join(datadir.StateFolder), name)
+	d.snapshot, _, err = d.states.Record()
 	return err
 }
 
 // copyTo copies the log, and the engine of the current state.
-func (d *stoppedDir) copyTo(ctx context.Context, to *dataDir) error {
-	if d.has(oldLogFile) {
-		if err := copyFile(ctx, d.data.in(oldLogFile), to.in(oldLogFile)); err != nil {
+func (d *stoppedDir) copyTo(ctx context.Context, to *datadir.Dir) error {
+	if d.has(datadir.OldLogFile) {
+		if err := copyFile(ctx, d.data.Join(datadir.OldLogFile), to.Join(datadir.OldLogFile)); err != nil {
 			return err
 		}
 	}
-	if d.has(logFolder) {
-		if err := copyFiles(ctx, d.data.in(logFolder), to.in(logFolder)); err != nil {
+	if d.has(datadir.LogFolder) {
+		if err := copyFiles(ctx, d.data.Join(datadir.LogFolder), to.Join(datadir.LogFolder)); err != nil {
 			return err
 		}
 	}
-	return copyFiles(ctx, d.states.engine(d.states.current()), to.in(engineFolder))
+	return copyFiles(ctx, d.states.EnginePath(d.states.Current()), to.Join(datadir.EngineFolder))
 }
 
 // copyFiles copies the files of a directory into a new one. Unlike os.CopyFS, it follows symbolic links,

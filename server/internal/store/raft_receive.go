@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"acquired/server/internal/datadir"
 )
 
 // receiver is the transport that Raft uses. It passes every incoming request to Raft's main loop,
@@ -106,7 +108,7 @@ func (r *receiver) correctAppend(request *raft.AppendEntriesRequest) bool {
 	if first, err := r.store.logs.FirstIndex(); err != nil || first != 0 && request.PrevLogEntry >= first {
 		return true
 	}
-	if snapshot, ok, err := r.store.states.record(); err == nil && ok {
+	if snapshot, ok, err := r.store.states.Record(); err == nil && ok {
 		if r.store.contradictsSnapshot(request, snapshot) {
 			return false
 		}
@@ -124,7 +126,7 @@ func (r *receiver) correctAppend(request *raft.AppendEntriesRequest) bool {
 // skipSnapshotted removes the part of a request that the snapshot covers. The library looks for the
 // previous entry only in the log, and would reject the request every time that it is sent. A request
 // without a previous entry is accepted unchecked, so the check is made here.
-func skipSnapshotted(request *raft.AppendEntriesRequest, leaderCommit uint64, snapshot snapshotRecord) {
+func skipSnapshotted(request *raft.AppendEntriesRequest, leaderCommit uint64, snapshot datadir.SnapshotRecord) {
 	if request.PrevLogEntry > snapshot.Index {
 		return
 	}

@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"acquired/server/internal/datadir"
 )
 
 func TestSkipSnapshotted(t *testing.T) {
-	snapshot := snapshotRecord{Index: 10, Term: 3}
+	snapshot := datadir.SnapshotRecord{Index: 10, Term: 3}
 	for _, test := range []struct {
 		name                           string
 		previous, previousTerm, commit uint64

@@ -35,7 +35,7 @@ func (s raftLogStore) isClearedBySnapshot(index uint64) bool {
 	if last, err := s.LastIndex(); err != nil || last != 0 {
 		return false
 	}
-	snapshot, ok, err := s.store.states.record()
+	snapshot, ok, err := s.store.states.Record()
 	return err == nil && ok && index > snapshot.Index
 }
 

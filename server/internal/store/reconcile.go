@@ -6,13 +6,14 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"acquired/server/internal/datadir"
 	"acquired/server/logstore"
 )
 
 // reconcileLog checks at startup that the log, the term and the state belong together. A node that
 // has lost entries or its term has forgotten its promises, and must not vote.
 func (s *Store) reconcileLog() error {
-	record, _, err := s.states.record()
+	record, _, err := s.states.Record()
 	if err != nil {
 		return err
 	}
@@ -35,7 +36,7 @@ func (s *Store) reconcileLog() error {
 	case term < last.Term:
 		problem = fmt.Sprintf("the stored term is %d, and the log has an entry of term %d", term, last.Term)
 	// A state that came from another node can be ahead of its snapshot record, and of the log.
-	case last.Index > 0 && applied > last.Index && s.states.current() == firstState:
+	case last.Index > 0 && applied > last.Index && s.states.Current() == datadir.FirstState:
 		problem = fmt.Sprintf("the log ends at entry %d, and the state has applied %d", last.Index, applied)
 	case committed > end:
 		problem = fmt.Sprintf("the log ends at entry %d, and it once had the committed entry %d", end, committed)
@@ -49,7 +50,7 @@ func (s *Store) reconcileLog() error {
 // dropSupersededEntries finishes the installation of a snapshot that a crash interrupted: the state is
 // switched first, and the old log is deleted afterwards. That log can hold entries that were never
 // committed, which the node would pass on as a leader.
-func dropSupersededEntries(logs *logstore.Store, record snapshotRecord) error {
+func dropSupersededEntries(logs *logstore.Store, record datadir.SnapshotRecord) error {
 	first, last, err := logBounds(logs)
 	if err != nil || last.Index == 0 || record.Index == 0 {
 		return err

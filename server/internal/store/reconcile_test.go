@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"acquired/server/internal/datadir"
 	"acquired/server/logstore"
 )
 
@@ -25,7 +26,7 @@ func TestDropSupersededEntries(t *testing.T) {
 		{"entries were appended after a gap", []uint64{1, 2, 0, 0, 0, 3}, []uint64{6}},
 	} {
 		folder := t.TempDir()
-		logs, err := logstore.Open(logstore.Config{Path: filepath.Join(folder, oldLogFile), Folder: filepath.Join(folder, logFolder)})
+		logs, err := logstore.Open(logstore.Config{Path: filepath.Join(folder, datadir.OldLogFile), Folder: filepath.Join(folder, datadir.LogFolder)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -39,7 +40,7 @@ func TestDropSupersededEntries(t *testing.T) {
 		if err := logs.StoreLogs(entries); err != nil {
 			t.Fatal(err)
 		}
-		if err := dropSupersededEntries(logs, snapshotRecord{Index: 5, Term: 3}); err != nil {
+		if err := dropSupersededEntries(logs, datadir.SnapshotRecord{Index: 5, Term: 3}); err != nil {
 			t.Fatal(err)
 		}
 		var got []uint64

@@ -68,7 +68,7 @@ func (r replica) stopOnPanic() {
 // Snapshot implements raft.FSM. Every entry before this call is in the engine,
 // so Persist has only to flush it.
 func (r replica) Snapshot() (raft.FSMSnapshot, error) {
-	return &flush{store: r.store, state: r.store.states.current()}, nil
+	return &flush{store: r.store, state: r.store.states.Current()}, nil
 }
 
 // flush is a snapshot of the node itself. Raft cuts the log after Persist and
@@ -83,7 +83,7 @@ type flush struct {
 func (f *flush) Persist(sink raft.SnapshotSink) error {
 	f.store.replacing <- struct{}{}
 	f.holds = true
-	if f.state != f.store.states.current() {
+	if f.state != f.store.states.Current() {
 		return errors.New("the node has got another state meanwhile")
 	}
 	f.store.engine.use((*engine.Pebble).Flush)
@@ -139,8 +139,8 @@ func (s *Store) adopt(received *receivedState) error {
 	}
 	s.replacing <- struct{}{}
 	defer func() { <-s.replacing }()
-	before := s.states.current()
-	if err := s.states.adopt(received.name); err != nil {
+	before := s.states.Current()
+	if err := s.states.SetCurrent(received.name); err != nil {
 		next.Close()
 		return err
 	}
@@ -148,7 +148,7 @@ func (s *Store) adopt(received *receivedState) error {
 		s.log.LogAttrs(context.Background(), slog.LevelWarn, "the state before did not close", slog.Any("error", err))
 	}
 	s.running.Go(s.readKeys)
-	return s.states.remove(before)
+	return s.states.Remove(before)
 }
 
 // prepare validates and completes a received state: it must match its archive's manifest and not be
@@ -159,11 +159,11 @@ func (s *Store) prepare(next *engine.Pebble, received *receivedState) error {
 	}
 	fsm.Advance(next, received.record.Index, received.record.Term)
 	next.Flush()
-	return s.states.setRecord(received.name, received.record)
+	return s.states.SetRecord(received.name, received.record)
 }
 
 func (s *Store) openEngine(state string) (*engine.Pebble, error) {
 	return engine.Open(engine.Config{
-		Dir: s.states.engine(state), CacheBytes: s.config.Limits.CacheBytes, Fatal: s.fatal, Log: s.log,
+		Dir: s.states.EnginePath(state), CacheBytes: s.config.Limits.CacheBytes, Fatal: s.fatal, Log: s.log,
 	})
 }

@@ -19,6 +19,7 @@ import (
 	"acquired/proto/fault"
 	"acquired/server/archive"
 	"acquired/server/engine"
+	"acquired/server/internal/datadir"
 )
 
 // backup is a snapshot being restored. Its state is opened beside the served one and adapted to
@@ -43,7 +44,7 @@ func (s *Store) Restore(ctx context.Context, receive func(io.Writer) error, adap
 	if !s.IsLeader() {
 		return 0, "", s.NotLeader()
 	}
-	name := filepath.Join(s.data.in(temporary), "restore-"+s.snapshots.newName(0))
+	name := filepath.Join(s.data.Join(datadir.TemporaryFolder), "restore-"+s.snapshots.newName(0))
 	b := &backup{store: s, file: name + ".tar", dir: name, adapt: adapt}
 	file, err := os.OpenFile(b.file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -100,10 +101,10 @@ func (b *backup) restore(ctx context.Context) error {
 	defer reader.Close()
 	go func() { writer.CloseWithError(archive.Write(writer, b.manifest, b.dir)) }()
 	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: b.manifest.Index, Term: b.manifest.Term, Size: size}
-	before := s.states.current()
+	before := s.states.Current()
 	// With a timeout, raft says that it did not begin when it is not done by then.
 	if err := s.raft.Load().Restore(meta, reader, 0); err != nil {
-		return s.restoreError(err, s.states.current() != before)
+		return s.restoreError(err, s.states.Current() != before)
 	}
 	b.index = s.machine.Position().Index
 	s.log.LogAttrs(ctx, slog.LevelInfo, "snapshot restored", slog.String("cluster", b.manifest.Cluster),

@@ -20,6 +20,7 @@ import (
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
+	"acquired/server/internal/datadir"
 )
 
 // A rebuilt cluster has the name and CA of the original, and perhaps its node ids, so certificates do
@@ -78,7 +79,7 @@ func (state *siteState) update(change func(*siteRecord)) *siteRecord {
 
 // openSite reads the record that saveSite wrote, if there is one.
 func (s *Store) openSite() error {
-	content, err := os.ReadFile(s.data.in(siteFile))
+	content, err := os.ReadFile(s.data.Join(siteFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -87,7 +88,7 @@ func (s *Store) openSite() error {
 	}
 	var record siteRecord
 	if err := json.Unmarshal(content, &record); err != nil {
-		return fault.Conflict.New("data directory %s: %s is damaged: %v", s.data.path, siteFile, err)
+		return fault.Conflict.New("data directory %s: %s is damaged: %v", s.data.Path, siteFile, err)
 	}
 	s.site.saved.Store(&record)
 	s.site.record.Store(&record)
@@ -108,7 +109,7 @@ func (s *Store) saveSite() {
 	}
 	content, err := json.Marshal(record)
 	if err == nil {
-		err = writeFile(s.data.in(siteFile), content)
+		err = datadir.WriteFile(s.data.Join(siteFile), content)
 	}
 	if err != nil {
 		s.log.LogAttrs(s.life, slog.LevelWarn, "site.json was not saved", slog.Any("error", err))

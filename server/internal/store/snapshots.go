@@ -15,6 +15,7 @@ import (
 	"acquired/fsm"
 	"acquired/server/archive"
 	"acquired/server/engine"
+	"acquired/server/internal/datadir"
 )
 
 // snapshots is a node's raft.SnapshotStore. A local snapshot copies nothing: the engine flushes,
@@ -30,11 +31,11 @@ var _ raft.SnapshotStore = (*snapshots)(nil)
 
 // List returns the only snapshot: the engine's contents.
 func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
-	record, ok, err := s.store.states.record()
+	record, ok, err := s.store.states.Record()
 	if err != nil || !ok {
 		return nil, err
 	}
-	return []*raft.SnapshotMeta{record.meta(s.store.states.current(), 0)}, nil
+	return []*raft.SnapshotMeta{record.Meta(s.store.states.Current(), 0)}, nil
 }
 
 // Create returns the sink for a snapshot. Raft does not say whether it is one of
@@ -43,7 +44,7 @@ func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 func (s *snapshots) Create(_ raft.SnapshotVersion, index, term uint64, configuration raft.Configuration, configurationIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	return &sink{
 		snapshots: s, name: s.newName(index),
-		record: snapshotRecord{
+		record: datadir.SnapshotRecord{
 			Index: index, Term: term,
 			Configuration: raft.EncodeConfiguration(configuration), ConfigurationIndex: configurationIndex,
 		},
@@ -58,7 +59,7 @@ func (s *snapshots) newName(index uint64) string {
 func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if received, ok := s.store.received.Load(id); ok {
 		r := received.(*receivedState)
-		return r.record.meta(id, 0), r, nil
+		return r.record.Meta(id, 0), r, nil
 	}
 	// First: entries after a record can be cut as soon as there is a newer one.
 	sent := s.store.keepLog()
@@ -71,7 +72,7 @@ func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 }
 
 func (s *snapshots) open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	record, ok, err := s.store.states.record()
+	record, ok, err := s.store.states.Record()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -82,7 +83,7 @@ func (s *snapshots) open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return record.meta(id, size), stream, nil
+	return record.Meta(id, size), stream, nil
 }
 
 // sending is the state of the node on its way to another.
@@ -102,7 +103,7 @@ func (s *sending) Close() error {
 type sink struct {
 	snapshots *snapshots
 	name      string
-	record    snapshotRecord
+	record    datadir.SnapshotRecord
 
 	archive  *io.PipeWriter
 	done     chan error // of the extraction
@@ -125,13 +126,13 @@ func (s *sink) begin() error {
 		return errHeld
 	}
 	states := s.snapshots.store.states
-	if err := states.make(s.name); err != nil {
+	if err := states.Create(s.name); err != nil {
 		return err
 	}
 	reader, writer := io.Pipe()
 	s.archive, s.done = writer, make(chan error, 1)
 	go func() {
-		manifest, err := archive.Extract(reader, states.engine(s.name))
+		manifest, err := archive.Extract(reader, states.EnginePath(s.name))
 		s.manifest = manifest
 		reader.CloseWithError(err) // a sender that goes on is told at once
 		s.done <- err
@@ -148,7 +149,7 @@ var errHeld = errors.New("the node has that state already")
 // the log after it. A received state can be newer than its record, so only the state may have them.
 // Raft then needs the snapshot, or it could never accept the following entries.
 func (s *Store) hasEntriesThrough(index, term uint64) bool {
-	record, _, err := s.states.record()
+	record, _, err := s.states.Record()
 	if err != nil || index <= record.Index {
 		return err == nil && term <= record.Term // see lostrestore.go
 	}
@@ -166,11 +167,11 @@ func (s *Store) hasEntriesThrough(index, term uint64) bool {
 func (s *sink) Close() error {
 	states := s.snapshots.store.states
 	if s.archive == nil {
-		return states.setRecord(states.current(), s.record)
+		return states.SetRecord(states.Current(), s.record)
 	}
 	s.archive.Close()
 	if err := <-s.done; err != nil {
-		return errors.Join(fmt.Errorf("receive snapshot: %w", err), states.remove(s.name))
+		return errors.Join(fmt.Errorf("receive snapshot: %w", err), states.Remove(s.name))
 	}
 	s.snapshots.store.received.Store(s.name, &receivedState{sink: s})
 	return nil
@@ -183,7 +184,7 @@ func (s *sink) Cancel() error {
 	}
 	s.archive.CloseWithError(errors.New("canceled"))
 	<-s.done
-	return s.snapshots.store.states.remove(s.name)
+	return s.snapshots.store.states.Remove(s.name)
 }
 
 // receivedState is a state that was received whole and is not served yet. As a
@@ -198,7 +199,7 @@ func (*receivedState) Close() error             { return nil }
 // OpenArchive returns the state of the node as a stream of a known size. The
 // checkpoint behind it goes when the stream is closed.
 func (s *Store) OpenArchive() (io.ReadCloser, int64, error) {
-	dir := filepath.Join(s.data.in(temporary), "checkpoint-"+s.snapshots.newName(0))
+	dir := filepath.Join(s.data.Join(datadir.TemporaryFolder), "checkpoint-"+s.snapshots.newName(0))
 	manifest, err := s.checkpoint(dir)
 	if err != nil {
 		return nil, 0, err

@@ -6,18 +6,19 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"acquired/server/internal/datadir"
 	"acquired/server/logstore"
 )
 
 // TestHolds: a node refuses a state if raft has all that it brings, and only then.
 func TestHolds(t *testing.T) {
-	states, err := openStateDir(t.TempDir())
+	states, err := datadir.OpenStates(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
 	folder := t.TempDir()
 	logs, err := logstore.Open(logstore.Config{
-		Path: filepath.Join(folder, oldLogFile), Folder: filepath.Join(folder, logFolder), Move: true, Fatal: func(err error) { panic(err) },
+		Path: filepath.Join(folder, datadir.OldLogFile), Folder: filepath.Join(folder, datadir.LogFolder), Move: true, Fatal: func(err error) { panic(err) },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -32,7 +33,7 @@ func TestHolds(t *testing.T) {
 	}
 	setRecord := func(index uint64) {
 		t.Helper()
-		if err := states.setRecord(states.current(), snapshotRecord{Index: index, Term: 1}); err != nil {
+		if err := states.SetRecord(states.Current(), datadir.SnapshotRecord{Index: index, Term: 1}); err != nil {
 			t.Fatal(err)
 		}
 	}

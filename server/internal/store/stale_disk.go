@@ -7,6 +7,7 @@ import (
 	"time"
 
 	statev1 "acquired/proto/acquired/state/v1"
+	"acquired/server/internal/datadir"
 )
 
 // Raft assumes that a member's disk never goes back, but machines are replaced, cloned and restored
@@ -31,7 +32,7 @@ func (v diskVersion) isNewerThan(other diskVersion) bool {
 
 // ownDisk describes a data directory that has joined a cluster.
 type ownDisk struct {
-	admission
+	datadir.Admission
 	// endAtStart is the last index of its log or snapshot when the process started.
 	endAtStart uint64
 }
@@ -46,20 +47,20 @@ func (s *Store) openOwnDisk() error {
 	if err != nil {
 		return err
 	}
-	snapshot, _, err := s.states.record()
+	snapshot, _, err := s.states.Record()
 	if err != nil {
 		return err
 	}
-	s.ownDisk.Store(&ownDisk{admission: s.data.admission, endAtStart: max(last, snapshot.Index)})
+	s.ownDisk.Store(&ownDisk{Admission: s.data.Admission, endAtStart: max(last, snapshot.Index)})
 	return nil
 }
 
 // admitDisk records that the empty directory has joined. From now on it stops the node's earlier ones.
-func (s *Store) admitDisk(a admission) error {
-	if err := s.data.writeIdentity(owner{Cluster: s.config.Cluster, Node: s.config.Node}, a); err != nil {
+func (s *Store) admitDisk(a datadir.Admission) error {
+	if err := s.data.WriteIdentity(datadir.Owner{Cluster: s.config.Cluster, Node: s.config.Node}, a); err != nil {
 		return fmt.Errorf("record the disk number: %w", err)
 	}
-	s.ownDisk.Store(&ownDisk{admission: a})
+	s.ownDisk.Store(&ownDisk{Admission: a})
 	return nil
 }
 

@@ -80,7 +80,7 @@ func (s *Store) CloseStorage() error {
 		errs = append(errs, s.engine.engine.Close())
 	}
 	if s.data != nil {
-		s.data.close()
+		s.data.Close()
 	}
 	return errors.Join(errs...)
 }

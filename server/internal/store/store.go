@@ -27,6 +27,7 @@ import (
 	"acquired/server/internal/batcher"
 	"acquired/server/internal/call"
 	"acquired/server/internal/clock"
+	"acquired/server/internal/datadir"
 	"acquired/server/logstore"
 )
 
@@ -40,8 +41,8 @@ type Store struct {
 	serving, life context.Context
 	running       *sync.WaitGroup
 
-	data      *dataDir
-	states    *stateDir
+	data      *datadir.Dir
+	states    *datadir.States
 	engine    engineRef
 	logs      *logstore.Store
 	retention logRetention
@@ -212,13 +213,13 @@ func (s *Store) startInBackground(step func(context.Context) error) {
 }
 
 func (s *Store) openStorage() (err error) {
-	if s.data, err = openDataDir(s.config.DataDir, owner{Cluster: s.config.Cluster, Node: s.config.Node}); err != nil {
+	if s.data, err = datadir.Open(s.config.DataDir, datadir.Owner{Cluster: s.config.Cluster, Node: s.config.Node}); err != nil {
 		return err
 	}
-	if s.states, err = openStateDir(s.data.in(stateFolder)); err != nil {
+	if s.states, err = datadir.OpenStates(s.data.Join(datadir.StateFolder)); err != nil {
 		return fmt.Errorf("state: %w", err)
 	}
-	e, err := s.openEngine(s.states.current())
+	e, err := s.openEngine(s.states.Current())
 	if err != nil {
 		return err
 	}
@@ -227,7 +228,7 @@ func (s *Store) openStorage() (err error) {
 		return err
 	}
 	s.logs, err = logstore.Open(logstore.Config{
-		Path: s.data.in(oldLogFile), Folder: s.data.in(logFolder), Move: s.machine.Position().Format > 1,
+		Path: s.data.Join(datadir.OldLogFile), Folder: s.data.Join(datadir.LogFolder), Move: s.machine.Position().Format > 1,
 		Fatal: s.fatal, ObserveWrite: s.metrics.wrote,
 	})
 	if err == nil {

@@ -1,4 +1,4 @@
-package store
+package datadir
 
 import (
 	"encoding/json"
@@ -14,7 +14,7 @@ import (
 	"acquired/server/durable"
 )
 
-// stateDir is where the states are. The file CURRENT names the one that the
+// States is where the states are. The file CURRENT names the one that the
 // node serves; a state from a snapshot is made beside it, complete, before
 // CURRENT is replaced. Each state is a folder with
 //
@@ -22,39 +22,39 @@ import (
 //	snapshot.json   up to where the log may be cut
 //
 // so a state and what raft is told of it change in one step.
-type stateDir struct {
+type States struct {
 	path string
 	mu   sync.Mutex
 	name string // content of CURRENT
 }
 
 const (
-	currentFile  = "CURRENT"
-	engineFolder = "db"
+	CurrentFile  = "CURRENT"
+	EngineFolder = "db"
 	snapshotFile = "snapshot.json"
-	firstState   = "first"
+	FirstState   = "first"
 )
 
-// snapshotRecord is the content of snapshot.json: raft's metadata for the log up to the index,
+// SnapshotRecord is the content of snapshot.json: raft's metadata for the log up to the index,
 // which the engine holds durably.
-type snapshotRecord struct {
+type SnapshotRecord struct {
 	Index, Term        uint64
 	Configuration      []byte // as raft encodes it
 	ConfigurationIndex uint64
 }
 
-func openStateDir(path string) (*stateDir, error) {
-	s := &stateDir{path: path}
+func OpenStates(path string) (*States, error) {
+	s := &States{path: path}
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, err
 	}
-	b, err := os.ReadFile(filepath.Join(path, currentFile))
+	b, err := os.ReadFile(filepath.Join(path, CurrentFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		if err := s.make(firstState); err != nil {
+		if err := s.Create(FirstState); err != nil {
 			return nil, err
 		}
-		if err := s.adopt(firstState); err != nil {
+		if err := s.SetCurrent(FirstState); err != nil {
 			return nil, err
 		}
 	case err != nil:
@@ -70,8 +70,12 @@ func openStateDir(path string) (*stateDir, error) {
 	return s, s.clean()
 }
 
+// InspectStates returns the states of a stopped node, given the content of CURRENT. Unlike OpenStates,
+// it changes nothing on disk.
+func InspectStates(path, current string) *States { return &States{path: path, name: current} }
+
 // clean removes the states that CURRENT does not name, which a crash left behind.
-func (s *stateDir) clean() error {
+func (s *States) clean() error {
 	entries, err := os.ReadDir(s.path)
 	if err != nil {
 		return err
@@ -86,36 +90,36 @@ func (s *stateDir) clean() error {
 	return nil
 }
 
-func (s *stateDir) make(name string) error { return os.MkdirAll(filepath.Join(s.path, name), 0o700) }
+func (s *States) Create(name string) error { return os.MkdirAll(filepath.Join(s.path, name), 0o700) }
 
-// adopt makes the named state the one that is served after a restart.
-func (s *stateDir) adopt(name string) error {
+// SetCurrent makes the named state the one that is served after a restart.
+func (s *States) SetCurrent(name string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := durable.SyncFolder(filepath.Join(s.path, name)); err != nil {
 		return err
 	}
-	if err := writeFile(filepath.Join(s.path, currentFile), []byte(name)); err != nil {
+	if err := WriteFile(filepath.Join(s.path, CurrentFile), []byte(name)); err != nil {
 		return err
 	}
 	s.name = name
 	return nil
 }
 
-func (s *stateDir) remove(name string) error { return os.RemoveAll(filepath.Join(s.path, name)) }
+func (s *States) Remove(name string) error { return os.RemoveAll(filepath.Join(s.path, name)) }
 
-func (s *stateDir) current() string {
+func (s *States) Current() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.name
 }
 
-func (s *stateDir) engine(name string) string { return filepath.Join(s.path, name, engineFolder) }
+func (s *States) EnginePath(name string) string { return filepath.Join(s.path, name, EngineFolder) }
 
-// record returns the snapshot record of the state that is served; ok is false
+// Record returns the snapshot record of the state that is served; ok is false
 // when it has none.
-func (s *stateDir) record() (r snapshotRecord, ok bool, err error) {
-	b, err := os.ReadFile(filepath.Join(s.path, s.current(), snapshotFile))
+func (s *States) Record() (r SnapshotRecord, ok bool, err error) {
+	b, err := os.ReadFile(filepath.Join(s.path, s.Current(), snapshotFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return r, false, nil
 	}
@@ -128,15 +132,15 @@ func (s *stateDir) record() (r snapshotRecord, ok bool, err error) {
 	return r, true, nil
 }
 
-func (s *stateDir) setRecord(name string, r snapshotRecord) error {
+func (s *States) SetRecord(name string, r SnapshotRecord) error {
 	b, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
-	return writeFile(filepath.Join(s.path, name, snapshotFile), b)
+	return WriteFile(filepath.Join(s.path, name, snapshotFile), b)
 }
 
-func (r snapshotRecord) meta(id string, size int64) *raft.SnapshotMeta {
+func (r SnapshotRecord) Meta(id string, size int64) *raft.SnapshotMeta {
 	return &raft.SnapshotMeta{
 		Version: raft.SnapshotVersionMax, ID: id, Index: r.Index, Term: r.Term,
 		Configuration: raft.DecodeConfiguration(r.Configuration), ConfigurationIndex: r.ConfigurationIndex,

@@ -1,0 +1,153 @@
+// Package datadir defines the layout of a node's data directory, locks it, and checks that it belongs
+// to the node. The directory contains:
+//
+//	lock         locked while a process uses the directory
+//	node.json    the cluster and node that own it, and its disk number
+//	site.json    its generation, and the other nodes' addresses and disks: see store/site.go
+//	log/         the Raft log, term and vote
+//	raft.db      the same, at format 1
+//	state/       the state machine's data: see [States]
+//	committed    the newest entry known to be committed: see store/commit_mark.go
+//	temporary/   emptied at every start
+//	quarantine   if present, the reason why the node must not start
+package datadir
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+
+	"acquired/proto/fault"
+	"acquired/server/durable"
+)
+
+// Dir is a data directory. A Dir with only Path set holds no lock, and is just for building paths.
+type Dir struct {
+	Path string
+	lock *os.File
+	// Admission is what node.json said when the directory was opened.
+	Admission Admission
+}
+
+const (
+	LockFile        = "lock"
+	IdentityFile    = "node.json"
+	LogFolder       = "log"
+	OldLogFile      = "raft.db"
+	StateFolder     = "state"
+	TemporaryFolder = "temporary"
+	QuarantineFile  = "quarantine"
+)
+
+const QuarantineRunbook = "docs/runbooks/quarantined-node.md"
+
+// dirIdentity is the content of node.json.
+type dirIdentity struct {
+	Owner
+	Admission
+}
+
+// Admission says when and where an empty directory joined. It is zero for one that founded its cluster.
+type Admission struct {
+	// Disk is the Number of its diskVersion.
+	Disk uint64 `json:"disk,omitempty"`
+	// Site is the cluster's site id, which a new directory must know before it has a state.
+	Site uint64 `json:"site,omitempty"`
+}
+
+// Owner is the node that a directory belongs to.
+type Owner struct {
+	Cluster string `json:"cluster"`
+	Node    string `json:"node"`
+}
+
+// Open makes the directory if need be, locks it, and checks that it is
+// this node's.
+func Open(path string, own Owner) (d *Dir, err error) {
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
+	}
+	lock, err := os.OpenFile(filepath.Join(path, LockFile), os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
+	}
+	d = &Dir{Path: path, lock: lock}
+	defer func() {
+		if err != nil {
+			lock.Close() // what is returned is nil then
+		}
+	}()
+	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+		return nil, fault.Conflict.New("data directory %s is in use by another process", path)
+	}
+	err = d.checkUsableBy(own)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = d.WriteIdentity(own, Admission{})
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := os.RemoveAll(d.Join(TemporaryFolder)); err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
+	}
+	return d, os.MkdirAll(d.Join(TemporaryFolder), 0o700)
+}
+
+func (d *Dir) Join(name string) string { return filepath.Join(d.Path, name) }
+
+// Check refuses a directory that is in quarantine or belongs to another node. It only reads.
+func Check(path, cluster, node string) error {
+	d := &Dir{Path: path}
+	err := d.checkUsableBy(Owner{Cluster: cluster, Node: node})
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// checkUsableBy returns fs.ErrNotExist for a directory that has no owner yet.
+func (d *Dir) checkUsableBy(own Owner) error {
+	if reason, err := os.ReadFile(d.Join(QuarantineFile)); err == nil {
+		return fault.Conflict.New("data directory %s is in quarantine: %s; see %s", d.Path, reason, QuarantineRunbook)
+	}
+	b, err := os.ReadFile(d.Join(IdentityFile))
+	if err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	var found dirIdentity
+	if err := json.Unmarshal(b, &found); err != nil {
+		return fault.Conflict.New("data directory %s: %s is damaged: %v", d.Path, IdentityFile, err)
+	}
+	if found.Owner != own {
+		return fault.Conflict.New("data directory %s is of node %s in cluster %s, not of node %s in cluster %s",
+			d.Path, found.Node, found.Cluster, own.Node, own.Cluster)
+	}
+	d.Admission = found.Admission
+	return nil
+}
+
+func (d *Dir) WriteIdentity(own Owner, a Admission) error {
+	content, err := json.Marshal(dirIdentity{own, a})
+	if err != nil {
+		return err
+	}
+	return WriteFile(d.Join(IdentityFile), content)
+}
+
+// Quarantine marks the directory: no process serves from it any more.
+func (d *Dir) Quarantine(reason string) error {
+	return WriteFile(d.Join(QuarantineFile), []byte(reason))
+}
+
+// Close gives the lock up.
+func (d *Dir) Close() { d.lock.Close() }
+
+// WriteFile atomically and durably replaces a file in a data directory that this process has locked.
+func WriteFile(path string, content []byte) error {
+	return durable.ReplaceFile(path, content, durable.ReplaceOptions{SoleWriter: true})
+}
