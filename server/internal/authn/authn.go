@@ -30,7 +30,7 @@ type Config struct {
 	Timing  store.Timing
 }
 
-// Authenticator finds out who is calling.
+// Authenticator identifies the callers of a node.
 type Authenticator struct {
 	config     Config
 	log        *slog.Logger
@@ -39,10 +39,10 @@ type Authenticator struct {
 	tokens     *token.Verifier
 	issuers    parsedIssuers
 	discovered discoveredIssuers
-	retries    chan struct{} // holds a token for each check that is repeated: see CheckWithRetry
+	retries    chan struct{} // a semaphore for the second checks of CheckWithRetry
 
 	failureLog *rate.Limiter
-	suppressed atomic.Int64 // lines that failureLog held back
+	suppressed atomic.Int64 // log lines that failureLog has dropped
 }
 
 // New returns the authenticator of a node.
@@ -57,12 +57,12 @@ func New(config Config, s *store.Store, keyring *secrets.Keyring, log *slog.Logg
 	}, nil
 }
 
-// operators is the folder of the principals that operator certificates name.
-const operators = "/user/"
+// operatorPrefix turns the name in an operator's certificate into a principal.
+const operatorPrefix = "/user/"
 
-// Authenticate finds out who calls. The error is a fault.Unauthenticated, a
-// fault.Unavailable when this node cannot know, or fault.Invalid for headers that
-// make no sense.
+// Authenticate identifies the caller by its TLS certificate or its Authorization header. It returns
+// fault.Unauthenticated for a bad credential, fault.Invalid for malformed headers, and fault.Unavailable
+// if this node's state is too old to decide.
 func (a *Authenticator) Authenticate(ctx context.Context, now time.Time) (*call.Info, error) {
 	c := &call.Info{}
 	if err := c.ReadHeaders(ctx); err != nil {
@@ -72,27 +72,29 @@ func (a *Authenticator) Authenticate(ctx context.Context, now time.Time) (*call.
 	if err != nil {
 		return nil, err
 	}
-	who, tokens := conn.who, metadata.ValueFromIncomingContext(ctx, call.HeaderToken)
+	subject := conn.who
+	tokens := metadata.ValueFromIncomingContext(ctx, call.HeaderToken)
 	switch {
 	case len(tokens) > 1, len(tokens) == 1 && conn.certified:
 		return nil, fault.Unauthenticated.New("a call needs either a certificate or one token, not both")
 	case len(tokens) == 1:
-		return c, a.byToken(ctx, c, tokens[0], now)
+		return c, a.authenticateToken(ctx, c, tokens[0], now)
 	case !conn.certified:
 		return nil, fault.Unauthenticated.New("the call has neither a certificate nor a token")
-	case who.Role == pki.RoleNode:
-		if err := byNode(c, who.Name, metadata.ValueFromIncomingContext(ctx, call.HeaderCaller)); err != nil {
+	case subject.Role == pki.RoleNode:
+		if err := authenticateNode(c, subject.Name, metadata.ValueFromIncomingContext(ctx, call.HeaderCaller)); err != nil {
 			return c, err
 		}
 		return c, a.store.CheckPeerIsMember(ctx, c)
 	}
 	c.Caller = command.Caller{
-		Principal: principalOf(who), Operator: who.Role == pki.RoleOperator, Method: command.ByCertificate, Issued: conn.issued.UnixNano(),
+		Principal: principalOf(subject), Operator: subject.Role == pki.RoleOperator, Method: command.ByCertificate, Issued: conn.issued.UnixNano(),
 	}
 	return c, nil
 }
 
-func (a *Authenticator) byToken(ctx context.Context, c *call.Info, header string, now time.Time) error {
+// authenticateToken verifies the token or access key in an Authorization header, and sets c.Caller.
+func (a *Authenticator) authenticateToken(ctx context.Context, c *call.Info, header string, now time.Time) error {
 	p, err := parseAuthorization(header)
 	if err != nil {
 		return err
@@ -112,7 +114,8 @@ func (a *Authenticator) byToken(ctx context.Context, c *call.Info, header string
 	return nil
 }
 
-// CheckStanding says whether what the caller proved counts.
+// CheckStanding returns an error if the caller's credential is no longer valid, for example because it
+// was revoked.
 func (a *Authenticator) CheckStanding(ctx context.Context, caller command.Caller) error {
 	return a.CheckWithRetry(ctx, func(v *command.Reading) (bool, error) {
 		err := identity.Standing(v, &caller, v.Time)
@@ -120,16 +123,17 @@ func (a *Authenticator) CheckStanding(ctx context.Context, caller command.Caller
 	})
 }
 
-// StandsHere reports whether what the caller proved counts in the state of this node, which may be old.
+// StandsHere reports whether the caller's credential is valid in this node's state, which may be stale.
 func (a *Authenticator) StandsHere(caller *command.Caller) bool {
 	v := a.store.View(command.Caller{})
 	defer v.Close()
 	return identity.Standing(v, caller, v.Time) == nil
 }
 
-// byNode takes the caller of a forwarded call from the node that forwards it: the
-// node authenticated it. CheckPeerIsMember decides whether that node is trusted.
-func byNode(c *call.Info, node string, forwarded []string) error {
+// authenticateNode sets the caller of a call from another node. A forwarded call names the caller that
+// the other node has authenticated. Any other call is made by the cluster itself. CheckPeerIsMember then
+// decides whether to trust that node.
+func authenticateNode(c *call.Info, node string, forwarded []string) error {
 	c.Node = node
 	if len(forwarded) == 0 {
 		c.Caller.Principal = command.System

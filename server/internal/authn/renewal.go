@@ -18,7 +18,7 @@ const RenewalWindow = 180 * 24 * time.Hour
 // principalOf returns the principal that the certificate of an operator or principal names.
 func principalOf(who pki.Identity) path.Path {
 	if who.Role == pki.RoleOperator {
-		return path.Path(operators + who.Name)
+		return path.Path(operatorPrefix + who.Name)
 	}
 	return path.Path(who.Name)
 }

@@ -13,17 +13,17 @@ import (
 )
 
 const (
-	// maxRetries is how many callers are looked at again at a time, as any
-	// stranger can ask for it; secondLookTimeout is how long that may take, besides
-	// the time in which a follower hears what is committed.
-	maxRetries   = 64
+	// maxRetries limits concurrent second checks, because anyone can cause one with a bad credential.
+	maxRetries = 64
+	// retryTimeout limits a second check, excluding the time for a follower to learn the commit index.
 	retryTimeout = time.Second
 )
 
-// CheckWithRetry gives what check says in the state of this node. When that is that the
-// caller proves nothing, it is what check says in the newest state. If that cannot be
-// had, newer says whether the proof may be newer than the state that was checked:
-// then nobody knows here, and the error is fault.Unavailable.
+// CheckWithRetry runs check on this node's state. If that returns fault.Unauthenticated and the node may
+// be behind, it catches up and runs check again, because the credential may have just been issued.
+//
+// check also reports whether the credential may be newer than the state. If so, and the node cannot
+// catch up, the error is fault.Unavailable, which makes the client try another node.
 func (a *Authenticator) CheckWithRetry(ctx context.Context, check func(*command.Reading) (newer bool, err error)) error {
 	// A new leader may not have applied the credential that it issued as a follower.
 	wasBehind := a.store.LacksAcknowledged()
@@ -52,8 +52,8 @@ func (a *Authenticator) CheckWithRetry(ctx context.Context, check func(*command.
 	return err
 }
 
-// latestViewBounded gives the newest state of the cluster, which is to be closed. The error
-// is fault.Unavailable.
+// latestViewBounded returns the cluster's latest state, within maxRetries and retryTimeout, or
+// fault.Unavailable. The caller must close the view.
 func (a *Authenticator) latestViewBounded(ctx context.Context) (*command.Reading, error) {
 	select {
 	case a.retries <- struct{}{}:
@@ -61,22 +61,23 @@ func (a *Authenticator) latestViewBounded(ctx context.Context) (*command.Reading
 	default:
 		return nil, call.Busy("%d callers are being checked again", cap(a.retries))
 	}
-	// Raft lets a follower that hears nothing else wait for up to twice Commit.
+	// An idle follower can take twice Timing.Commit to learn the commit index.
 	ctx, cancel := context.WithTimeout(ctx, retryTimeout+2*a.config.Timing.Commit)
 	defer cancel()
 	return a.store.LatestView(ctx, command.Caller{})
 }
 
-// NamesNewer says whether the proof of a caller names what this state could not know
-// if it were behind. What was revoked or has expired in it never is.
+// NamesNewer reports whether the caller's credential refers to a principal, key or session that may have
+// been created after this state. Expiry or revocation alone does not count, because a newer state would
+// refuse the credential too.
 func NamesNewer(v *command.Reading, caller *command.Caller) bool {
 	if caller.Expires != 0 && caller.Expires <= v.Time {
 		return false
 	}
 	switch caller.Method {
 	case command.ByCertificate, command.ByIssuer:
-		_, there := identity.SubjectOf(v, caller.Principal)
-		return !there && !caller.Operator && !revokedSince(v, caller)
+		_, exists := identity.SubjectOf(v, caller.Principal)
+		return !exists && !caller.Operator && !revokedSince(v, caller)
 	case command.ByOAuth:
 		return !identity.IsGrant(v, caller.Session) || !knowsKey(v, caller.Key)
 	case command.ByAccessKey:
@@ -89,24 +90,24 @@ func NamesNewer(v *command.Reading, caller *command.Caller) bool {
 	return false
 }
 
-// revokedSince says whether everything of the principal was revoked after the proof
-// was issued, be the principal there or not: an operator need not be.
+// revokedSince reports whether all of the principal's credentials were revoked after this one was
+// issued. It asks as an operator, because an operator's principal need not exist.
 func revokedSince(v *command.Reading, caller *command.Caller) bool {
 	probe := command.Caller{Principal: caller.Principal, Operator: true, Method: command.ByCertificate, Issued: caller.Issued}
 	return identity.Standing(v, &probe, v.Time) != nil
 }
 
-// isNewer says whether somebody in a credential was created, or everything of theirs
-// revoked, after the index of the state, or a key made.
+// isNewer reports whether an actor in a credential is ahead of the state: its signing key is unknown, it
+// was created at a later index, or it has a later revocation epoch.
 func isNewer(v *command.Reading, a command.Actor) bool {
 	if a.Key != "" && !knowsKey(v, a.Key) {
 		return true
 	}
-	here := identity.ActorsOf(v, &command.Caller{Principal: a.Principal, Operator: a.Born == 0})[0]
-	return tree.IndexOfBirth(a.Born) > v.Index || a.Born == here.Born && a.Epoch > here.Epoch
+	local := identity.ActorsOf(v, &command.Caller{Principal: a.Principal, Operator: a.Born == 0})[0]
+	return tree.IndexOfBirth(a.Born) > v.Index || a.Born == local.Born && a.Epoch > local.Epoch
 }
 
-// knowsKey says whether the state has the key, be it revoked.
+// knowsKey reports whether the state has the signing key, even a revoked one.
 func knowsKey(v *command.Reading, id string) bool {
 	if _, ok := identity.Key(v, id); ok {
 		return true

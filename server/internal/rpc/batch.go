@@ -15,38 +15,42 @@ import (
 	"acquired/server/internal/store"
 )
 
+// batchService implements the Batch service, which carries many calls in one.
 type batchService struct {
 	pb.UnimplementedBatchServer
 	server *Server
 }
 
-// Execute puts all calls on their way at once, so that they share log entries,
-// and answers when each has its answer.
+// Execute submits all commands together, so that they share log entries, and waits for their results.
+// Each command succeeds or fails on its own.
 func (s *batchService) Execute(ctx context.Context, req *pb.BatchRequest) (*pb.BatchResponse, error) {
-	if err := checkCount(req); err != nil {
+	if err := checkBatchSize(req); err != nil {
 		return nil, err
 	}
 	defer call.TracePart(ctx, "commit")()
 	res := &pb.BatchResponse{Answers: make([]*pb.BatchAnswer, len(req.Calls))}
-	commands, places := make([]*statev1.Command, 0, len(req.Calls)), make([]int, 0, len(req.Calls))
+	commands := make([]*statev1.Command, 0, len(req.Calls))
+	positions := make([]int, 0, len(req.Calls)) // the position of each command in req.Calls
 	for i, c := range req.Calls {
-		if command, err := s.check(ctx, c); err != nil {
+		prepared, err := s.prepareCall(ctx, c)
+		if err != nil {
 			res.Answers[i] = store.AnswerOf(fsm.Result{Err: err})
-		} else {
-			commands, places = append(commands, command), append(places, i)
+			continue
 		}
+		commands = append(commands, prepared)
+		positions = append(positions, i)
 	}
 	var newest uint64
 	for i, result := range s.server.store.SubmitAll(ctx, commands) {
-		res.Answers[places[i]] = store.AnswerOf(result)
+		res.Answers[positions[i]] = store.AnswerOf(result)
 		newest = max(newest, result.Index)
 	}
 	call.SetIndex(ctx, newest)
 	return res, nil
 }
 
-// check returns the command of a call, unless it is refused.
-func (s *batchService) check(ctx context.Context, c *pb.BatchCall) (*statev1.Command, error) {
+// prepareCall validates one call of a batch, and returns its command for the log.
+func (s *batchService) prepareCall(ctx context.Context, c *pb.BatchCall) (*statev1.Command, error) {
 	if err := call.CheckRequestID(c.RequestId); err != nil {
 		return nil, err
 	}
@@ -54,10 +58,10 @@ func (s *batchService) check(ctx context.Context, c *pb.BatchCall) (*statev1.Com
 	switch {
 	case !ok:
 		return nil, fault.Invalid.New("no command %q", call.Truncate(c.Command))
-	case s.server.alone[d.Name]:
+	case s.server.unbatchable[d.Name]:
 		return nil, fault.Invalid.New("command %s cannot be in a batch", d.Name)
 	}
-	req, err := decode(d, c.Body)
+	req, err := decodeRequest(d, c.Body)
 	if err != nil {
 		return nil, err
 	}
@@ -67,26 +71,28 @@ func (s *batchService) check(ctx context.Context, c *pb.BatchCall) (*statev1.Com
 	}
 	body := c.Body
 	if translated != req {
-		if body, err = (proto.MarshalOptions{Deterministic: true}).Marshal(translated); err != nil {
+		body, err = proto.MarshalOptions{Deterministic: true}.Marshal(translated)
+		if err != nil {
 			return nil, err
 		}
-		if translated, err = decode(d, body); err != nil { // as every node will
+		translated, err = decodeRequest(d, body) // see encodeCommand
+		if err != nil {
 			return nil, err
 		}
 	}
 	return s.server.prepareCommand(ctx, d, c.RequestId, translated, body)
 }
 
-// A briefQuery may be in a batch.
-type briefQuery struct {
+// A batchQuery is a query that is cheap enough for Batch.Read. Its .proto file marks it (call).brief.
+type batchQuery struct {
 	definition *command.Definition
-	// access is set for the accessReads.
-	access bool
+	// isAccessCheck is set for the accessReads.
+	isAccessCheck bool
 }
 
-// Read answers each call from a state as new as the headers ask for all of them.
+// Read runs a batch of queries. It waits for a fresh state once, for all of them.
 func (s *batchService) Read(ctx context.Context, req *pb.BatchRequest) (*pb.BatchResponse, error) {
-	if err := checkCount(req); err != nil {
+	if err := checkBatchSize(req); err != nil {
 		return nil, err
 	}
 	if err := s.server.store.WaitFresh(ctx); err != nil {
@@ -96,9 +102,9 @@ func (s *batchService) Read(ctx context.Context, req *pb.BatchRequest) (*pb.Batc
 	var newest uint64
 	checkMayVouch := sync.OnceValue(func() error { return s.server.checkMayVouch(ctx) })
 	for i, c := range req.Calls {
-		body, index, err := s.ask(ctx, c, checkMayVouch)
+		body, index, err := s.readOne(ctx, c, checkMayVouch)
 		if fault.KindOf(err) == fault.Unauthenticated {
-			return nil, err // all calls have one caller
+			return nil, err // the calls share one credential, so the others would fail too
 		}
 		res.Answers[i] = store.AnswerOf(fsm.Result{Index: index, Body: body, Err: err})
 		newest = max(newest, index)
@@ -107,17 +113,18 @@ func (s *batchService) Read(ctx context.Context, req *pb.BatchRequest) (*pb.Batc
 	return res, nil
 }
 
-func (s *batchService) ask(ctx context.Context, c *pb.BatchCall, checkMayVouch func() error) (body []byte, index uint64, err error) {
-	query, ok := s.server.brief[c.Command]
+// readOne runs one query of a batch, and returns the encoded response and the index of the state.
+func (s *batchService) readOne(ctx context.Context, c *pb.BatchCall, checkMayVouch func() error) (body []byte, index uint64, err error) {
+	query, ok := s.server.batchQueries[c.Command]
 	if !ok {
 		return nil, 0, fault.Invalid.New("no query %q that can be in a batch", call.Truncate(c.Command))
 	}
-	if query.access {
+	if query.isAccessCheck {
 		if err := checkMayVouch(); err != nil {
 			return nil, 0, err
 		}
 	}
-	req, err := decode(query.definition, c.Body)
+	req, err := decodeRequest(query.definition, c.Body)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -129,7 +136,7 @@ func (s *batchService) ask(ctx context.Context, c *pb.BatchCall, checkMayVouch f
 	return body, index, err
 }
 
-func checkCount(req *pb.BatchRequest) error {
+func checkBatchSize(req *pb.BatchRequest) error {
 	if n := len(req.Calls); n < 1 || n > call.MaxBatchCalls {
 		return fault.Invalid.New("%d calls: a batch holds 1 to %d", n, call.MaxBatchCalls)
 	}

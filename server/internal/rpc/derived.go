@@ -13,7 +13,7 @@ import (
 // ProposeDerived is Propose for a request that the node derives from the one that it received, and that
 // can differ between attempts. A retry is recognized by a hash of the received request.
 func ProposeDerived[Req, Res proto.Message](ctx context.Context, s *Server, c command.Command[Req, Res], derived Req, received proto.Message) (Res, error) {
-	return typed[Res](s.proposeDerived(ctx, c.Definition, derived, received))
+	return typedResponse[Res](s.proposeDerived(ctx, c.Definition, derived, received))
 }
 
 func (s *Server) proposeDerived(ctx context.Context, d *command.Definition, derived, received proto.Message) (proto.Message, error) {

@@ -19,49 +19,64 @@ import (
 	"acquired/server/internal/store"
 )
 
-// forward has the leader serve a write: in a batch with those of other callers if it can be in one.
+// forward sends a write to the leader and returns its response. If possible, the write shares a batch
+// with those of other callers.
 func (s *Server) forward(ctx context.Context, name string, req proto.Message) (any, error) {
-	if c := s.batchable(ctx, name, req); c != nil {
-		result := s.store.Forward(ctx, c)
-		if result.Index != 0 {
-			call.SetIndex(ctx, result.Index)
-		}
-		if result.Err == nil {
-			s.setLeader(ctx)
-			res := new(emptypb.Empty)
-			res.ProtoReflect().SetUnknown(result.Body)
-			return res, nil
-		}
-		if !errors.Is(result.Err, store.ErrAnswerLeftOut) {
-			return nil, result.Err
-		}
-		res, err := s.forwardWhole(ctx, call.Of(ctx), name, req)
-		// These two come before the stored answer is read, and say nothing about the first attempt.
-		if errors.Is(err, fault.Unavailable) || errors.Is(err, fault.Unauthenticated) {
-			return nil, result.Err
-		}
-		return res, err
+	c := s.batchable(ctx, name, req)
+	if c == nil {
+		return s.forwardWhole(ctx, call.Of(ctx), name, req)
 	}
-	return s.forwardWhole(ctx, call.Of(ctx), name, req)
+	result := s.store.Forward(ctx, c)
+	if result.Index != 0 {
+		call.SetIndex(ctx, result.Index)
+	}
+	if result.Err == nil {
+		s.setLeaderHeader(ctx)
+		// Pass the encoded response on as unknown fields, which saves decoding it.
+		res := new(emptypb.Empty)
+		res.ProtoReflect().SetUnknown(result.Body)
+		return res, nil
+	}
+	if !errors.Is(result.Err, store.ErrAnswerLeftOut) {
+		return nil, result.Err
+	}
+
+	// The command ran, but its response did not fit into the batch. A retry fetches the stored response.
+	res, err := s.forwardWhole(ctx, call.Of(ctx), name, req)
+	if errors.Is(err, fault.Unavailable) || errors.Is(err, fault.Unauthenticated) {
+		// The retry did not get the stored response, so the outcome of the write is still unknown.
+		return nil, result.Err
+	}
+	return res, err
 }
 
 // forwardBatchFormat is the cluster format from which every leader accepts forwarded commands in batches.
 const forwardBatchFormat = 4
 
-// batchable returns the command of a call, or nil if the leader must see the call itself: to run a
-// handler or a guard, to reserve memory, to continue a trace, or to refuse it from its newer state.
-// Below forwardBatchFormat, the leader may also be too old for batches.
+// batchable returns the call as a command for a forwarded batch, or nil if it must be forwarded whole.
 func (s *Server) batchable(ctx context.Context, name string, req proto.Message) *statev1.Command {
 	d := s.commands[name]
-	if d == nil || s.guards[d.Name] != nil || call.Of(ctx).Forwarded || call.IsTraced(ctx) ||
-		s.store.Position().Format < forwardBatchFormat || proto.Size(req) > SmallRequestBytes {
-		return nil
+	switch {
+	case d == nil, s.guards[d.Name] != nil:
+		return nil // the leader must run a handler or a guard
+	case call.Of(ctx).Forwarded:
+		return nil // forwardWhole refuses a second hop
+	case call.IsTraced(ctx):
+		return nil // a batch would lose the trace
+	case s.store.Position().Format < forwardBatchFormat:
+		return nil // the leader may be too old for batches
+	case proto.Size(req) > SmallRequestBytes:
+		return nil // the leader must reserve memory for it
 	}
-	c, _ := s.encodeCommand(ctx, d, req)
+	c, err := s.encodeCommand(ctx, d, req)
+	if err != nil {
+		return nil // the leader decides, because its state may be newer
+	}
 	return c
 }
 
-// forwardWhole hands the whole call to the leader, in the name of its caller.
+// forwardWhole repeats the gRPC call at the leader, with the caller and the request id in headers. It
+// refuses a call that was already forwarded, so nodes that disagree about the leader cannot form a loop.
 func (s *Server) forwardWhole(ctx context.Context, c *call.Info, name string, req proto.Message) (any, error) {
 	leader := s.store.LeaderID()
 	if c.Forwarded || leader == "" || leader == s.config.Node {
@@ -83,17 +98,18 @@ func (s *Server) forwardWhole(ctx context.Context, c *call.Info, name string, re
 	if c.Fingerprint != "" {
 		out = metadata.AppendToOutgoingContext(out, call.HeaderFingerprint, c.Fingerprint)
 	}
-	res := new(emptypb.Empty) // it keeps the fields that it does not know, and so hands on all
+	res := new(emptypb.Empty) // holds any response, as unknown fields
 	var header, trailer metadata.MD
 	invoke := func(ctx context.Context) error {
 		return conn.Invoke(ctx, name, req, res, grpc.Header(&header), grpc.Trailer(&trailer))
 	}
-	if s.methods[name].unhurried {
+	if s.methods[name].longRunning {
 		err = fault.FromGRPC(invoke(out))
 	} else {
 		err = s.store.CallLeader(out, leader, invoke)
 	}
-	if !s.methods[name].reads {
+	if !s.methods[name].isRead {
+		// Later reads at this node must see the write.
 		s.store.AcknowledgeAnswer(ctx, metadata.Join(header, trailer), err)
 	}
 	if index := header.Get(call.HeaderIndex); len(index) > 0 {
@@ -102,19 +118,19 @@ func (s *Server) forwardWhole(ctx context.Context, c *call.Info, name string, re
 	if err != nil {
 		return nil, err
 	}
-	s.setLeader(ctx)
+	s.setLeaderHeader(ctx)
 	return res, nil
 }
 
-// setLeader tells the caller where to send its next write.
-func (s *Server) setLeader(ctx context.Context) {
+// setLeaderHeader tells the caller where to send its next write.
+func (s *Server) setLeaderHeader(ctx context.Context) {
 	if address, ok := s.store.AddressOf(s.store.LeaderID()); ok {
 		_ = grpc.SetHeader(ctx, metadata.Pairs(call.HeaderLeader, address))
 	}
 }
 
-// SubmitAnywhere runs a command for the caller of ctx from a call that is not forwarded itself. A
-// follower sends it to the leader as a batch of one. Each use has a new request id.
+// SubmitAnywhere runs a command on behalf of the caller in ctx, for handlers that may run on a follower.
+// A follower sends it to the leader as a batch of one. Each use gets a new request id.
 func (s *Server) SubmitAnywhere(ctx context.Context, d *command.Definition, req proto.Message) error {
 	c := call.Of(ctx)
 	c.RequestID = rand.Text()
@@ -138,8 +154,8 @@ func (s *Server) SubmitAnywhere(ctx context.Context, d *command.Definition, req 
 	return store.ResultOf(res.Answers[0]).Err
 }
 
-// AskLeader has the leader answer a read that needs its memory, in the name of the caller. It returns
-// false if this node is the leader, or the call was already forwarded to it.
+// AskLeader forwards a read that depends on the leader's in-memory state. It does nothing and returns
+// false if this node is the leader, or if the call was already forwarded.
 func (s *Server) AskLeader(ctx context.Context, name string, req, res proto.Message) (asked bool, err error) {
 	c := call.Of(ctx)
 	if c.Forwarded || s.store.IsLeader() {

@@ -19,12 +19,12 @@ var rebuildCalls = []string{
 
 // checkGeneration refuses a client's call if the node is superseded, or the client has seen a newer
 // generation. c is nil for a call that is open to all.
-func (s *Server) checkGeneration(ctx context.Context, m method, c *call.Info) error {
-	if m.peer {
+func (s *Server) checkGeneration(ctx context.Context, m methodInfo, c *call.Info) error {
+	if m.peerOnly {
 		return nil
 	}
 	superseded := s.store.CheckCurrent()
-	if superseded != nil && c != nil && m.reconciles {
+	if superseded != nil && c != nil && m.servedWhenSuperseded {
 		superseded = s.store.CheckCurrentForRead(c)
 	}
 	if superseded != nil {
@@ -38,12 +38,12 @@ func (s *Server) checkGeneration(ctx context.Context, m method, c *call.Info) er
 	return err
 }
 
-func (s *Server) checkSeenGeneration(ctx context.Context, m method) error {
+func (s *Server) checkSeenGeneration(ctx context.Context, m methodInfo) error {
 	header := metadata.ValueFromIncomingContext(ctx, call.HeaderGeneration)
 	switch {
-	case m.diagnoses:
+	case m.isDoctor:
 		return nil
-	case m.rebuilds:
+	case m.neededForRebuild:
 		return s.store.CheckGenerationForRebuild(header)
 	}
 	return s.store.CheckGeneration(header)

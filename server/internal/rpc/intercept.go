@@ -23,142 +23,157 @@ import (
 	"acquired/server/internal/limit"
 )
 
-// method is what a node knows of an RPC.
-type method struct {
-	// open needs no proof of who calls.
-	open bool
-	// peer is for nodes only.
-	peer bool
-	// foreign: it asks the state nothing, so not whether its caller's proof counts.
-	foreign bool
-	// forward: it has side effects, so the leader serves it.
-	forward bool
-	// unhurried: it may take long, and may change the leader.
-	unhurried bool
-	// readOnly: a read-only access token may call it.
-	readOnly bool
-	// outside: it may act outside the cluster, so a drill refuses it.
-	outside bool
-	// reconciles: it only reads the cluster, so a superseded node serves it to operators.
-	reconciles bool
-	// rebuilds: it is one of rebuildCalls.
-	rebuilds bool
-	// diagnoses: it reports the node's generation, whichever the client has seen.
-	diagnoses bool
-	// reads: it is an authenticated call of the API without side effects.
-	reads bool
-	// ofCluster: it belongs to the Cluster service, which operators need most when there is no leader.
-	ofCluster bool
+// methodInfo describes how a node handles an RPC.
+type methodInfo struct {
+	// anonymous methods, such as logins, require no authentication.
+	anonymous bool
+	// peerOnly methods may be called only by other nodes.
+	peerOnly bool
+	// builtin methods belong to gRPC's health and reflection services. They run no command or query, so
+	// authenticate has to check that the credential has not been revoked.
+	builtin bool
+	// needsLeader is set for writes, which a follower forwards.
+	needsLeader bool
+	// longRunning methods may change the leader themselves, so a forwarded call is not cancelled when
+	// the leader changes.
+	longRunning bool
+	// allowsReadOnly is set if a read-only access token may call the method.
+	allowsReadOnly bool
+	// hasExternalEffects is set if the method may act outside the cluster. A recovery drill refuses it.
+	hasExternalEffects bool
+	// servedWhenSuperseded is set for reads that operators may still make after a rebuilt cluster has
+	// replaced this one, to find out what was lost.
+	servedWhenSuperseded bool
+	// neededForRebuild is set for rebuildCalls.
+	neededForRebuild bool
+	// isDoctor is set for Cluster.Doctor, which answers even if the client has seen a newer generation
+	// of the cluster.
+	isDoctor bool
+	// isRead is set for authenticated API calls without side effects.
+	isRead bool
+	// inClusterService is set for the Cluster service, which operators need most when there is no
+	// leader.
+	inClusterService bool
 }
 
-// harmlessReads are the reads with a handler of their own that a read-only token may call. Others,
-// such as Identity.Delegate and Drive.SignUpload, return credentials.
-var harmlessReads = []string{
+// readOnlyTokenCalls lists the reads with a custom handler that a read-only token may call. They must be
+// listed because some such reads, like Identity.Delegate and Drive.SignUpload, return credentials.
+var readOnlyTokenCalls = []string{
 	pb.Batch_Read_FullMethodName, pb.Acl_CheckStream_FullMethodName, pb.Acl_Watch_FullMethodName,
 	pb.Job_Wait_FullMethodName, pb.Drive_Sign_FullMethodName, pb.Bucket_Objects_FullMethodName, pb.Usage_SlurmJobs_FullMethodName,
 }
 
-// methodsOf reads the methods of what the server registered. What is not
-// registered cannot be called; what is not one of ours needs a caller and is
-// served here.
-func methodsOf(server *grpc.Server, authenticateHealth bool, inside []string) map[string]method {
-	methods := make(map[string]method)
+// methodsOf describes every method that is registered with the server, keyed by its full name. See
+// Service.InsideCalls for insideCalls.
+func methodsOf(server *grpc.Server, authenticateHealth bool, insideCalls []string) map[string]methodInfo {
+	methods := make(map[string]methodInfo)
 	for service, info := range server.GetServiceInfo() {
 		for _, m := range info.Methods {
 			full := "/" + service + "/" + m.Name
-			methods[full] = describe(service, m, authenticateHealth, inside)
+			methods[full] = describeMethod(service, m, authenticateHealth, insideCalls)
 		}
 	}
 	return methods
 }
 
-func describe(service string, m grpc.MethodInfo, authenticateHealth bool, inside []string) method {
-	c, ours := api.Find("/" + service + "/" + m.Name)
-	d := method{
-		open:    c.Open || service == grpc_health_v1.Health_ServiceDesc.ServiceName && !authenticateHealth,
-		peer:    service == statev1.Peer_ServiceDesc.ServiceName,
-		forward: ours && !c.Read && !c.Open && !m.IsClientStream && !m.IsServerStream,
+func describeMethod(service string, m grpc.MethodInfo, authenticateHealth bool, insideCalls []string) methodInfo {
+	c, inAPI := api.Find("/" + service + "/" + m.Name)
+	isHealth := service == grpc_health_v1.Health_ServiceDesc.ServiceName
+	info := methodInfo{
+		anonymous:   c.Open || (isHealth && !authenticateHealth),
+		peerOnly:    service == statev1.Peer_ServiceDesc.ServiceName,
+		needsLeader: inAPI && !c.Read && !c.Open && !m.IsClientStream && !m.IsServerStream,
 	}
-	d.foreign, d.unhurried = !ours && !d.peer, c.Unhurried
-	d.readOnly = d.foreign || c.Read && !c.Alone || slices.Contains(harmlessReads, c.Name)
-	d.outside = c.Alone && !slices.Contains(inside, c.Name)
-	d.reconciles = c.Read && !d.outside
-	d.rebuilds = slices.Contains(rebuildCalls, c.Name)
-	d.diagnoses = c.Name == pb.Cluster_Doctor_FullMethodName
-	d.reads = c.Read && !c.Open
-	d.ofCluster = service == pb.Cluster_ServiceDesc.ServiceName
-	return d
+	info.builtin = !inAPI && !info.peerOnly
+	info.longRunning = c.Unhurried
+	info.allowsReadOnly = info.builtin || (c.Read && !c.Alone) || slices.Contains(readOnlyTokenCalls, c.Name)
+	info.hasExternalEffects = c.Alone && !slices.Contains(insideCalls, c.Name)
+	info.servedWhenSuperseded = c.Read && !info.hasExternalEffects
+	info.neededForRebuild = slices.Contains(rebuildCalls, c.Name)
+	info.isDoctor = c.Name == pb.Cluster_Doctor_FullMethodName
+	info.isRead = c.Read && !c.Open
+	info.inClusterService = service == pb.Cluster_ServiceDesc.ServiceName
+	return info
 }
 
-// intercept is every call's way in: admitted, authenticated, and only then
-// received; served, logged.
+// intercept is the entry point of every gRPC and REST call. It admits and authenticates the call, runs
+// the handler, and logs the result. The handler reads the request, so a call that is rejected here is
+// never decoded.
 func (s *Server) intercept(service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) (err error) {
 	begin := time.Now()
 	m := s.methods[info.FullMethod]
 	var c *call.Info
 	defer func() {
-		if c == nil || c.Node == "" { // a node would pass the mark on as if it were about itself
+		// Tell clients if this node is cut off from the cluster. Do not tell a forwarding node, whose
+		// client would then blame the wrong one.
+		if c == nil || c.Node == "" {
 			err = s.store.MarkIfCutOff(err)
 		}
 		err = s.finishCall(stream.Context(), info.FullMethod, c, begin, err)
 	}()
-	ctx, leave, err := s.admit(stream.Context(), m, info)
+
+	ctx, release, err := s.admit(stream.Context(), m, info)
 	if err != nil {
 		return err
 	}
-	defer leave()
-	ctx, c, err = s.enter(ctx, m, begin)
+	defer release()
+	ctx, c, err = s.authenticate(ctx, m, begin)
 	if err != nil {
-		// A replaced cluster knows none of its successor's credentials. Their holders must try another node.
+		// If a rebuilt cluster has replaced this one, the credential may be valid there. Prefer that
+		// error, so that the client tries another node.
 		return cmp.Or(s.checkGeneration(ctx, m, nil), err)
 	}
 	if err := s.checkGeneration(ctx, m, c); err != nil {
 		return err
 	}
 	if info.IsServerStream && s.store.CheckCurrent() == nil {
-		var release func()
-		ctx, release = s.endWhenSuperseded(ctx)
-		defer release()
+		var stopWatching func()
+		ctx, stopWatching = s.endWhenSuperseded(ctx)
+		defer stopWatching()
 	}
+
 	authenticated := &authenticatedStream{ServerStream: stream, ctx: ctx, info: info, limit: call.MaxMessage}
 	defer authenticated.releaseRequest()
-	if c != nil && !m.peer {
-		leaveShare, err := s.principals.take(&c.Caller)
+	if c != nil && !m.peerOnly {
+		releaseShare, err := s.principals.take(&c.Caller)
 		if err != nil {
 			return err
 		}
-		defer leaveShare()
+		defer releaseShare()
 		c.IsWaiting = func() bool { return stream.Context().Err() == nil }
 		s.tellMembers(ctx, c)
-		authenticated.memory, authenticated.principal = s.requestMemory, string(c.Caller.Principal)
+		authenticated.memory = s.requestMemory
+		authenticated.principal = string(c.Caller.Principal)
 	}
-	if m.outside {
+	if m.hasExternalEffects {
 		if err := s.RefuseInDrill(ctx, strings.TrimPrefix(info.FullMethod, "/acquired.v1.")); err != nil {
 			return err
 		}
 	}
-	if m.open {
-		authenticated.limit = maxOpenMessage
+	if m.anonymous {
+		authenticated.limit = maxAnonymousMessage
 	}
 	if info.IsClientStream && info.IsServerStream {
 		authenticated.stopping = s.serving.Done()
 	}
+
 	err = handle(service, s.withOwnWrites(authenticated, m, c))
 	if c != nil && c.Forwarded {
 		call.SetApplied(ctx, s.store.Position().Index)
 	}
-	if m.foreign {
+	if m.builtin {
 		err = fault.FromGRPC(err) // the health and reflection services return plain statuses
 	}
-	if err != nil && c != nil && !m.peer && s.Stopping() {
+	if err != nil && c != nil && !m.peerOnly && s.Stopping() {
 		s.tellMembersAtStop(ctx, c)
 	}
 	return err
 }
 
-// forwardOrServe is where a call with one request goes once that is received.
+// forwardOrServe routes a unary call once its request is decoded. A follower forwards writes to the
+// leader, and everything else is served locally.
 func (s *Server) forwardOrServe(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
-	if m := s.methods[info.FullMethod]; m.forward && !s.store.IsLeader() {
+	if m := s.methods[info.FullMethod]; m.needsLeader && !s.store.IsLeader() {
 		return s.forward(ctx, info.FullMethod, req.(proto.Message))
 	}
 	if accessReads[info.FullMethod] {
@@ -171,54 +186,56 @@ func (s *Server) forwardOrServe(ctx context.Context, req any, info *grpc.UnarySe
 
 // acquireSlot reserves a slot for the call. Unauthenticated calls and calls between nodes have separate
 // slots, so that neither kind can crowd out the others.
-func (s *Server) acquireSlot(ctx context.Context, m method) (leave func(), err error) {
-	places := s.calls
+func (s *Server) acquireSlot(ctx context.Context, m methodInfo) (release func(), err error) {
+	slots := s.callSlots
 	switch {
-	case m.open:
+	case m.anonymous:
 		var source string
 		if from, ok := peer.FromContext(ctx); ok {
 			source = limit.Source(from.Addr.String())
 		}
-		leave, ok := s.openCalls.TryAcquire(source)
+		release, ok := s.anonymousSlots.TryAcquire(source)
 		if !ok {
-			return nil, call.Busy("too many unauthenticated calls are in progress: the limit is %d, and %d from one address", maxOpenCalls, maxOpenCallsPerSource)
+			return nil, call.Busy("too many unauthenticated calls are in progress: the limit is %d, and %d from one address", maxAnonymousCalls, maxAnonymousCallsPerSource)
 		}
-		return leave, nil
-	case m.peer:
-		places = s.peerCalls
+		return release, nil
+	case m.peerOnly:
+		slots = s.peerSlots
 	}
 	select {
-	case places <- struct{}{}:
-		return func() { <-places }, nil
+	case slots <- struct{}{}:
+		return func() { <-slots }, nil
 	default:
-		return nil, call.Busy("%d calls are in progress", cap(places))
+		return nil, call.Busy("%d calls are in progress", cap(slots))
 	}
 }
 
-// admit takes a place for the call, and bounds its time unless it is a stream of
-// messages.
-func (s *Server) admit(ctx context.Context, m method, info *grpc.StreamServerInfo) (context.Context, func(), error) {
+// admit reserves a slot for the call, and sets a timeout unless the call is streaming. The returned
+// function releases both.
+func (s *Server) admit(ctx context.Context, m methodInfo, info *grpc.StreamServerInfo) (context.Context, func(), error) {
 	if ctx.Err() != nil {
 		return ctx, nil, fault.Unserved(fault.Definite, "the deadline had passed when the call arrived")
 	}
-	leave, err := s.acquireSlot(ctx, m)
+	release, err := s.acquireSlot(ctx, m)
 	if err != nil || info.IsClientStream || info.IsServerStream {
-		return ctx, leave, err
+		return ctx, release, err
 	}
 	timeout := call.MaxTimeout
 	if _, ok := ctx.Deadline(); !ok {
 		timeout = call.DefaultTimeout
 	}
-	if m.open {
-		timeout = maxOpenTime
+	if m.anonymous {
+		timeout = anonymousTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
-	return ctx, func() { cancel(); leave() }, nil
+	return ctx, func() { cancel(); release() }, nil
 }
 
-// enter authenticates the call, unless it is open to all.
-func (s *Server) enter(ctx context.Context, m method, now time.Time) (context.Context, *call.Info, error) {
-	if m.open {
+// authenticate identifies the caller, checks that this kind of caller may use the method, and adds the
+// call.Info to the context. The Info is nil for anonymous methods. Permissions are checked later, by the
+// state machine.
+func (s *Server) authenticate(ctx context.Context, m methodInfo, now time.Time) (context.Context, *call.Info, error) {
+	if m.anonymous {
 		return ctx, nil, nil
 	}
 	c, err := s.authn.Authenticate(ctx, now)
@@ -232,26 +249,26 @@ func (s *Server) enter(ctx context.Context, m method, now time.Time) (context.Co
 	}
 	fromNode := c.Node != "" && !c.Forwarded
 	switch {
-	case m.peer && !fromNode:
+	case m.peerOnly && !fromNode:
 		return ctx, c, fault.Denied.New("only nodes of the cluster may call this")
-	case !m.peer && fromNode:
+	case !m.peerOnly && fromNode:
 		return ctx, c, fault.Denied.New("a node may call this only on behalf of a caller")
-	case c.Caller.ReadOnly && !m.readOnly:
+	case c.Caller.ReadOnly && !m.allowsReadOnly:
 		return ctx, c, fault.Denied.New("the access token is read-only: this call requires the scope acquired")
-	case m.foreign:
+	case m.builtin:
 		if err := s.authn.CheckStanding(ctx, c.Caller); err != nil {
 			return ctx, c, err
 		}
-	case m.forward && c.RequestID == "":
-		// Nobody can ask again under an id that nobody knows, but every command
-		// has one.
+	case m.needsLeader && c.RequestID == "":
+		// Every command needs a request id. The caller never learns this one, so it cannot retry the
+		// write safely.
 		c.RequestID = rand.Text()
 	}
 	return call.With(ctx, c), c, nil
 }
 
-// finishCall counts and logs a call, and makes sure that what leaves is a fault:
-// anything else is logged in full and leaves as an internal error.
+// finishCall records a call in the metrics and the debug log, and returns the error for the client. An
+// error that is not a fault may reveal internals, so it is logged and the client gets only an id.
 func (s *Server) finishCall(ctx context.Context, name string, c *call.Info, begin time.Time, err error) error {
 	took := time.Since(begin)
 	kind := "ok"
@@ -283,13 +300,12 @@ func (s *Server) finishCall(ctx context.Context, name string, c *call.Info, begi
 }
 
 const (
-	// maxOpenCalls are the calls in progress of which nobody had to prove who makes
-	// them. A request of one is at most maxOpenMessage bytes, and the call ends
-	// after maxOpenTime, whether its request came or not.
-	maxOpenCalls          = 1024
-	maxOpenCallsPerSource = 256
-	maxOpenMessage        = 64 << 10
-	maxOpenTime           = 10 * time.Second
-	// maxPeerCalls are those in progress that are for nodes only.
+	// Anyone can make anonymous calls, so their concurrency, request size and duration have tight
+	// limits. The timeout includes the wait for the request to arrive.
+	maxAnonymousCalls          = 1024
+	maxAnonymousCallsPerSource = 256
+	maxAnonymousMessage        = 64 << 10
+	anonymousTimeout           = 10 * time.Second
+	// maxPeerCalls limits the concurrent calls of peer-only methods.
 	maxPeerCalls = 1024
 )

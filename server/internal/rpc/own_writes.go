@@ -15,11 +15,11 @@ const maxClusterReadWait = 500 * time.Millisecond
 
 // withOwnWrites returns the stream on which to serve a call, so that a caller who tracks no index
 // reads its own writes.
-func (s *Server) withOwnWrites(stream grpc.ServerStream, m method, c *call.Info) grpc.ServerStream {
-	if !m.reads || c.Consistency != call.ReadSeen || c.TracksIndex {
+func (s *Server) withOwnWrites(stream grpc.ServerStream, m methodInfo, c *call.Info) grpc.ServerStream {
+	if !m.isRead || c.Consistency != call.ReadSeen || c.TracksIndex {
 		return stream
 	}
-	return &ownWritesStream{ServerStream: stream, store: s.store, ofCluster: m.ofCluster}
+	return &ownWritesStream{ServerStream: stream, store: s.store, ofCluster: m.inClusterService}
 }
 
 // ownWritesStream holds each request back until the node has applied the writes that it has answered.

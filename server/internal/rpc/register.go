@@ -13,14 +13,13 @@ import (
 	"acquired/proto/api"
 )
 
-// registrar registers services whose calls are let in, or refused, before their
-// message is received. gRPC receives and decodes the message of a call with one
-// request and one answer before it asks anybody; that of a stream it does not. On
-// the wire the two are the same.
+// registrar registers services so that intercept can reject a call before its request is read. gRPC
+// decodes a unary request before it runs any interceptor, but leaves a stream's messages to the handler.
+// So registrar registers every unary method as a stream, which looks the same on the wire.
 type registrar struct {
 	*grpc.Server
 	server *Server
-	// definitions are all commands and queries, by name.
+	// definitions holds all commands and queries, by name.
 	definitions map[string]*command.Definition
 }
 
@@ -34,8 +33,8 @@ func (s *Server) newRegistrar() registrar {
 	return r
 }
 
-// registerRemaining registers the services of the API that have no line in Node.register: all
-// their calls are commands and queries.
+// registerRemaining registers the API's services that no Service has registered. They need no Go
+// implementation, because all their calls are plain commands and queries.
 func (r registrar) registerRemaining() {
 	registered := r.GetServiceInfo()
 	for _, s := range api.Services() {
@@ -50,6 +49,8 @@ func (r registrar) registerRemaining() {
 	}
 }
 
+// RegisterService implements grpc.ServiceRegistrar. It puts intercept in front of every method, and adds
+// the method to the REST API.
 func (r registrar) RegisterService(service *grpc.ServiceDesc, implementation any) {
 	streams := slices.Clone(service.Streams)
 	for _, m := range service.Methods {
@@ -67,21 +68,23 @@ func (r registrar) RegisterService(service *grpc.ServiceDesc, implementation any
 		r.server.rest.Add(info.FullMethod, func(stream grpc.ServerStream) error { return s.Handler(implementation, stream) })
 	}
 	asStreams := *service
-	asStreams.Methods, asStreams.Streams = nil, streams
+	asStreams.Methods = nil
+	asStreams.Streams = streams
 	r.Server.RegisterService(&asStreams, implementation)
 }
 
-// genericHandler returns the method as one that the command or the query of its name answers. A
-// call that goes alone, or is not of the API, is left to the Go method of the service.
+// genericHandler returns m with a handler that runs the command or query of the same name. A method
+// keeps its own handler if it is marked (call).alone in its .proto file, or is not part of the API.
+// genericHandler panics at startup if nothing implements the method.
 func (r registrar) genericHandler(service string, m grpc.MethodDesc) grpc.MethodDesc {
 	info := &grpc.UnaryServerInfo{FullMethod: "/" + service + "/" + m.MethodName}
-	c, ours := api.Find(info.FullMethod)
+	c, inAPI := api.Find(info.FullMethod)
 	d := r.definitions[c.Command]
 	switch {
-	case !ours:
+	case !inAPI:
 		return m
 	case c.Alone && m.Handler != nil:
-		r.server.alone[c.Command] = true
+		r.server.unbatchable[c.Command] = true
 		return m
 	case c.Alone || d == nil:
 		panic(fmt.Sprintf("nothing answers %s: define %s, or mark the call in the .proto as one that goes alone and write its method", c.Name, c.Command))
@@ -90,25 +93,26 @@ func (r registrar) genericHandler(service string, m grpc.MethodDesc) grpc.Method
 		r.server.commands[info.FullMethod] = d
 	}
 	if c.Brief {
-		r.server.brief[c.Command] = briefQuery{d, accessReads[c.Name]}
+		r.server.batchQueries[c.Command] = batchQuery{d, accessReads[c.Name]}
 	}
 	empty, err := d.Decode(nil)
 	if err != nil {
 		panic(err)
 	}
-	request := empty.ProtoReflect().Type()
-	do := func(ctx context.Context, req any) (any, error) { return r.server.Do(ctx, d, req.(proto.Message)) }
-	m.Handler = func(_ any, ctx context.Context, receive func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
-		req := request.New().Interface()
+	requestType := empty.ProtoReflect().Type()
+	serve := func(ctx context.Context, req any) (any, error) { return r.server.Do(ctx, d, req.(proto.Message)) }
+	m.Handler = func(_ any, ctx context.Context, receive func(any) error, interceptor grpc.UnaryServerInterceptor) (any, error) {
+		req := requestType.New().Interface()
 		if err := receive(req); err != nil {
 			return nil, err
 		}
-		return intercept(ctx, req, info, do)
+		return interceptor(ctx, req, info, serve)
 	}
 	return m
 }
 
-// unaryAsStream is the stream of a method with one request and one answer.
+// unaryAsStream wraps a unary method in a stream handler that receives one request and sends one
+// response.
 func (s *Server) unaryAsStream(m grpc.MethodDesc) grpc.StreamDesc {
 	return grpc.StreamDesc{StreamName: m.MethodName, Handler: func(implementation any, stream grpc.ServerStream) error {
 		res, err := m.Handler(implementation, stream.Context(), stream.RecvMsg, s.serveUnary)

@@ -17,24 +17,11 @@ import (
 	"acquired/server/internal/call"
 )
 
-// Do answers a call that is the command or the query d and no more, for the caller of
-// ctx. Its error is a fault: a refusal, or an unavailable one that says whether the
-// outcome is definite.
+// Do runs the command or query d on behalf of the caller in ctx. Commands work on the leader only. If
+// the error is fault.Unavailable, it says whether the command may have been applied.
 func (s *Server) Do(ctx context.Context, d *command.Definition, req proto.Message) (proto.Message, error) {
 	if d.Ask != nil {
-		if err := s.WaitFresh(ctx); err != nil {
-			return nil, err
-		}
-		req, err := s.translateRequest(req)
-		if err != nil {
-			return nil, err
-		}
-		res, index, err := s.QueryLocal(ctx, d, req)
-		call.SetIndex(ctx, index)
-		if err != nil {
-			return nil, err
-		}
-		return s.translateResponse(ctx, req, res)
+		return s.serveQuery(ctx, d, req)
 	}
 	result, err := s.Submit(ctx, d, req)
 	if err != nil {
@@ -43,16 +30,34 @@ func (s *Server) Do(ctx context.Context, d *command.Definition, req proto.Messag
 	return responseOf(ctx, d, result)
 }
 
-// responseOf returns the answer to a command that was applied.
+// serveQuery runs a query on this node, once its state is as fresh as the call requires.
+func (s *Server) serveQuery(ctx context.Context, d *command.Definition, req proto.Message) (proto.Message, error) {
+	if err := s.WaitFresh(ctx); err != nil {
+		return nil, err
+	}
+	req, err := s.translateRequest(req)
+	if err != nil {
+		return nil, err
+	}
+	res, index, err := s.QueryLocal(ctx, d, req)
+	call.SetIndex(ctx, index)
+	if err != nil {
+		return nil, err
+	}
+	return s.translateResponse(ctx, req, res)
+}
+
+// responseOf returns the response or the refusal of an applied command, and sets the index header.
 func responseOf(ctx context.Context, d *command.Definition, result fsm.Result) (proto.Message, error) {
 	call.SetIndex(ctx, result.Index)
 	if result.Err != nil || result.Response != nil {
 		return result.Response, result.Err
 	}
-	return d.DecodeAnswer(result.Body) // it was answered before
+	return d.DecodeAnswer(result.Body) // a retry gets the stored response, which is still encoded
 }
 
-// Submit makes the cluster apply a command, and gives what became of it.
+// Submit proposes a command and waits until it is applied. A refusal by the state machine is in
+// Result.Err. The error is for a command that was rejected before the log, or whose outcome is unknown.
 func (s *Server) Submit(ctx context.Context, d *command.Definition, req proto.Message) (fsm.Result, error) {
 	defer call.TracePart(ctx, "commit")()
 	c, err := s.encodeCommand(ctx, d, req)
@@ -66,7 +71,7 @@ func (s *Server) Submit(ctx context.Context, d *command.Definition, req proto.Me
 	return result, nil
 }
 
-// encodeCommand is prepareCommand for a request that is not encoded yet.
+// encodeCommand translates the request of an older client, encodes it, and calls prepareCommand.
 func (s *Server) encodeCommand(ctx context.Context, d *command.Definition, req proto.Message) (*statev1.Command, error) {
 	req, err := s.translateRequest(req)
 	if err != nil {
@@ -76,19 +81,26 @@ func (s *Server) encodeCommand(ctx context.Context, d *command.Definition, req p
 	if err != nil {
 		return nil, fault.Invalid.New("%s: %v", d.Name, err)
 	}
-	if req, err = decode(d, body); err != nil { // as every node will
+	// Decode it again, so that the checks see exactly what every node will read from the log.
+	req, err = decodeRequest(d, body)
+	if err != nil {
 		return nil, err
 	}
 	return s.prepareCommand(ctx, d, call.Of(ctx).RequestID, req, body)
 }
 
-// prepareCommand returns the command for the log. It refuses a request that is newer than the format
-// of the cluster, or that its rule refuses in any state.
+// fingerprintFormat is the first format in which a command can carry a retry fingerprint.
+const fingerprintFormat = 4
+
+// prepareCommand builds the command for the log. It rejects a request that is newer than the cluster's
+// format, that its rule finds invalid in any state, or that a guard refuses. It does not check
+// permissions, which may change before the command is applied.
 func (s *Server) prepareCommand(ctx context.Context, d *command.Definition, requestID string, req proto.Message, body []byte) (*statev1.Command, error) {
 	c := &statev1.Command{Name: d.Name, Caller: fsm.EncodeCaller(&call.Of(ctx).Caller), RequestId: requestID, Body: body}
 	view := s.View(command.Caller{})
 	defer view.Close()
-	if fingerprint := call.Of(ctx).Fingerprint; fingerprint != "" && system.CurrentFormat(view) >= 4 {
+	fingerprint := call.Of(ctx).Fingerprint
+	if fingerprint != "" && system.CurrentFormat(view) >= fingerprintFormat {
 		var err error
 		if c.Fingerprint, err = retryFingerprint(fingerprint, req); err != nil {
 			return nil, err
@@ -101,7 +113,7 @@ func (s *Server) prepareCommand(ctx context.Context, d *command.Definition, requ
 	if _, err := d.Needs(view, req); errors.Is(err, fault.Invalid) {
 		return nil, err
 	}
-	if err := s.guard(ctx, d, req); err != nil {
+	if err := s.runGuard(ctx, d, req); err != nil {
 		return nil, err
 	}
 	return c, nil
@@ -113,8 +125,9 @@ func (s *Server) CheckFormat(v *command.Reading, d *command.Definition, req prot
 	return s.store.CheckCommandFormat(v, &statev1.Command{Name: d.Name}, req)
 }
 
-// decode gives the request of a command or a query, unless it makes too much.
-func decode(d *command.Definition, body []byte) (proto.Message, error) {
+// decodeRequest decodes the request of a command or query. It counts the elements first, because a small
+// message can decode into a very large structure.
+func decodeRequest(d *command.Definition, body []byte) (proto.Message, error) {
 	empty, err := d.Decode(nil)
 	if err != nil {
 		return nil, err
@@ -129,24 +142,25 @@ func decode(d *command.Definition, body []byte) (proto.Message, error) {
 	return req, nil
 }
 
-// QueryLocal answers a query from the newest state that this node has, or, for a caller
-// whom that state does not know, from the newest state of the cluster. The index is that
-// of the state.
+// QueryLocal runs a query on this node's current state, and returns the index of that state. If the
+// caller's credential is rejected, a follower catches up with the leader and tries once more.
 func (s *Server) QueryLocal(ctx context.Context, d *command.Definition, req proto.Message) (res proto.Message, index uint64, err error) {
-	if err := s.guard(ctx, d, req); err != nil {
+	if err := s.runGuard(ctx, d, req); err != nil {
 		return nil, 0, err
 	}
 	err = s.authn.CheckWithRetry(ctx, func(v *command.Reading) (newer bool, err error) {
-		v.Caller, index = call.Of(ctx).Caller, v.Index
+		index = v.Index
+		v.Caller = call.Of(ctx).Caller
 		v.Cancelled = func() bool { return isAbandoned(ctx) }
-		res, err = askView(v, d, req)
-		return fault.KindOf(err) == fault.Unauthenticated && authn.NamesNewer(v, &v.Caller), err
+		res, err = runQuery(v, d, req)
+		newer = fault.KindOf(err) == fault.Unauthenticated && authn.NamesNewer(v, &v.Caller)
+		return newer, err
 	})
 	return res, index, err
 }
 
-// isAbandoned reports whether nobody waits for a query any more. The node's own timeout is no reason to
-// stop one, because a large verification could then never finish.
+// isAbandoned reports whether the client has stopped waiting for a query. The node's own timeout does
+// not count, because a large verification could then never finish.
 func isAbandoned(ctx context.Context) bool {
 	if ctx.Err() == nil {
 		return false
@@ -155,10 +169,10 @@ func isAbandoned(ctx context.Context) bool {
 	return isWaiting == nil || !isWaiting()
 }
 
-// askView is fsm.Ask, for which what panics is internal: nothing was changed, and a caller
-// who finds a record that cannot be read must not end node after node. It is the scrub
-// that looks for damage.
-func askView(v *command.Reading, d *command.Definition, req proto.Message) (res proto.Message, err error) {
+// runQuery calls fsm.Ask, and turns a panic into an error. A query changes nothing, so the node can
+// carry on. Otherwise a client that retried a query for an unreadable record would crash every node in
+// turn. Detecting corruption is left to the store's scrub.
+func runQuery(v *command.Reading, d *command.Definition, req proto.Message) (res proto.Message, err error) {
 	defer func() {
 		if reason := recover(); reason != nil {
 			err = fmt.Errorf("answer %s at index %d: %v\n%s", d.Name, v.Index, reason, debug.Stack())
@@ -167,29 +181,30 @@ func askView(v *command.Reading, d *command.Definition, req proto.Message) (res 
 	return fsm.Ask(v, command.Query[proto.Message, proto.Message]{Definition: d}, req)
 }
 
-// Propose and read are do for the methods of services, with types.
+// Propose is a typed Do for commands, for use in the handlers of services.
 func Propose[Req, Res proto.Message](ctx context.Context, s *Server, c command.Command[Req, Res], req Req) (Res, error) {
-	return typed[Res](s.Do(ctx, c.Definition, req))
+	return typedResponse[Res](s.Do(ctx, c.Definition, req))
 }
 
+// Read is a typed Do for queries.
 func Read[Req, Res proto.Message](ctx context.Context, s *Server, q command.Query[Req, Res], req Req) (Res, error) {
-	return typed[Res](s.Do(ctx, q.Definition, req))
+	return typedResponse[Res](s.Do(ctx, q.Definition, req))
 }
 
-// ReadLocal is read from the state that the node has, however old.
+// ReadLocal is like Read, but does not wait for a fresh state.
 func ReadLocal[Req, Res proto.Message](ctx context.Context, s *Server, q command.Query[Req, Res], req Req) (Res, error) {
 	res, index, err := s.QueryLocal(ctx, q.Definition, req)
 	call.SetIndex(ctx, index)
-	return typed[Res](res, err)
+	return typedResponse[Res](res, err)
 }
 
-func typed[Res proto.Message](answer proto.Message, err error) (Res, error) {
+func typedResponse[Res proto.Message](answer proto.Message, err error) (Res, error) {
 	res, _ := answer.(Res)
 	return res, err
 }
 
-// guard runs the guard that a service has for the command or query, if there is one.
-func (s *Server) guard(ctx context.Context, d *command.Definition, req proto.Message) error {
+// runGuard runs the Guard that a service has registered for the command or query, if any.
+func (s *Server) runGuard(ctx context.Context, d *command.Definition, req proto.Message) error {
 	if guard := s.guards[d.Name]; guard != nil {
 		return guard(ctx, req)
 	}

@@ -56,35 +56,47 @@ type Server struct {
 	serving, life context.Context
 	running       *sync.WaitGroup
 
-	grpc     *grpc.Server
-	rest     *rest.Handler
-	health   *health.Server
-	methods  map[string]method
-	alone    map[string]bool                // commands that may not be in a batch
-	brief    map[string]briefQuery          // queries that may be in a batch
-	commands map[string]*command.Definition // by the full name of the call that is only this command
-	guards   map[string]Guard
+	grpc         *grpc.Server
+	rest         *rest.Handler
+	health       *health.Server
+	methods      map[string]methodInfo
+	unbatchable  map[string]bool                // commands that may not be in a batch
+	batchQueries map[string]batchQuery          // queries that may be in a batch
+	commands     map[string]*command.Definition // commands without a custom handler, by full method name
+	guards       map[string]Guard
 
 	optionalGuards []string
 
-	calls, peerCalls chan struct{} // hold a token for each call in progress
-	openCalls        *limit.Budget
-	principals       *principalLimiter
-	requestMemory    *requestMemory
-	callSeconds      *prometheus.HistogramVec
-	taskMetrics      taskMetrics
+	callSlots, peerSlots chan struct{} // semaphores for the calls in progress
+	anonymousSlots       *limit.Budget
+	principals           *principalLimiter
+	requestMemory        *requestMemory
+	callSeconds          *prometheus.HistogramVec
+	taskMetrics          taskMetrics
 }
 
 // New returns a server without services. Call Register, and then Serve.
 func New(config Config, backend *store.Store, authenticator *authn.Authenticator, node call.Lifetime) *Server {
 	s := &Server{
-		Backend: backend, Log: node.Log, config: config, store: backend, authn: authenticator,
-		serving: node.Serving, life: node.Life, running: node.Running, health: health.NewServer(),
-		alone: make(map[string]bool), brief: make(map[string]briefQuery), guards: make(map[string]Guard),
-		commands: make(map[string]*command.Definition),
-		calls:    make(chan struct{}, config.Limits.Calls), peerCalls: make(chan struct{}, maxPeerCalls),
-		openCalls:  limit.NewBudget(maxOpenCalls, maxOpenCallsPerSource),
-		principals: newPrincipalLimiter(config.Limits), requestMemory: newRequestMemory(), taskMetrics: newTaskMetrics(),
+		Backend:        backend,
+		Log:            node.Log,
+		config:         config,
+		store:          backend,
+		authn:          authenticator,
+		serving:        node.Serving,
+		life:           node.Life,
+		running:        node.Running,
+		health:         health.NewServer(),
+		unbatchable:    make(map[string]bool),
+		batchQueries:   make(map[string]batchQuery),
+		guards:         make(map[string]Guard),
+		commands:       make(map[string]*command.Definition),
+		callSlots:      make(chan struct{}, config.Limits.Calls),
+		peerSlots:      make(chan struct{}, maxPeerCalls),
+		anonymousSlots: limit.NewBudget(maxAnonymousCalls, maxAnonymousCallsPerSource),
+		principals:     newPrincipalLimiter(config.Limits),
+		requestMemory:  newRequestMemory(),
+		taskMetrics:    newTaskMetrics(),
 		callSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "acquired_call_seconds", Help: "Time of gRPC calls by method and kind of answer.",
 			Buckets: prometheus.ExponentialBuckets(0.0001, 4, 9),
@@ -95,31 +107,32 @@ func New(config Config, backend *store.Store, authenticator *authn.Authenticator
 		grpc.Creds(compat.ObserveConnections(authn.OncePerConnection(mux.NewHandshakenCreds(config.TLS)))),
 		grpc.MaxRecvMsgSize(call.MaxMessage), grpc.MaxSendMsgSize(call.MaxMessage), grpc.MaxHeaderListSize(64<<10),
 		grpc.MaxConcurrentStreams(1024),
-		// Every call can buffer a stream window before the node reads from it. Reading a longer
-		// message opens the window for all of it.
+		// gRPC buffers up to one stream window for each call before the node reads from it, so keep the
+		// window small. It grows when the node starts to read a longer message.
 		grpc.StaticStreamWindowSize(SmallRequestBytes), grpc.StaticConnWindowSize(call.Window),
-		grpc.NumStreamWorkers(128), // a goroutine that is new to calls grows its stack first
-		grpc.ReadBufferSize(0),     // TLS has one
+		grpc.NumStreamWorkers(128), // reuse goroutines, whose stacks have already grown
+		grpc.ReadBufferSize(0),     // TLS already buffers
 		grpc.ConnectionTimeout(mux.HandshakeTimeout),
-		grpc.WaitForHandlers(true), // they use what is closed next
+		grpc.WaitForHandlers(true), // handlers use the store, which is closed next
 		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: 15 * time.Minute, Time: 20 * time.Second, Timeout: 5 * time.Second}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
 		grpc.ForceServerCodecV2(newCodec()),
 		config.Tracing,
 	)
-	s.rest = rest.New(newCodec(), rest.Limits{Message: call.MaxMessage, OpenMessage: maxOpenMessage, Elements: call.MaxElements, Timeout: call.MaxTimeout})
+	s.rest = rest.New(newCodec(), rest.Limits{Message: call.MaxMessage, OpenMessage: maxAnonymousMessage, Elements: call.MaxElements, Timeout: call.MaxTimeout})
 	return s
 }
 
-// Register adds the services. Every other call of the API is answered by the command or query of its name.
+// Register adds the services. Any API call that they do not implement runs the command or query of the
+// same name.
 func (s *Server) Register(services []Service) {
 	to := s.newRegistrar()
 	reflection.Register(to)
 	grpc_health_v1.RegisterHealthServer(to, s.health)
 	pb.RegisterBatchServer(to, &batchService{server: s})
-	inside := []string{pb.Batch_Execute_FullMethodName, pb.Batch_Read_FullMethodName, pb.Batch_Transact_FullMethodName}
+	insideCalls := []string{pb.Batch_Execute_FullMethodName, pb.Batch_Read_FullMethodName, pb.Batch_Transact_FullMethodName}
 	for _, service := range services {
-		inside = append(inside, service.InsideCalls...)
+		insideCalls = append(insideCalls, service.InsideCalls...)
 		if service.Register != nil {
 			service.Register(to)
 		}
@@ -127,7 +140,7 @@ func (s *Server) Register(services []Service) {
 		s.optionalGuards = append(s.optionalGuards, service.OptionalGuards...)
 	}
 	to.registerRemaining()
-	s.methods = methodsOf(s.grpc, s.config.AuthenticateHealth, inside)
+	s.methods = methodsOf(s.grpc, s.config.AuthenticateHealth, insideCalls)
 }
 
 // Serve accepts gRPC connections in the background.
@@ -167,7 +180,7 @@ func (s *Server) Stop() { s.grpc.Stop() }
 // Go runs background work that the node waits for when it stops. The work must exit when Life ends.
 func (s *Server) Go(work func()) { s.running.Go(work) }
 
-// Life returns a context that ends when the node serves nobody any more.
+// Life returns a context that is cancelled during shutdown, once the node has stopped serving calls.
 func (s *Server) Life() context.Context { return s.life }
 
 // Stopping reports whether the node has begun to stop.
@@ -177,7 +190,7 @@ func (s *Server) Stopping() bool { return s.serving.Err() != nil }
 func (s *Server) Collectors() []prometheus.Collector {
 	return []prometheus.Collector{
 		s.callSeconds, s.taskMetrics.failures, s.taskMetrics.lastSuccess,
-		call.Gauge("acquired_calls_in_progress", "Calls in progress.", func() float64 { return float64(len(s.calls)) }),
+		call.Gauge("acquired_calls_in_progress", "Calls in progress.", func() float64 { return float64(len(s.callSlots)) }),
 		call.Gauge("acquired_request_bytes_in_progress", "Total length of the requests over 64 KiB that are being read or served.", func() float64 {
 			return float64(s.requestMemory.bytes.Used())
 		}),

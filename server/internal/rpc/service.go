@@ -14,19 +14,19 @@ import (
 	"acquired/server/internal/clock"
 )
 
-// Backend is all that a service may use of the replicated state. *store.Store implements it.
+// Backend is a service's interface to the replicated state. *store.Store implements it.
 type Backend interface {
 	// View returns the state of this node. Close it after use.
 	View(command.Caller) *command.Reading
 	// LatestView returns a state that has every acknowledged write. Close it after use.
 	LatestView(context.Context, command.Caller) (*command.Reading, error)
-	// WaitFresh waits until the state is as new as the call of the context asks for.
+	// WaitFresh waits until the state is as fresh as the call in the context requires.
 	WaitFresh(context.Context) error
 	// WaitApplied waits until the state has reached the index.
 	WaitApplied(ctx context.Context, index uint64) error
 	// PinState runs a long read, whose context is cancelled when a snapshot must replace the state.
 	PinState(ctx context.Context, do func(context.Context))
-	// ProposeSystem runs a command in the name of the cluster. It works on the leader only.
+	// ProposeSystem runs a command on behalf of the cluster itself. It works on the leader only.
 	ProposeSystem(name string, req proto.Message) error
 	// ForwardSystem is ProposeSystem on any node, for the commands in Service.SystemCommands.
 	ForwardSystem(ctx context.Context, name string, req proto.Message) error
@@ -46,8 +46,8 @@ type Service struct {
 	Guards map[string]Guard
 	// OptionalGuards are the keys of the Guards that check nothing. Transactions run those commands without them.
 	OptionalGuards []string
-	// Lead is called when the node becomes the leader, and its result twice a second until that ends.
-	// The tick must be quick: slow work belongs in Tasks.
+	// Lead is called when the node becomes the leader. The tick that it returns is then called twice a
+	// second while the node leads. It must be quick: slow work belongs in Tasks.
 	Lead func() (tick func(context.Context))
 	// LeadsInside declares that Lead acts on nothing outside the cluster. Otherwise it is paused
 	// during a drill: its context ends, and Lead is called again afterwards.
@@ -55,15 +55,16 @@ type Service struct {
 	// InsideCalls are the full names of the calls marked (call).alone that change nothing outside the
 	// cluster, and give the caller nothing with which to do so. A drill refuses all others.
 	InsideCalls []string
-	// Paused lists what does not work until an operator acts.
+	// Paused lists the features that are paused until an operator acts.
 	Paused func(context.Context) []*pb.PausedPart
-	// TakeOver claims what belongs to the cluster that saved a backup. It returns the names of what
-	// it claimed, and what Paused would list afterwards.
+	// TakeOver claims the external resources of the cluster whose backup was restored. It returns their
+	// names, and the features that remain paused.
 	TakeOver func(context.Context) (taken []string, paused []*pb.PausedPart)
 	// Applied gets the result of every command and committed step, on every node. It delays the log, so it must be quick.
 	Applied    func(fsm.Result)
 	Collectors []prometheus.Collector
 }
 
-// A Guard may refuse a request before it is proposed or answered, whether it came alone or in a batch.
+// A Guard can refuse a request before its command is proposed or its query runs. It also sees requests
+// in batches.
 type Guard func(ctx context.Context, req proto.Message) error

@@ -38,7 +38,7 @@ func (s *Server) prepareStep(step *anypb.Any) error {
 	if s.guards[d.Name] != nil && !slices.Contains(s.optionalGuards, d.Name) {
 		return fault.Invalid.New("%s cannot be in a transaction: the node checks it outside the log", d.Name)
 	}
-	req, err := decode(d, step.Value)
+	req, err := decodeRequest(d, step.Value)
 	if err != nil {
 		return err
 	}
