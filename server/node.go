@@ -52,29 +52,29 @@ type Node struct {
 	registry *prometheus.Registry
 
 	mux         *mux.Mux
-	ssh         *sshlogin.Server // nil when there is none
-	http, https *http.Server     // nil when there is none
+	ssh         *sshlogin.Server // nil if disabled
+	http, https *http.Server     // nil if disabled
 	// address is where other nodes and clients reach the node.
 	address, httpAddress, httpsAddress string
-	// webCertificate is the one that browsers see; it holds nil when there is none.
+	// webCertificate is the certificate that browsers see, or nil if there is none.
 	webCertificate atomic.Pointer[tls.Certificate]
-	renewed        chan struct{} // holds a token after a certificate was replaced
+	renewed        chan struct{} // signalled when a certificate is replaced
 
-	// httpsURL is where clients reach the HTTPS port. It holds nil until that listens.
+	// httpsURL is the URL of the HTTPS port, or nil until the port is open.
 	httpsURL atomic.Pointer[string]
-	// restURL is where clients reach the REST API with TLS. It holds nil if they cannot.
+	// restURL is the URL of the REST API over TLS, or nil if clients cannot reach it.
 	restURL atomic.Pointer[string]
 
-	// serving ends when the node begins to stop, and life when it serves nobody any more. running has
-	// the goroutines that then exit.
-	serving, life context.Context
-	close, end    context.CancelFunc
-	running       sync.WaitGroup
-	stopping      atomic.Bool
+	// serving is cancelled when shutdown begins, and life once the node has stopped serving calls.
+	// running tracks the goroutines that exit with life.
+	serving, life             context.Context
+	cancelServing, cancelLife context.CancelFunc
+	running                   sync.WaitGroup
+	stopping                  atomic.Bool
 }
 
-// Start starts a node. It returns when the node listens, which may be long
-// before it is a member of a cluster. ctx governs only the start.
+// Start starts a node. It returns once the node is listening, which may be long before it has joined a
+// cluster: use Ready to wait for that. Cancelling ctx afterwards does not stop the node.
 func Start(ctx context.Context, config Config) (*Node, error) {
 	config, err := config.withDefaults()
 	if err != nil {
@@ -83,14 +83,16 @@ func Start(ctx context.Context, config Config) (*Node, error) {
 	ballast()
 	n := &Node{config: config, version: release.Version(), renewed: make(chan struct{}, 1)}
 	n.log = n.recent.keep(config.Log).With(slog.String("self", config.Node))
-	n.life, n.end = context.WithCancel(context.Background())
-	n.serving, n.close = context.WithCancel(n.life)
+	n.life, n.cancelLife = context.WithCancel(context.Background())
+	n.serving, n.cancelServing = context.WithCancel(n.life)
 	if err := n.start(ctx); err != nil {
 		return nil, errors.Join(err, n.Stop(ctx))
 	}
 	return n, nil
 }
 
+// start opens the storage, then the listeners, and joins the cluster last, because other nodes must be
+// able to reach this one by then.
 func (n *Node) start(ctx context.Context) error {
 	logins, err := n.assemble()
 	if err != nil {
@@ -125,13 +127,13 @@ func (n *Node) start(ctx context.Context) error {
 	return n.store.Join()
 }
 
-// Address returns where the node serves gRPC.
+// Address returns the node's gRPC address.
 func (n *Node) Address() string { return n.address }
 
-// HTTPAddress returns where the node serves health and metrics, or "".
+// HTTPAddress returns the address for health checks and metrics, or "" if they are disabled.
 func (n *Node) HTTPAddress() string { return n.httpAddress }
 
-// SSHAddress returns where the node accepts ssh logins, or "".
+// SSHAddress returns the address for SSH logins, or "" if they are disabled.
 func (n *Node) SSHAddress() string {
 	if n.ssh == nil {
 		return ""
@@ -139,7 +141,8 @@ func (n *Node) SSHAddress() string {
 	return n.ssh.Addr().String()
 }
 
-// Ready returns when the node can serve: it is a member and there is a leader.
+// Ready blocks until the node is a member of a cluster that has a leader. If ctx ends first, the error
+// says why the node is not ready.
 func (n *Node) Ready(ctx context.Context) error {
 	ticker := time.NewTicker(20 * time.Millisecond)
 	defer ticker.Stop()

@@ -19,12 +19,12 @@ func (n *Node) Stop(ctx context.Context) error {
 	if n.stopping.Swap(true) {
 		return nil
 	}
-	n.close()
+	n.cancelServing()
 	if n.rpc != nil {
 		n.rpc.SetHealthy(false)
 	}
 	n.finishCalls(ctx)
-	n.end()
+	n.cancelLife()
 	n.store.StopProposing()
 	// Raft answers what it was given while it runs. What is in its queues when it
 	// is shut down it may never answer.

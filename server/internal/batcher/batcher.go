@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// An entry is filled up to these, unless a single command is larger.
+	// These limit the size of an entry. A single larger command gets an entry to itself.
 	maxEntryCommands = 512
 	maxEntryBytes    = 512 << 10
 	// entriesInFlight lets the leader write one entry while its followers write
@@ -29,19 +29,19 @@ const (
 	entriesInFlight = 2
 )
 
-// Batcher puts the commands that are waiting into one log entry, or on a follower into one call
-// to the leader. A command that comes alone goes at once. Under load, commands wait for a place in
-// flight, and briefly for other callers, which fills entries.
+// A Batcher puts waiting commands into one log entry or, on a follower, into one call to the leader. A
+// lone command is sent at once. Under load, commands accumulate while earlier entries are in flight, and
+// an entry waits briefly for more.
 type Batcher struct {
-	// send makes the cluster apply an entry.
-	send     func(*statev1.Entry) ([]fsm.Result, error)
-	queue    chan *proposal
-	bytes    atomic.Int64 // queued
-	maxBytes int64
-	callers  queuedByCaller
-	gatherer gatherer
-	// turn is taken by the worker that fills the next entry. It holds the proposal that did not
-	// fit into the previous one, or nil.
+	// send replicates an entry, and returns the result of each of its commands.
+	send        func(*statev1.Entry) ([]fsm.Result, error)
+	queue       chan *proposal
+	queuedBytes atomic.Int64
+	maxBytes    int64
+	callers     queuedByCaller
+	gatherer    gatherer
+	// turn lets one worker at a time fill an entry. It carries the proposal that did not fit into the
+	// previous entry, or nil.
 	turn    chan *proposal
 	stop    chan struct{}
 	running sync.WaitGroup
@@ -69,24 +69,30 @@ const (
 // Stop and then Wait to shut it down.
 func New(maxCommands int, maxBytes int64, send func(*statev1.Entry) ([]fsm.Result, error)) *Batcher {
 	b := &Batcher{
-		send: send, queue: make(chan *proposal, maxCommands), maxBytes: maxBytes,
-		turn: make(chan *proposal, 1), stop: make(chan struct{}),
+		send:     send,
+		queue:    make(chan *proposal, maxCommands),
+		maxBytes: maxBytes,
+		turn:     make(chan *proposal, 1),
+		stop:     make(chan struct{}),
 	}
 	b.turn <- nil
-	for range entriesInFlight { // A new goroutine for each entry would first have to grow its stack.
-		b.running.Go(b.run)
+	// Workers are long-lived, because a new goroutine for each entry would have to grow its stack.
+	for range entriesInFlight {
+		b.running.Go(b.runWorker)
 	}
 	return b
 }
 
-// SubmitAll queues the commands together, so that they share entries, and waits for their results.
-// A command that was not served has the index 0, and a fault that says whether it may be applied.
+// SubmitAll queues the commands together, so that they share entries, and waits for their results. A
+// result with index 0 did not come from the state machine, and its fault says whether the command may
+// still be applied.
 func (b *Batcher) SubmitAll(ctx context.Context, commands []*statev1.Command) []fsm.Result {
-	proposals, results := make([]*proposal, len(commands)), make([]fsm.Result, len(commands))
+	proposals := make([]*proposal, len(commands))
+	results := make([]fsm.Result, len(commands))
 	for i, c := range commands {
 		proposals[i], results[i].Err = b.submit(c, i == len(commands)-1)
 	}
-	b.gatherer.arrived(b.holdsFullEntry())
+	b.gatherer.recordArrival(b.holdsFullEntry())
 	for i, p := range proposals {
 		if p != nil {
 			results[i] = p.wait(ctx)
@@ -95,7 +101,7 @@ func (b *Batcher) SubmitAll(ctx context.Context, commands []*statev1.Command) []
 	return results
 }
 
-// submit queues the command, or refuses it when too much is waiting.
+// submit queues the command, or returns an error if the queue is full.
 func (b *Batcher) submit(c *statev1.Command, endsCall bool) (*proposal, error) {
 	p := &proposal{command: c, size: int64(proto.Size(c)), endsCall: endsCall, done: make(chan fsm.Result, 1)}
 	if err := b.enqueue(p); err != nil {
@@ -104,18 +110,19 @@ func (b *Batcher) submit(c *statev1.Command, endsCall bool) (*proposal, error) {
 	return p, nil
 }
 
-// holdsFullEntry counts one command besides the queue, which the worker that waits has taken.
+// holdsFullEntry reports whether enough commands are waiting to fill an entry. It includes the one that
+// a waiting worker has already taken from the queue.
 func (b *Batcher) holdsFullEntry() bool {
-	return len(b.queue)+1 >= maxEntryCommands || b.bytes.Load() >= maxEntryBytes
+	return len(b.queue)+1 >= maxEntryCommands || b.queuedBytes.Load() >= maxEntryBytes
 }
 
 func (b *Batcher) enqueue(p *proposal) error {
-	if b.bytes.Add(p.size) > b.maxBytes {
-		b.bytes.Add(-p.size)
+	if b.queuedBytes.Add(p.size) > b.maxBytes {
+		b.queuedBytes.Add(-p.size)
 		return call.Busy("%d bytes of commands are waiting", b.maxBytes)
 	}
 	if !b.callers.add(p, cap(b.queue), b.maxBytes) {
-		b.bytes.Add(-p.size)
+		b.queuedBytes.Add(-p.size)
 		return call.Busy("the commands of %s fill three quarters of the queue for the log", p.command.Caller.GetPrincipal())
 	}
 	select {
@@ -123,11 +130,13 @@ func (b *Batcher) enqueue(p *proposal) error {
 		return nil
 	default:
 		b.callers.remove(p)
-		b.bytes.Add(-p.size)
+		b.queuedBytes.Add(-p.size)
 		return call.Busy("%d commands are waiting", cap(b.queue))
 	}
 }
 
+// wait returns the proposal's result. If ctx ends first, the outcome is definite only if no worker has
+// taken the proposal.
 func (p *proposal) wait(ctx context.Context) fsm.Result {
 	select {
 	case result := <-p.done:
@@ -140,8 +149,8 @@ func (p *proposal) wait(ctx context.Context) fsm.Result {
 	}
 }
 
-// run is a worker, which has one entry in flight at a time.
-func (b *Batcher) run() {
+// runWorker fills and sends one entry at a time, until the batcher stops.
+func (b *Batcher) runWorker() {
 	for {
 		first := <-b.turn
 		if first == nil {
@@ -160,21 +169,22 @@ func (b *Batcher) run() {
 		if !b.holdsFullEntry() {
 			b.gatherer.wait()
 		}
-		batch, left := b.fill(first)
-		b.turn <- left
+		batch, overflow := b.fillEntry(first)
+		b.turn <- overflow
 		b.commit(batch)
 	}
 }
 
-// fill returns the proposals of one entry, and the one that did not fit.
-func (b *Batcher) fill(next *proposal) (batch []*proposal, left *proposal) {
+// fillEntry takes proposals from the queue, starting with next, until the entry is full or the queue is
+// empty. It drops abandoned ones. overflow is the proposal that did not fit, if any.
+func (b *Batcher) fillEntry(next *proposal) (batch []*proposal, overflow *proposal) {
 	var size int64
 	for {
 		if len(batch) > 0 && size+next.size > maxEntryBytes {
 			return batch, next
 		}
 		b.callers.remove(next)
-		b.bytes.Add(-next.size)
+		b.queuedBytes.Add(-next.size)
 		if next.state.CompareAndSwap(waiting, taken) {
 			batch = append(batch, next)
 			size += next.size
@@ -210,10 +220,11 @@ func (b *Batcher) commit(batch []*proposal) {
 	}
 }
 
-// propose sends one entry. It returns the proposals that the entry deferred and that should be sent
-// again at once. Those of the caller who used most of the entry's budget go to the end of the queue
-// instead, so that one caller's expensive commands do not hold up the others.
-func (b *Batcher) propose(batch []*proposal) (again []*proposal) {
+// propose sends one entry and delivers its results. The state machine defers the remaining commands once
+// an entry has used up its work budget, and propose returns those to be resent at once. Those of the
+// caller who used the most go to the end of the queue instead, so that one caller's expensive commands
+// do not hold up the others.
+func (b *Batcher) propose(batch []*proposal) (resend []*proposal) {
 	entry := new(statev1.Entry)
 	for _, p := range batch {
 		entry.Commands = append(entry.Commands, p.command)
@@ -224,7 +235,7 @@ func (b *Batcher) propose(batch []*proposal) (again []*proposal) {
 		err = fault.Unserved(fault.Unknown, "the entry was applied before")
 	}
 	if err == nil {
-		b.gatherer.answered(completedCalls(batch, results), time.Since(start))
+		b.gatherer.recordResponses(completedCalls(batch, results), time.Since(start))
 	}
 	var heaviest string
 	for i, p := range batch {
@@ -240,11 +251,11 @@ func (b *Batcher) propose(batch []*proposal) (again []*proposal) {
 			if p.command.Caller.GetPrincipal() == heaviest {
 				b.requeue(p)
 			} else {
-				again = append(again, p)
+				resend = append(resend, p)
 			}
 		}
 	}
-	return again
+	return resend
 }
 
 func completedCalls(batch []*proposal, results []fsm.Result) (calls int) {
@@ -282,9 +293,8 @@ func (b *Batcher) requeue(p *proposal) {
 // Queued returns the number of commands in the queue.
 func (b *Batcher) Queued() int { return len(b.queue) }
 
-// Stop makes the batcher take nothing more.
+// Stop tells the workers to refuse the queued commands and exit. Call it only once.
 func (b *Batcher) Stop() { close(b.stop) }
 
-// Wait returns when everything that was taken is answered, which may need raft
-// to be shut down.
+// Wait blocks until the entries in flight have their results, which may require shutting down Raft.
 func (b *Batcher) Wait() { b.running.Wait() }

@@ -67,7 +67,7 @@ func TestDeferredCommandsAreProposedAgain(t *testing.T) {
 
 	b.commit(batch)
 	for len(b.queue) > 0 {
-		next, _ := b.fill(<-b.queue)
+		next, _ := b.fillEntry(<-b.queue)
 		b.commit(next)
 	}
 	for _, p := range batch {

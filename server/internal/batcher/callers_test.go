@@ -27,7 +27,7 @@ func TestOneCallerCannotFillTheQueue(t *testing.T) {
 			if first, second := submitAll("/user/ada"), submitAll("/user/bob"); first != 6 || second != 2 {
 				t.Errorf("%s: the callers queued %d and %d commands, want 6 and 2", name, first, second)
 			}
-			b.fill(<-b.queue)
+			b.fillEntry(<-b.queue)
 			if len(b.callers.queued) != 0 {
 				t.Errorf("%s: the queue is empty, but %v is counted", name, b.callers.queued)
 			}

@@ -8,7 +8,7 @@ import (
 const (
 	// maxGatherTime limits the wait when entries are slow, as they are during an election.
 	maxGatherTime = 3 * time.Millisecond
-	// An entry leaves when this many callers are waiting for each one that is still expected.
+	// An entry is sent once this many calls are waiting for each one that is still expected.
 	waitingPerExpected = 6
 	// entryTimeWeight is the inverse of the newest entry's weight in the moving average.
 	entryTimeWeight = 8
@@ -22,12 +22,13 @@ const (
 // never waits. Neither do calls that arrive after a pause. The zero value is ready to use.
 type gatherer struct {
 	mu sync.Mutex
-	// expected counts the answered calls that no new call has followed. It is void after deadline.
+	// expected is the number of callers that got a response and have not called again. It expires at
+	// deadline.
 	expected int
 	deadline time.Time
 	// newest counts the calls that the newest entry answered.
 	newest int
-	// waiting counts the calls since the last entry left.
+	// waiting counts the calls that have arrived since the last entry was sent.
 	waiting int
 	// entryTime is a moving average of the time from proposing an entry to its results.
 	entryTime time.Duration
@@ -35,8 +36,8 @@ type gatherer struct {
 	ready chan struct{}
 }
 
-// answered notes that an entry, which took that long, has completed some calls.
-func (g *gatherer) answered(calls int, took time.Duration) {
+// recordResponses records how many calls an entry completed, and how long it took.
+func (g *gatherer) recordResponses(calls int, took time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	now := time.Now()
@@ -49,8 +50,8 @@ func (g *gatherer) answered(calls int, took time.Duration) {
 	g.deadline = now.Add(min(g.entryTime, maxGatherTime))
 }
 
-// arrived notes that a call has queued all its commands. If they fill an entry, waiting gains nothing.
-func (g *gatherer) arrived(entryIsFull bool) {
+// recordArrival records that a call has queued all its commands. A full entry ends the wait at once.
+func (g *gatherer) recordArrival(entryIsFull bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.waiting++
@@ -66,15 +67,15 @@ func (g *gatherer) arrived(entryIsFull bool) {
 
 func (g *gatherer) enoughAreBack() bool { return g.expected*waitingPerExpected <= g.waiting }
 
-// wait returns when the next entry should leave. Only one goroutine may call it at a time.
+// wait blocks until the next entry should be sent. Only one goroutine may call it at a time.
 func (g *gatherer) wait() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if left := time.Until(g.deadline); left > 0 && !g.enoughAreBack() {
+	if remaining := time.Until(g.deadline); remaining > 0 && !g.enoughAreBack() {
 		ready := make(chan struct{})
 		g.ready = ready
 		g.mu.Unlock()
-		timer := time.NewTimer(left)
+		timer := time.NewTimer(remaining)
 		select {
 		case <-ready:
 		case <-timer.C:
@@ -82,8 +83,10 @@ func (g *gatherer) wait() {
 		timer.Stop()
 		g.mu.Lock()
 		if g.ready != nil {
-			// Those who are late have probably left. Only an entry answered meanwhile still counts.
-			g.ready, g.expected = nil, min(g.expected, g.newest)
+			// The wait timed out, so the missing callers have probably left. Expect at most those of the
+			// newest entry, which may have completed during the wait.
+			g.ready = nil
+			g.expected = min(g.expected, g.newest)
 		}
 	}
 	g.waiting = 0

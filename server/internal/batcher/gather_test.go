@@ -90,7 +90,7 @@ func TestReturningCallersShareEntries(t *testing.T) {
 func TestCallersWhoLeftAreAwaitedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := newSlowLog(t)
-		log.gatherer.answered(64, slowEntryTime)
+		log.gatherer.recordResponses(64, slowEntryTime)
 		if delay := log.call(t, 1); delay <= 0 || delay > slowEntryTime {
 			t.Errorf("the first call after the crowd waited %v, want up to %v", delay, slowEntryTime)
 		}
@@ -105,12 +105,12 @@ func TestCallersWhoLeftAreAwaitedOnce(t *testing.T) {
 func TestACallAfterAPauseOrAFullEntryDoesNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := newSlowLog(t)
-		log.gatherer.answered(64, slowEntryTime)
+		log.gatherer.recordResponses(64, slowEntryTime)
 		time.Sleep(maxGatherTime)
 		if delay := log.call(t, 1); delay != 0 {
 			t.Errorf("a call after a pause waited %v", delay)
 		}
-		log.gatherer.answered(64, slowEntryTime)
+		log.gatherer.recordResponses(64, slowEntryTime)
 		if delay := log.call(t, maxEntryCommands); delay != 0 {
 			t.Errorf("a call that fills an entry waited %v", delay)
 		}

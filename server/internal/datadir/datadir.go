@@ -30,10 +30,11 @@ import (
 type Dir struct {
 	Path string
 	lock *os.File
-	// Admission is what node.json said when the directory was opened.
+	// Admission is read from node.json when the directory is opened.
 	Admission Admission
 }
 
+// The names of files and folders in a data directory.
 const (
 	LockFile        = "lock"
 	IdentityFile    = "node.json"
@@ -44,6 +45,7 @@ const (
 	QuarantineFile  = "quarantine"
 )
 
+// QuarantineRunbook is the page that tells an operator how to recover a quarantined node.
 const QuarantineRunbook = "docs/runbooks/quarantined-node.md"
 
 // dirIdentity is the content of node.json.
@@ -52,9 +54,10 @@ type dirIdentity struct {
 	Admission
 }
 
-// Admission says when and where an empty directory joined. It is zero for one that founded its cluster.
+// Admission records how an empty directory joined its cluster. It is zero for one that founded it.
 type Admission struct {
-	// Disk is the Number of its diskVersion.
+	// Disk is higher for each new disk of a node, so that peers can detect an old one: see
+	// store/stale_disk.go.
 	Disk uint64 `json:"disk,omitempty"`
 	// Site is the cluster's site id, which a new directory must know before it has a state.
 	Site uint64 `json:"site,omitempty"`
@@ -66,8 +69,7 @@ type Owner struct {
 	Node    string `json:"node"`
 }
 
-// Open makes the directory if need be, locks it, and checks that it is
-// this node's.
+// Open creates the directory if necessary, locks it, and checks that it belongs to the given owner.
 func Open(path string, own Owner) (d *Dir, err error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
@@ -79,7 +81,7 @@ func Open(path string, own Owner) (d *Dir, err error) {
 	d = &Dir{Path: path, lock: lock}
 	defer func() {
 		if err != nil {
-			lock.Close() // what is returned is nil then
+			lock.Close() // the caller gets no Dir to close
 		}
 	}()
 	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
@@ -98,6 +100,7 @@ func Open(path string, own Owner) (d *Dir, err error) {
 	return d, os.MkdirAll(d.Join(TemporaryFolder), 0o700)
 }
 
+// Join returns the path of a file in the directory.
 func (d *Dir) Join(name string) string { return filepath.Join(d.Path, name) }
 
 // Check refuses a directory that is in quarantine or belongs to another node. It only reads.
@@ -131,6 +134,7 @@ func (d *Dir) checkUsableBy(own Owner) error {
 	return nil
 }
 
+// WriteIdentity replaces node.json.
 func (d *Dir) WriteIdentity(own Owner, a Admission) error {
 	content, err := json.Marshal(dirIdentity{own, a})
 	if err != nil {
@@ -139,12 +143,12 @@ func (d *Dir) WriteIdentity(own Owner, a Admission) error {
 	return WriteFile(d.Join(IdentityFile), content)
 }
 
-// Quarantine marks the directory: no process serves from it any more.
+// Quarantine marks the directory as unsafe, so that Open refuses it from now on.
 func (d *Dir) Quarantine(reason string) error {
 	return WriteFile(d.Join(QuarantineFile), []byte(reason))
 }
 
-// Close gives the lock up.
+// Close releases the lock.
 func (d *Dir) Close() { d.lock.Close() }
 
 // WriteFile atomically and durably replaces a file in a data directory that this process has locked.

@@ -14,20 +14,21 @@ import (
 	"acquired/server/durable"
 )
 
-// States is where the states are. The file CURRENT names the one that the
-// node serves; a state from a snapshot is made beside it, complete, before
-// CURRENT is replaced. Each state is a folder with
+// States manages the copies of the state machine's data. The file CURRENT names the one that the node
+// serves. A snapshot is unpacked beside it, and CURRENT is replaced once that is complete. Each state is
+// a folder with:
 //
-//	db/             the engine
-//	snapshot.json   up to where the log may be cut
+//	db/             the storage engine
+//	snapshot.json   the index up to which the log may be truncated
 //
-// so a state and what raft is told of it change in one step.
+// Replacing CURRENT therefore switches the data and its Raft metadata atomically.
 type States struct {
 	path string
 	mu   sync.Mutex
 	name string // content of CURRENT
 }
 
+// The names of files and folders below state/. A node uses FirstState until it installs a snapshot.
 const (
 	CurrentFile  = "CURRENT"
 	EngineFolder = "db"
@@ -43,6 +44,7 @@ type SnapshotRecord struct {
 	ConfigurationIndex uint64
 }
 
+// OpenStates opens or creates the folder of states, and removes all but the current one.
 func OpenStates(path string) (*States, error) {
 	s := &States{path: path}
 	if err := os.MkdirAll(path, 0o700); err != nil {
@@ -90,6 +92,7 @@ func (s *States) clean() error {
 	return nil
 }
 
+// Create creates the folder of a new state.
 func (s *States) Create(name string) error { return os.MkdirAll(filepath.Join(s.path, name), 0o700) }
 
 // SetCurrent makes the named state the one that is served after a restart.
@@ -106,14 +109,17 @@ func (s *States) SetCurrent(name string) error {
 	return nil
 }
 
+// Remove deletes a state.
 func (s *States) Remove(name string) error { return os.RemoveAll(filepath.Join(s.path, name)) }
 
+// Current returns the name of the state that the node serves.
 func (s *States) Current() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.name
 }
 
+// EnginePath returns the folder of a state's storage engine.
 func (s *States) EnginePath(name string) string { return filepath.Join(s.path, name, EngineFolder) }
 
 // Record returns the snapshot record of the state that is served; ok is false
@@ -132,6 +138,7 @@ func (s *States) Record() (r SnapshotRecord, ok bool, err error) {
 	return r, true, nil
 }
 
+// SetRecord durably replaces the snapshot record of a state.
 func (s *States) SetRecord(name string, r SnapshotRecord) error {
 	b, err := json.Marshal(r)
 	if err != nil {
@@ -140,6 +147,7 @@ func (s *States) SetRecord(name string, r SnapshotRecord) error {
 	return WriteFile(filepath.Join(s.path, name, snapshotFile), b)
 }
 
+// Meta converts the record to Raft's type.
 func (r SnapshotRecord) Meta(id string, size int64) *raft.SnapshotMeta {
 	return &raft.SnapshotMeta{
 		Version: raft.SnapshotVersionMax, ID: id, Index: r.Index, Term: r.Term,

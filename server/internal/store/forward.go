@@ -20,12 +20,12 @@ import (
 // much less than a gRPC call for each. A second batcher gathers them, just as the leader's gathers
 // commands into log entries.
 
-// ErrAnswerLeftOut means that a forwarded command has an answer, which was too large for the
-// batch. Sending the command again under its request id returns that answer.
+// ErrAnswerLeftOut means that a forwarded command ran, but its response did not fit into the batch. A
+// retry with the same request id returns the stored response.
 var ErrAnswerLeftOut = fault.Unserved(fault.Unknown, "the answer was too large for a batch")
 
-// Forward has the leader apply a caller's command, and returns the result. The cluster must be at
-// format 3 or later.
+// Forward sends a caller's command to the leader in a batch, and returns its result. Older leaders do
+// not accept batches: see forwardBatchFormat in package rpc.
 func (s *Store) Forward(ctx context.Context, c *statev1.Command) fsm.Result {
 	if leader := s.LeaderID(); leader == "" || leader == s.config.Node {
 		return fsm.Result{Err: s.NotLeader()}
@@ -33,7 +33,7 @@ func (s *Store) Forward(ctx context.Context, c *statev1.Command) fsm.Result {
 	return s.forwarder.SubmitAll(ctx, []*statev1.Command{c})[0]
 }
 
-// forwardEntry is Propose for a follower.
+// forwardEntry sends one batch to the leader. It is the follower's counterpart of Propose.
 func (s *Store) forwardEntry(entry *statev1.Entry) ([]fsm.Result, error) {
 	leader := s.LeaderID()
 	if leader == "" || leader == s.config.Node {
@@ -51,7 +51,9 @@ func (s *Store) forwardEntry(entry *statev1.Entry) ([]fsm.Result, error) {
 	if errors.Is(err, fault.Unavailable) {
 		return nil, err
 	}
-	if err != nil { // It is about the batch or this node, and must not pass for the refusal of a command.
+	if err != nil {
+		// The error concerns the whole batch or this node. Callers must not mistake it for the refusal
+		// of their own command.
 		return nil, fault.Unserved(fault.Unknown, "forward to the leader %s: %v", leader, err)
 	}
 	results := make([]fsm.Result, len(res.Answers))
@@ -65,7 +67,7 @@ func (s *Store) forwardEntry(entry *statev1.Entry) ([]fsm.Result, error) {
 	return results, nil
 }
 
-// Forward applies the commands that a follower has gathered.
+// Forward runs on the leader, and submits the commands of a follower's batch.
 func (p *peerService) Forward(ctx context.Context, req *statev1.ForwardRequest) (*pb.BatchResponse, error) {
 	if !p.store.IsLeader() {
 		return nil, p.store.NotLeader()
@@ -78,18 +80,20 @@ func (p *peerService) Forward(ctx context.Context, req *statev1.ForwardRequest) 
 			slog.String("request_id", c.RequestId), slog.String("node", call.Of(ctx).Node))
 	}
 	res := &pb.BatchResponse{Answers: make([]*pb.BatchAnswer, len(req.Commands))}
-	// The response must fit into a message, and takes no more memory than the waiting commands may.
-	room := min(call.MaxMessage/2, p.store.config.Limits.QueuedBytes)
+	// The response must fit into a gRPC message, and may use no more memory than the command queue.
+	bytesLeft := min(call.MaxMessage/2, p.store.config.Limits.QueuedBytes)
 	for i, result := range p.store.SubmitAll(ctx, req.Commands) {
 		res.Answers[i] = AnswerOf(result)
-		if room -= int64(proto.Size(res.Answers[i])); room < 0 {
-			res.Answers[i].Reset()
+		bytesLeft -= int64(proto.Size(res.Answers[i]))
+		if bytesLeft < 0 {
+			res.Answers[i].Reset() // the follower turns this into ErrAnswerLeftOut
 		}
 	}
 	return res, nil
 }
 
-// checkForwarded keeps out of the log what would stop every node, and the cluster's own commands.
+// checkForwarded rejects an unknown or malformed command, which would stop every node that applied it.
+// It also rejects commands on behalf of the cluster itself, which must use ForwardSystem.
 func (s *Store) checkForwarded(c *statev1.Command) error {
 	d, ok := s.machine.Command(c.Name)
 	if !ok {
@@ -98,48 +102,50 @@ func (s *Store) checkForwarded(c *statev1.Command) error {
 	if _, err := d.Decode(c.Body); err != nil {
 		return fault.Invalid.New("%s: the request is malformed: %v", c.Name, err)
 	}
-	if who := c.Caller.GetPrincipal(); who == "" || who == string(command.System) {
+	if principal := c.Caller.GetPrincipal(); principal == "" || principal == string(command.System) {
 		return fault.Denied.New("a node may forward %s only on behalf of a caller", c.Name)
 	}
 	return call.CheckRequestID(c.RequestId)
 }
 
-// leaderlessElections is how many election timeouts a call outlasts its leader if there is no other.
+// leaderlessElections is how many election timeouts CallLeader keeps waiting while there is no leader.
 const leaderlessElections = 4
 
-// CallLeader makes a gRPC call to the leader, and returns its error as a fault. It cancels the call
-// soon after another node leads, or when none has for a few elections, since a leader that hangs would
-// keep it until its deadline. One that hands over has a heartbeat to answer.
-func (s *Store) CallLeader(ctx context.Context, leader string, do func(context.Context) error) error {
-	calling, cancel := context.WithCancelCause(ctx)
+// CallLeader makes a gRPC call to the leader, and returns its error as a fault. A hung leader would
+// block the call until its deadline, so a watchdog cancels it once another node leads, or none has for a
+// few elections. The watchdog starts after one heartbeat timeout, which gives a leader that is handing
+// over time to respond.
+func (s *Store) CallLeader(ctx context.Context, leader string, invoke func(context.Context) error) error {
+	callCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	heartbeat := s.config.Timing.Heartbeat
-	late := time.AfterFunc(heartbeat, func() {
-		for led := time.Now(); ; {
+	watchdog := time.AfterFunc(heartbeat, func() {
+		lastSeenLeading := time.Now()
+		for {
 			switch current := s.LeaderID(); {
 			case current == leader:
-				led = time.Now()
+				lastSeenLeading = time.Now()
 			case current != "":
 				cancel(errors.New("another node leads now"))
-			case time.Since(led) > leaderlessElections*s.config.Timing.Election:
+			case time.Since(lastSeenLeading) > leaderlessElections*s.config.Timing.Election:
 				cancel(errors.New("the cluster has no leader now"))
 			}
 			select {
 			case <-time.After(heartbeat / 10):
-			case <-calling.Done():
+			case <-callCtx.Done():
 				return
 			}
 		}
 	})
-	defer late.Stop()
-	err := fault.FromGRPC(do(calling))
-	if errors.Is(err, fault.Unavailable) && calling.Err() != nil && ctx.Err() == nil {
-		return fault.Unserved(fault.Unknown, "the leader %s did not answer, and %v", leader, context.Cause(calling))
+	defer watchdog.Stop()
+	err := fault.FromGRPC(invoke(callCtx))
+	if errors.Is(err, fault.Unavailable) && callCtx.Err() != nil && ctx.Err() == nil {
+		return fault.Unserved(fault.Unknown, "the leader %s did not answer, and %v", leader, context.Cause(callCtx))
 	}
 	return err
 }
 
-// AnswerOf returns a result as part of a batch's response.
+// AnswerOf converts a result to its form in a batch response.
 func AnswerOf(r fsm.Result) *pb.BatchAnswer {
 	if r.Err == nil {
 		return &pb.BatchAnswer{Index: r.Index, Body: r.Body}

@@ -17,16 +17,19 @@ import (
 )
 
 const (
-	// membershipTimeout bounds one change of the configuration.
+	// membershipTimeout limits one change of the Raft configuration.
 	membershipTimeout = 10 * time.Second
-	leaderInterval    = 500 * time.Millisecond
+	// leaderInterval is the time between two rounds of leaderLoop.
+	leaderInterval = 500 * time.Millisecond
 	// A non-voter is promoted when it is at most this many entries behind.
 	promotionLag = 256
-	// yieldInterval is how often a leader with a wrong clock tries to hand over: while
-	// it tries nothing is written.
-	yieldInterval = 10 * time.Second
+	// stepDownInterval is how often a leader with a wrong clock tries to hand over. Each attempt blocks
+	// writes.
+	stepDownInterval = 10 * time.Second
 )
 
+// IsLeader reports whether this node believes that it is the leader. It may have been replaced without
+// knowing it yet.
 func (s *Store) IsLeader() bool {
 	r := s.raft.Load()
 	return r != nil && r.State() == raft.Leader
@@ -42,8 +45,8 @@ func (s *Store) LeaderID() string {
 	return string(id)
 }
 
-// watchLeadership runs the leader's duties while the node leads. The channel keeps only the newest
-// change, so lead checks the term itself.
+// watchLeadership starts leaderLoop when the node becomes the leader, and stops it when the node steps
+// down. Raft's channel keeps only the newest change, so leaderLoop checks the term itself.
 func (s *Store) watchLeadership(notify <-chan bool) {
 	stop := func() {}
 	defer func() { stop() }()
@@ -59,7 +62,7 @@ func (s *Store) watchLeadership(notify <-chan bool) {
 			}
 			ctx, cancel := context.WithCancel(s.life)
 			done := make(chan struct{})
-			go func() { defer close(done); s.lead(ctx) }()
+			go func() { defer close(done); s.leaderLoop(ctx) }()
 			stop = func() { cancel(); <-done }
 		case <-s.life.Done():
 			return
@@ -67,9 +70,10 @@ func (s *Store) watchLeadership(notify <-chan bool) {
 	}
 }
 
-// lead runs on the leader. Its first entry shows that all entries of earlier
-// terms are applied; until then latest reads are refused.
-func (s *Store) lead(ctx context.Context) {
+// leaderLoop runs the leader's periodic duties until ctx ends. It proposes a tick at the start of each
+// term. Once an entry of the new term is applied, so are all those of earlier terms, and the leader can
+// serve latest reads.
+func (s *Store) leaderLoop(ctx context.Context) {
 	select {
 	case <-s.clock.Known:
 	case <-ctx.Done():
@@ -78,21 +82,21 @@ func (s *Store) lead(ctx context.Context) {
 	ticker := time.NewTicker(leaderInterval)
 	defer ticker.Stop()
 	serviceTick := s.config.Hooks.Lead()
-	isNew := s.machine.Position().Index == 0
-	if isNew && s.config.History != nil {
+	isNewCluster := s.machine.Position().Index == 0
+	if isNewCluster && s.config.History != nil {
 		s.writeHistory(ctx)
 	}
 	for {
-		if isNew { // the format of a new cluster is the newest that all its nodes know
+		if isNewCluster { // start at the newest format that all nodes support
 			_, err := s.raiseFormat(ctx)
-			isNew = err != nil
+			isNewCluster = err != nil
 		}
-		if s.machine.Position().Term != s.raft.Load().CurrentTerm() || s.isTickDue() {
-			s.tick(ctx)
+		if !s.HasAppliedTerm() || s.isTickDue() {
+			s.proposeTick(ctx)
 		}
 		serviceTick(ctx)
-		if s.clock.IsWrong() && time.Since(s.yielded) >= yieldInterval {
-			s.yielded = time.Now()
+		if s.clock.IsWrong() && time.Since(s.lastStepDown) >= stepDownInterval {
+			s.lastStepDown = time.Now()
 			s.stepDownForClock(ctx)
 		}
 		s.removeExpelledNodes(ctx)
@@ -103,10 +107,11 @@ func (s *Store) lead(ctx context.Context) {
 	}
 }
 
-// stepPause leaves the log to other writes between two steps of background work.
+// stepPause is the pause between two steps of background work, which lets other writes through.
 const stepPause = 50 * time.Millisecond
 
-// awaitRound continues background work until the leader's next round. It returns false if ctx ends first.
+// awaitRound waits for the leader's next round, and meanwhile proposes ticks to work off any backlog. It
+// returns false if ctx ends first.
 func (s *Store) awaitRound(ctx context.Context, round <-chan time.Time) bool {
 	isWritable := true
 	for {
@@ -116,7 +121,8 @@ func (s *Store) awaitRound(ctx context.Context, round <-chan time.Time) bool {
 		}
 		select {
 		case <-step:
-			isWritable = s.ProposeSystem(system.Tick.Name, &statev1.TickRequest{}) == nil // the next round logs a failure
+			err := s.ProposeSystem(system.Tick.Name, &statev1.TickRequest{})
+			isWritable = err == nil // after a failure, the next round retries and logs the error
 		case <-round:
 			return true
 		case <-ctx.Done():
@@ -125,14 +131,15 @@ func (s *Store) awaitRound(ctx context.Context, round <-chan time.Time) bool {
 	}
 }
 
-// shortStepFormat makes the steps of billing so short that one in each round is too few.
+// shortStepFormat is the first format in which billing works in steps so short that one per round would
+// not keep up.
 const shortStepFormat = 5
 
-// hasBacklog reports whether the last log entry has left background work to the next.
+// hasBacklog reports whether the last entry left background work unfinished.
 func (s *Store) hasBacklog() bool {
 	view := s.machine.View(command.Caller{})
 	defer view.Close()
-	at, ok := s.due.of(view)
+	at, ok := s.due.nextDue(view)
 	return ok && at <= view.Time+1 && system.CurrentFormat(view) >= shortStepFormat
 }
 
@@ -154,7 +161,9 @@ func (s *Store) AdvanceBacklog(ctx context.Context, maxSteps int) error {
 	return nil
 }
 
-func (s *Store) tick(ctx context.Context) {
+// proposeTick advances the log time, which lets the state machine do the work that is due, such as
+// expiring holds.
+func (s *Store) proposeTick(ctx context.Context) {
 	if err := s.ProposeSystem(system.Tick.Name, &statev1.TickRequest{}); err != nil && ctx.Err() == nil {
 		s.log.LogAttrs(ctx, slog.LevelWarn, "tick was not applied", slog.Any("error", err))
 	}
@@ -168,7 +177,9 @@ func (s *Store) stepDownForClock(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	s.pollClocks(voters)() // one that has just gone wrong as well would hand it back
+	// Measure again: a node whose clock has just gone wrong too would hand the leadership back.
+	waitForClocks := s.pollClocks(voters)
+	waitForClocks()
 	for _, member := range r.GetConfiguration().Configuration().Servers {
 		offset, heard := s.clock.OffsetOf(string(member.ID))
 		if member.Suffrage != raft.Voter || !heard || offset.Abs() > clock.Slack {
@@ -194,7 +205,7 @@ type dueCache struct {
 	ok    bool
 }
 
-func (c *dueCache) of(view *command.Reading) (at int64, ok bool) {
+func (c *dueCache) nextDue(view *command.Reading) (at int64, ok bool) {
 	if c.index != view.Index {
 		c.index = view.Index
 		c.at, c.ok = fsm.Due(view)
@@ -202,18 +213,20 @@ func (c *dueCache) of(view *command.Reading) (at int64, ok bool) {
 	return c.at, c.ok
 }
 
-// isTickDue reports whether something waits for the log time to move on, or it is old.
+// isTickDue reports whether background work is due, or the log time has not advanced for clock.MaxIdle.
 func (s *Store) isTickDue() bool {
 	view := s.machine.View(command.Caller{})
 	defer view.Close()
 	now := s.clock.Now()
-	at, ok := s.due.of(view)
-	return ok && at <= now.UnixNano() || now.Sub(time.Unix(0, view.Time)) >= clock.MaxIdle
+	at, ok := s.due.nextDue(view)
+	isWorkDue := ok && at <= now.UnixNano()
+	idleTime := now.Sub(time.Unix(0, view.Time))
+	return isWorkDue || idleTime >= clock.MaxIdle
 }
 
-// watchMembership looks for the cluster when no leader calls, because the node may have been
-// removed or forgotten. If a leader has called since it started, the node then exits as if it had
-// been dismissed.
+// watchMembership asks to rejoin the cluster whenever the node has no leader but its peers do, because
+// it may have been dropped from the configuration. If it is denied, the node exits: normally if it has
+// heard from a leader since it started, and otherwise with an error.
 func (s *Store) watchMembership() {
 	ticker := time.NewTicker(membershipInterval)
 	defer ticker.Stop()

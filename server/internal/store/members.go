@@ -90,7 +90,7 @@ func (c *memberConn) Read(b []byte) (int, error) {
 	read, err := c.Conn.Read(b)
 	if err != nil {
 		select {
-		case c.store.hungUp <- struct{}{}:
+		case c.store.connClosed <- struct{}{}:
 		default:
 		}
 		return read, err
@@ -102,7 +102,7 @@ func (c *memberConn) Read(b []byte) (int, error) {
 		c.confirmed = time.Now()
 		return read, nil
 	}
-	c.store.refused(nodeAddress(c.node), fmt.Errorf("it speaks raft and is no member of the cluster of %v", c.store.members()))
+	c.store.onRefused(nodeAddress(c.node), fmt.Errorf("it speaks raft and is no member of the cluster of %v", c.store.members()))
 	c.Close()
 	return 0, io.EOF
 }

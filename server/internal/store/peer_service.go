@@ -57,7 +57,7 @@ func (s *Store) hello() *statev1.HelloResponse {
 }
 
 func (p *peerService) ReadIndex(ctx context.Context, req *statev1.ReadIndexRequest) (*statev1.ReadIndexResponse, error) {
-	return p.store.confirm(ctx, call.Of(ctx).Node, req.Term)
+	return p.store.leaderReadIndex(ctx, call.Of(ctx).Node, req.Term)
 }
 
 func (p *peerService) ConfirmTerm(context.Context, *statev1.ConfirmTermRequest) (*statev1.ConfirmTermResponse, error) {

@@ -46,7 +46,8 @@ func (s *Store) ForwardSystem(ctx context.Context, name string, req proto.Messag
 	return err
 }
 
-// Record proposes a node's observation about a login or about workers.
+// Record is the leader's side of ForwardSystem. It proposes something that a follower has observed, such
+// as a login.
 func (p *peerService) Record(ctx context.Context, req *statev1.RecordRequest) (*statev1.RecordResponse, error) {
 	if !p.store.config.Hooks.MayForward(req.Command) {
 		return nil, fault.Denied.New("a node does not give the command %.40q on its own", req.Command)
@@ -61,8 +62,9 @@ func (p *peerService) Record(ctx context.Context, req *statev1.RecordRequest) (*
 	return &statev1.RecordResponse{}, results[0].Err
 }
 
-// Propose puts an entry into the log, with the time, waits until it is applied here,
-// and returns the results of its commands.
+// Propose stamps an entry with the cluster's time, appends it to the Raft log, and waits until it is
+// committed and applied on this node. It returns the result of each command. It works on the leader
+// only.
 func (s *Store) Propose(entry *statev1.Entry) ([]fsm.Result, error) {
 	if err := s.CheckCurrent(); err != nil {
 		return nil, err
@@ -90,9 +92,10 @@ func (s *Store) Propose(entry *statev1.Entry) ([]fsm.Result, error) {
 
 const entropyBytes = 16
 
-// appendEntry is Propose for an entry that has passed all checks.
+// appendEntry hands a checked entry to Raft, and waits for its results.
 func (s *Store) appendEntry(r *raft.Raft, entry *statev1.Entry) ([]fsm.Result, error) {
-	// Entries have entropy at every format, because one in flight may raise it. Older nodes ignore the field.
+	// The state machine has no randomness of its own, so the entry carries some. It does so at every
+	// format, because an entry in flight may raise the format. Older nodes ignore the field.
 	entropy := make([]byte, entropyBytes)
 	rand.Read(entropy)
 	data, err := fsm.EncodeEntry(&statev1.Entry{UnixNanos: entry.UnixNanos, Commands: entry.Commands, Entropy: entropy})
@@ -104,7 +107,7 @@ func (s *Store) appendEntry(r *raft.Raft, entry *statev1.Entry) ([]fsm.Result, e
 	if err := future.Error(); err != nil {
 		return nil, s.applyError(err)
 	}
-	if err := s.CheckCurrent(); err != nil { // the caller must repeat the write at the successor
+	if err := s.CheckCurrent(); err != nil { // a rebuilt cluster has taken over, and lacks this write
 		return nil, fault.Unserved(fault.Unknown, "the write is not acknowledged: %v", err)
 	}
 	results, _ := future.Response().([]fsm.Result)
@@ -126,7 +129,8 @@ func (s *Store) applyError(err error) error {
 	return fault.Unserved(fault.Unknown, "%v", err)
 }
 
-// NotLeader refuses a call that needs the leader. It names the leader if the node knows it.
+// NotLeader returns the error for a call that needs the leader. It names the leader, if known, so that
+// the client can retry there.
 func (s *Store) NotLeader() error {
 	leader := s.LeaderID()
 	if leader == "" || leader == s.config.Node {
@@ -139,7 +143,7 @@ func (s *Store) NotLeader() error {
 	return f
 }
 
-// ProposeSystem makes the cluster apply a command of its own.
+// ProposeSystem runs a command on behalf of the cluster itself, in an entry of its own.
 func (s *Store) ProposeSystem(name string, req proto.Message) error {
 	results, err := s.Propose(&statev1.Entry{Commands: []*statev1.Command{SystemCommand(name, req)}})
 	if err != nil {
@@ -151,25 +155,25 @@ func (s *Store) ProposeSystem(name string, req proto.Message) error {
 	return results[0].Err
 }
 
-// SystemCommand is a command of the cluster itself.
+// SystemCommand builds a command whose caller is the cluster itself.
 func SystemCommand(name string, req proto.Message) *statev1.Command {
 	body, err := proto.MarshalOptions{Deterministic: true}.Marshal(req)
 	if err != nil {
-		panic(err) // it was made here
+		panic(err) // the node built the request, so this is a bug
 	}
 	return &statev1.Command{Name: name, Caller: &statev1.Caller{Principal: string(command.System)}, Body: body}
 }
 
-// Command returns the definition of the command with the name.
+// Command looks up a command's definition by name.
 func (s *Store) Command(name string) (*command.Definition, bool) { return s.machine.Command(name) }
 
-// SubmitAll puts callers' commands into the log, and returns their results. It works on the leader
-// only. A command that was not served has the index 0.
+// SubmitAll batches callers' commands into the log, and returns their results. It works on the leader
+// only. A result with index 0 did not come from the state machine, and its fault gives the outcome.
 func (s *Store) SubmitAll(ctx context.Context, commands []*statev1.Command) []fsm.Result {
 	return s.batcher.SubmitAll(ctx, commands)
 }
 
-// HasAnswer reports whether this node stores an answer for the caller's request id.
+// HasAnswer reports whether this node has a stored response for the caller's request id.
 func (s *Store) HasAnswer(caller command.Caller, requestID string) bool {
 	return s.machine.HasAnswer(caller, requestID)
 }

@@ -15,8 +15,8 @@ import (
 	"acquired/server/internal/call"
 )
 
-// setLag sends the maximum age of the state to the caller of an "any" read.
-func (s *Store) setLag(ctx context.Context) {
+// setLagHeader tells the caller of an "any" read how stale the state may be.
+func (s *Store) setLagHeader(ctx context.Context) {
 	lag := "unknown"
 	if age, ok := s.age(); ok {
 		lag = strconv.FormatInt(age.Milliseconds(), 10)
@@ -24,24 +24,26 @@ func (s *Store) setLag(ctx context.Context) {
 	_ = grpc.SetHeader(ctx, metadata.Pairs(call.HeaderLag, lag))
 }
 
-// LatestView returns the cluster's latest state for the caller of ctx, because a credential must
-// never be issued from stale permissions. The caller must close the view.
+// LatestView returns a view that includes every acknowledged write, whatever read level the call asked
+// for. Use it where stale permissions are unsafe, as when issuing a credential. Close it after use.
 func (s *Store) LatestView(ctx context.Context, caller command.Caller) (*command.Reading, error) {
-	if err := s.freshen(ctx, &call.Info{Consistency: call.ReadLatest}); err != nil {
+	if err := s.waitForConsistency(ctx, &call.Info{Consistency: call.ReadLatest}); err != nil {
 		return nil, err
 	}
 	return s.machine.View(caller), nil
 }
 
-// freshen waits until the state is as new as the call asks for.
-func (s *Store) freshen(ctx context.Context, c *call.Info) error {
+// waitForConsistency waits until the state satisfies the call's read level. An "any" read does not wait.
+// A "seen" read waits for the newest index that the client has seen. A "latest" read also waits for an
+// index that the leader confirms: see readindex.go.
+func (s *Store) waitForConsistency(ctx context.Context, c *call.Info) error {
 	defer call.TracePart(ctx, "wait for state")()
 	if err := s.canServe(ctx, c); err != nil {
 		return err
 	}
 	switch c.Consistency {
 	case call.ReadAny:
-		s.setLag(ctx)
+		s.setLagHeader(ctx)
 		return nil
 	case call.ReadLatest:
 		index, err := s.reads.index(ctx)
@@ -58,14 +60,15 @@ func (s *Store) freshen(ctx context.Context, c *call.Info) error {
 	return s.waitSeen(ctx, c.Seen)
 }
 
-// seenTimeout is how long a read waits for an index of which this node has not heard.
+// seenTimeout is how long a read waits for an index that is not in this node's log yet.
 const seenTimeout = 3 * time.Second
 
-// waitSeen waits until the state is at an index that the caller says it has seen. It
-// may be of no log, and this node may be cut off: other nodes answer sooner than this
-// one learns of it.
+// waitSeen waits until the state reaches an index that the client has seen. If that is beyond this
+// node's log, the index may be bogus or the node may be cut off. The wait is then short, so that the
+// client can try another node.
 func (s *Store) waitSeen(ctx context.Context, index uint64) error {
-	if r := s.raft.Load(); s.applied.index() < index && (r == nil || r.LastIndex() < index) {
+	r := s.raft.Load()
+	if s.applied.index() < index && (r == nil || r.LastIndex() < index) {
 		limited, cancel := context.WithTimeout(ctx, seenTimeout)
 		defer cancel()
 		ctx = limited
@@ -73,27 +76,26 @@ func (s *Store) waitSeen(ctx context.Context, index uint64) error {
 	return s.applied.wait(ctx, index)
 }
 
-// progress lets calls wait until the state has come to an index.
-type progress struct {
+// indexWaiter lets goroutines wait until the state reaches an index.
+type indexWaiter struct {
 	index func() uint64
 
-	mu      sync.Mutex
-	waiting chan struct{} // closed at the next announcement; nil when nobody waits
+	mu       sync.Mutex
+	advanced chan struct{} // closed by notify; nil if nobody is waiting
 }
 
-// wait returns when the state is at the index or after it. When ctx ends first
-// it returns an unavailable fault.
-func (p *progress) wait(ctx context.Context, index uint64) error {
+// wait blocks until the state has reached the index. It returns fault.Unavailable if ctx ends first.
+func (p *indexWaiter) wait(ctx context.Context, index uint64) error {
 	for {
 		p.mu.Lock()
 		if p.index() >= index {
 			p.mu.Unlock()
 			return nil
 		}
-		if p.waiting == nil {
-			p.waiting = make(chan struct{})
+		if p.advanced == nil {
+			p.advanced = make(chan struct{})
 		}
-		next := p.waiting
+		next := p.advanced
 		p.mu.Unlock()
 		select {
 		case <-next:
@@ -103,23 +105,23 @@ func (p *progress) wait(ctx context.Context, index uint64) error {
 	}
 }
 
-// announce wakes the goroutines that are waiting for the state to advance.
-func (p *progress) announce() {
+// notify wakes the goroutines that are waiting for the state to advance.
+func (p *indexWaiter) notify() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.waiting != nil {
-		close(p.waiting)
-		p.waiting = nil
+	if p.advanced != nil {
+		close(p.advanced)
+		p.advanced = nil
 	}
 }
 
-// WaitFresh waits until the state is as new as the call of ctx asks for.
-func (s *Store) WaitFresh(ctx context.Context) error { return s.freshen(ctx, call.Of(ctx)) }
+// WaitFresh waits until the state satisfies the read level of the call in ctx.
+func (s *Store) WaitFresh(ctx context.Context) error { return s.waitForConsistency(ctx, call.Of(ctx)) }
 
-// View returns the state of this node, for the caller to read. Close it after use.
+// View returns an immutable view of this node's state for the given caller. Close it after use.
 func (s *Store) View(caller command.Caller) *command.Reading { return s.machine.View(caller) }
 
-// Position returns where the state of this node is in the log.
+// Position returns the log position of this node's state.
 func (s *Store) Position() fsm.Position { return s.machine.Position() }
 
 // WaitApplied returns when the state has reached the index.

@@ -17,33 +17,30 @@ import (
 	"acquired/server/internal/call"
 )
 
-// A latest read needs an index that holds every write acknowledged, and every
-// state shown, before the read began. The leader has one: what is committed, once
-// it has applied an entry of its own term. What it has applied would not do: a
-// follower may be ahead of it there, and may have shown what it has.
+// A latest read must see every write that was acknowledged, and every state that was returned, before
+// the read began. The leader's commit index covers both, once the leader has applied an entry of its own
+// term. Its applied index would not do, because a follower may have applied more and served it.
 //
-// What the leader does not know by itself is whether it still is the leader:
-// another may have been elected while it was stopped. So a quorum of voters must
-// say that they are in its term still, and say it after the read began. A voter
-// makes a higher term durable before it grants a vote in it, so no leader of a
-// higher term can have been elected before they were asked.
+// The leader cannot know by itself that it still leads: another node may have been elected while it was
+// paused. So a quorum of voters must confirm, after the read began, that they are still in its term. A
+// voter persists a higher term before it votes in that term, so no newer leader can have been elected
+// before they were asked.
 //
-// The follower that asks says its own term with the question: in a cluster of
-// three, that and the leader itself are a quorum, and a read costs one round
-// trip. No clock is involved, and no answer to an older question counts.
+// A follower sends its own term with the request. In a cluster of three, it and the leader are a quorum,
+// so a read costs one round trip. No clock is involved, and earlier confirmations are never reused.
 
-// readIndexTimeout bounds one round. The caller's own deadline holds besides.
+// readIndexTimeout limits one round of confirmation. The caller's own deadline also applies.
 const readIndexTimeout = 3 * time.Second
 
-// readIndexer returns indexes for latest reads. Reads that arrive while a round
-// is in progress share the next one: its question is asked after they arrived.
+// readIndexer returns indexes for latest reads. Reads that arrive during a round share the next one,
+// because the confirmation must start after they arrived.
 type readIndexer struct {
 	store *Store
 	mu    sync.Mutex
 	next  *readRound // not begun yet
-	// wanted has a token when there is a next round.
+	// wanted is signalled when next is set.
 	wanted chan struct{}
-	// quickest are the voters that confirmed the term of this node the last time.
+	// quickest lists the voters that confirmed this node's term last time.
 	quickest atomic.Pointer[[]string]
 }
 
@@ -59,8 +56,7 @@ type readRound struct {
 	err   error
 }
 
-// index returns an index that holds every write that was acknowledged, and every
-// state that a latest read was answered from, anywhere, before the call.
+// index returns the index that the state must reach before it can serve a latest read that begins now.
 func (r *readIndexer) index(ctx context.Context) (uint64, error) {
 	r.mu.Lock()
 	if r.next == nil {
@@ -79,7 +75,8 @@ func (r *readIndexer) index(ctx context.Context) (uint64, error) {
 	}
 }
 
-// run does the rounds. A new goroutine for each would first have to grow its stack.
+// run runs one round after another. It is long-lived, because a new goroutine for each round would have
+// to grow its stack.
 func (r *readIndexer) run() {
 	for {
 		select {
@@ -99,7 +96,7 @@ func (r *readIndexer) run() {
 	}
 }
 
-// readIndex asks the leader, which may be this node.
+// readIndex gets a confirmed index from the leader, which may be this node.
 func (s *Store) readIndex(ctx context.Context) (uint64, error) {
 	rf := s.raft.Load()
 	if rf == nil {
@@ -107,7 +104,7 @@ func (s *Store) readIndex(ctx context.Context) (uint64, error) {
 	}
 	term := rf.CurrentTerm()
 	if s.IsLeader() {
-		res, err := s.confirm(ctx, "", 0)
+		res, err := s.leaderReadIndex(ctx, "", 0)
 		return res.GetIndex(), err
 	}
 	leader := s.LeaderID()
@@ -130,10 +127,10 @@ func (s *Store) readIndex(ctx context.Context) (uint64, error) {
 	return res.Index, nil
 }
 
-// confirm returns the index of the newest committed command on this node, as the
-// leader, once a quorum confirmed its term. The node that asks counts with the
-// term it was in.
-func (s *Store) confirm(ctx context.Context, asker string, askerTerm uint64) (*statev1.ReadIndexResponse, error) {
+// leaderReadIndex runs on the leader. It returns the index of the newest committed command, once a
+// quorum has confirmed the leader's term. The asking follower counts towards the quorum if askerTerm
+// matches.
+func (s *Store) leaderReadIndex(ctx context.Context, asker string, askerTerm uint64) (*statev1.ReadIndexResponse, error) {
 	rf := s.raft.Load()
 	if rf == nil {
 		return nil, call.NotFormed()
@@ -163,9 +160,8 @@ func (s *Store) confirm(ctx context.Context, asker string, askerTerm uint64) (*s
 	return &statev1.ReadIndexResponse{Index: index, Term: term}, nil
 }
 
-// newestCommand returns the index of the newest command at or before the committed
-// one. The state comes to that index, and not to those of entries that are only
-// for raft. All commands up to the applied index are in the state.
+// newestCommand returns the index of the newest committed entry that holds commands. Raft's own entries
+// never advance the state's index, so a read must not wait for one of those.
 func (s *Store) newestCommand(applied, committed uint64) (uint64, error) {
 	for index := committed; index > applied; index-- {
 		var entry raft.Log
@@ -179,7 +175,7 @@ func (s *Store) newestCommand(applied, committed uint64) (uint64, error) {
 	return applied, nil
 }
 
-// askOthersAfter is how long the leader waits for just enough voters, before it asks all.
+// askOthersAfter is how long the leader waits for a minimal quorum before it asks all voters.
 const askOthersAfter = 2 * time.Millisecond
 
 // quickestFirst moves the voters that confirmed the last time to the front.
@@ -232,7 +228,10 @@ func (s *Store) confirmTerm(ctx context.Context, voters []string, term uint64, a
 			answers++
 			if voter == "" {
 				askUpTo(len(ask))
-			} else if quorum = append(quorum, voter); len(quorum) == need {
+				continue
+			}
+			quorum = append(quorum, voter)
+			if len(quorum) == need {
 				s.reads.quickest.Store(&quorum)
 				return nil
 			}
@@ -245,7 +244,7 @@ func (s *Store) confirmTerm(ctx context.Context, voters []string, term uint64, a
 	return fault.Unserved(fault.Definite, "no quorum confirmed the leader: it may have been replaced")
 }
 
-// termOf returns the term that a node is in, or 0.
+// termOf asks a node for its current term. It returns 0 if the node does not respond.
 func (s *Store) termOf(ctx context.Context, node string) uint64 {
 	client, err := s.peers.peer(node)
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"acquired/server/engine"
 )
 
-// replica is the raft.FSM of a node: it hands committed entries to the machine.
-// Whatever the machine cannot apply ends the node.
+// replica implements raft.FSM by passing committed entries to the state machine. If an entry cannot be
+// applied, the process exits, because skipping it would make this node diverge.
 type replica struct {
 	store *Store
 }
@@ -45,12 +45,13 @@ func (r replica) ApplyBatch(logs []*raft.Log) []any {
 		r.store.metrics.applied(results, took)
 		r.store.config.Hooks.Applied(results)
 		responses[i] = results
-		if r.store.unflushed += took; r.store.unflushed >= flushAfter {
+		r.store.unflushed += took
+		if r.store.unflushed >= flushAfter {
 			r.store.engine.use((*engine.Pebble).FlushSoon)
 			r.store.unflushed = 0
 		}
 	}
-	r.store.applied.announce()
+	r.store.applied.notify()
 	return responses
 }
 
@@ -65,24 +66,25 @@ func (r replica) stopOnPanic() {
 	}
 }
 
-// Snapshot implements raft.FSM. Every entry before this call is in the engine,
-// so Persist has only to flush it.
+// Snapshot implements raft.FSM. It copies nothing: all applied entries are already in the storage
+// engine, so Persist only has to flush it.
 func (r replica) Snapshot() (raft.FSMSnapshot, error) {
-	return &flush{store: r.store, state: r.store.states.Current()}, nil
+	return &localSnapshot{store: r.store, state: r.store.states.Current()}, nil
 }
 
-// flush is a snapshot of the node itself. Raft cuts the log after Persist and
-// then calls Release. No other state takes the place of this one in between:
-// with the record of an older one, and its log cut, the node could not start.
-type flush struct {
-	store *Store
-	state string // that it is of
-	holds bool   // node.replacing
+// localSnapshot is a snapshot of the node's own state. Raft calls Persist, truncates the log, and then
+// calls Release. Store.replacing is held throughout, so that no received state is installed in between.
+// That state would end up with an older snapshot record and a truncated log, and the node could not
+// restart.
+type localSnapshot struct {
+	store  *Store
+	state  string // the name of the state when the snapshot began
+	locked bool   // whether Persist has acquired Store.replacing
 }
 
-func (f *flush) Persist(sink raft.SnapshotSink) error {
+func (f *localSnapshot) Persist(sink raft.SnapshotSink) error {
 	f.store.replacing <- struct{}{}
-	f.holds = true
+	f.locked = true
 	if f.state != f.store.states.Current() {
 		return errors.New("the node has got another state meanwhile")
 	}
@@ -90,35 +92,35 @@ func (f *flush) Persist(sink raft.SnapshotSink) error {
 	return sink.Close()
 }
 
-func (f *flush) Release() {
-	if f.holds {
+func (f *localSnapshot) Release() {
+	if f.locked {
 		<-f.store.replacing
 	}
 }
 
-// Restore makes the state that a sink received the one that is served. Until
-// CURRENT is replaced, a crash leaves the state before; after that, the new one
-// with the record that belongs to it.
+// Restore implements raft.FSM. It switches to a state that a snapshot sink has already written to disk.
+// The switch is atomic: a crash leaves either the old state or the new one, with its own snapshot
+// record.
 func (r replica) Restore(stream io.ReadCloser) error {
 	defer stream.Close()
 	defer r.stopOnPanic()
-	received, ok := unwrap(stream).(*receivedState)
+	received, ok := unwrapSnapshot(stream).(*receivedState)
 	if !ok {
 		return fmt.Errorf("restore: the snapshot is none that this node received")
 	}
 	s := r.store
 	defer s.received.Delete(received.name)
-	if err := s.whileUnconfirmed(func() error { return s.adopt(received) }); err != nil {
+	if err := s.whileUnconfirmed(func() error { return s.installState(received) }); err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
 	at := s.machine.Position()
 	s.log.LogAttrs(context.Background(), slog.LevelInfo, "state replaced by a snapshot",
 		slog.Uint64("index", at.Index), slog.String("hash", at.Hash.String()), slog.String("from", received.manifest.Node))
-	s.applied.announce()
+	s.applied.notify()
 	return nil
 }
 
-func unwrap(stream io.ReadCloser) io.ReadCloser {
+func unwrapSnapshot(stream io.ReadCloser) io.ReadCloser {
 	for {
 		w, ok := stream.(raft.ReadCloserWrapper)
 		if !ok {
@@ -128,18 +130,19 @@ func unwrap(stream io.ReadCloser) io.ReadCloser {
 	}
 }
 
-func (s *Store) adopt(received *receivedState) error {
+// installState makes a received state the current one, and deletes the previous state.
+func (s *Store) installState(received *receivedState) error {
 	next, err := s.openEngine(received.name)
 	if err != nil {
 		return err
 	}
-	if err := s.prepare(next, received); err != nil {
+	if err := s.prepareReceivedState(next, received); err != nil {
 		next.Close()
 		return err
 	}
 	s.replacing <- struct{}{}
 	defer func() { <-s.replacing }()
-	before := s.states.Current()
+	previous := s.states.Current()
 	if err := s.states.SetCurrent(received.name); err != nil {
 		next.Close()
 		return err
@@ -148,12 +151,12 @@ func (s *Store) adopt(received *receivedState) error {
 		s.log.LogAttrs(context.Background(), slog.LevelWarn, "the state before did not close", slog.Any("error", err))
 	}
 	s.running.Go(s.readKeys)
-	return s.states.Remove(before)
+	return s.states.Remove(previous)
 }
 
-// prepare validates and completes a received state: it must match its archive's manifest and not be
-// behind the index that raft expects. Its snapshot record is then written beside it.
-func (s *Store) prepare(next *engine.Pebble, received *receivedState) error {
+// prepareReceivedState checks a received state against its archive's manifest, advances it to the index
+// that Raft expects, and writes its snapshot record.
+func (s *Store) prepareReceivedState(next *engine.Pebble, received *receivedState) error {
 	if err := fsm.Check(next, received.manifest.Index, received.manifest.Hash); err != nil {
 		return err
 	}

@@ -36,8 +36,8 @@ type Store struct {
 	config  Config
 	log     *slog.Logger
 	metrics *metrics
-	// serving ends when the node begins to stop, and life when it serves nobody any more. running
-	// has the goroutines that then exit.
+	// serving is cancelled when shutdown begins, and life once the node has stopped serving calls.
+	// running tracks the goroutines that exit with life.
 	serving, life context.Context
 	running       *sync.WaitGroup
 
@@ -47,8 +47,8 @@ type Store struct {
 	logs      *logstore.Store
 	retention logRetention
 	machine   *fsm.Machine
-	applied   progress
-	unflushed time.Duration // spent applying entries since the last flush; see flushAfter
+	applied   indexWaiter
+	unflushed time.Duration // time spent applying entries since the last flush; see flushAfter
 	fresh     freshness
 	committed *commitMark
 
@@ -56,49 +56,57 @@ type Store struct {
 
 	ownDisk        atomic.Pointer[ownDisk] // nil until the directory has joined
 	quarantineOnce sync.Once
-	// awaitsCluster is set while an empty node knows of a cluster. It then helps nobody to form another.
+	// awaitsCluster is set while an empty node knows that a cluster exists. It must not help to form a
+	// second one.
 	awaitsCluster atomic.Bool
 
 	snapshots *snapshots
-	replacing chan struct{} // holds a token while the state is replaced or the log is cut
-	received  sync.Map      // states that arrived in full and are not served yet, by name
-	// lostTerm is the term of a snapshot of this node that a leader's log contradicts, or zero.
+	replacing chan struct{} // a lock, held while the state is replaced or the log is truncated
+	received  sync.Map      // snapshots that are fully received but not yet installed, by name
+	// lostTerm is the term of this node's snapshot if a leader's log contradicts it, and otherwise zero.
+	// See lostrestore.go.
 	lostTerm atomic.Uint64
 
-	raft      atomic.Pointer[raft.Raft] // nil until the node is a member
-	tuning    sync.Mutex                // serializes changes of Raft's settings
-	transport *raft.NetworkTransport
-	raftConns *raftConns
-	idle      idleAppends
-	hungUp    chan struct{} // holds a token after a Raft connection has closed
-	refused   func(net.Addr, error)
-	batcher   *batcher.Batcher // of commands for the log
-	forwarder *batcher.Batcher // of commands for the leader
-	reads     *readIndexer
-	transfers transferAttempts
+	raft         atomic.Pointer[raft.Raft] // nil until the node is a member
+	raftConfigMu sync.Mutex                // serializes changes of Raft's settings
+	transport    *raft.NetworkTransport
+	raftConns    *raftConns
+	idle         idleAppends
+	connClosed   chan struct{} // signalled when a Raft connection closes
+	onRefused    func(net.Addr, error)
+	batcher      *batcher.Batcher // on the leader, groups commands into log entries
+	forwarder    *batcher.Batcher // on a follower, groups commands into calls to the leader
+	reads        *readIndexer
+	transfers    transferAttempts
 
-	address    string         // where other nodes reach this one
-	gossip     *gossip.Gossip // nil when there is none
-	peers      *peers
-	callers    callerTable
-	peerHealth peerHealth
-	site       *siteState
-	space      diskSpace
-	membership slowLock      // serializes changes of the configuration
-	emptyJoins atomic.Uint64 // counts the empty disks that have asked this node to join
-	writes     writeGate
-	leftOnce   sync.Once
-	clock      *clock.Clock
-	yielded    time.Time // when this node last stepped down because of its clock; used by lead only
-	due        dueCache  // used by lead only
+	address      string         // where other nodes reach this one
+	gossip       *gossip.Gossip // nil if gossip is disabled
+	peers        *peers
+	callers      callerTable
+	peerHealth   peerHealth
+	site         *siteState
+	space        diskSpace
+	membership   slowLock      // serializes changes of the configuration
+	emptyJoins   atomic.Uint64 // counts the empty disks that have asked this node to join
+	writes       writeGate
+	leftOnce     sync.Once
+	clock        *clock.Clock
+	lastStepDown time.Time // when this node last stepped down because of its clock; used by leaderLoop only
+	due          dueCache  // used by leaderLoop only
 }
 
 // New returns a store that has opened nothing yet. Start it with Open, StartGossip, ServeRaft and Join,
 // in that order.
 func New(config Config, node call.Lifetime) *Store {
 	s := &Store{
-		config: config, log: node.Log, serving: node.Serving, life: node.Life, running: node.Running,
-		clock: clock.New(config.Clock), replacing: make(chan struct{}, 1), hungUp: make(chan struct{}, 1),
+		config:     config,
+		log:        node.Log,
+		serving:    node.Serving,
+		life:       node.Life,
+		running:    node.Running,
+		clock:      clock.New(config.Clock),
+		replacing:  make(chan struct{}, 1),
+		connClosed: make(chan struct{}, 1),
 	}
 	s.site = newSiteState()
 	s.membership = newSlowLock()
@@ -112,7 +120,8 @@ func New(config Config, node call.Lifetime) *Store {
 	return s
 }
 
-// Open locks the data directory, and opens the state and the log.
+// Open locks the data directory, opens the state and the log, and replays the entries that are known to
+// be committed.
 func (s *Store) Open() error {
 	if err := s.openStorage(); err != nil {
 		return err
@@ -139,7 +148,7 @@ func (s *Store) Open() error {
 
 // ServeRaft accepts Raft connections. refused is called for connections from non-members.
 func (s *Store) ServeRaft(listener net.Listener, refused func(net.Addr, error)) {
-	s.refused = refused
+	s.onRefused = refused
 	s.raftConns = newRaftConns(&raftStream{Listener: listener, node: s.config.Node, dial: s.dialRaft, creds: s.config.Credentials, hear: s.requireMember})
 	s.transport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:  s.raftConns,
@@ -161,26 +170,27 @@ func (s *Store) RegisterPeerService(to grpc.ServiceRegistrar) {
 // Clock returns the clock of the cluster.
 func (s *Store) Clock() *clock.Clock { return s.clock }
 
-// Join starts Raft: at once if the node has nobody to wait for, and otherwise in the background.
+// Join starts Raft and the background checks. If the node first has to find other nodes, Join returns at
+// once and Raft starts in the background.
 func (s *Store) Join() error {
 	s.running.Go(s.watchDisk)
 	s.running.Go(s.scrub)
 	s.running.Go(s.readKeys)
 	s.askFormerMembers()
 	s.running.Go(s.searchSites)
-	// The votes that a node gave are with its log. A state alone is not a member.
-	if at := s.machine.Position().Index; at > 0 && s.phase() == phaseFresh && s.CheckCurrent() == nil {
+	// A node's votes are stored with its log. If it has lost them, it could vote twice in one term.
+	if index := s.machine.Position().Index; index > 0 && s.phase() == phaseFresh && s.CheckCurrent() == nil {
 		return fault.Conflict.New("data directory %s has a state at index %d and no log: move it away and start the node again: it rejoins and copies the state of the others",
-			s.config.DataDir, at)
+			s.config.DataDir, index)
 	}
-	patience := s.discoveryTime()
-	if patience <= 0 {
+	discoveryTime := s.discoveryTime()
+	if discoveryTime <= 0 {
 		return s.enterCluster()
 	}
-	s.log.LogAttrs(s.life, slog.LevelInfo, "listening for other members before starting alone", slog.Duration("for", patience))
+	s.log.LogAttrs(s.life, slog.LevelInfo, "listening for other members before starting alone", slog.Duration("for", discoveryTime))
 	s.startInBackground(func(ctx context.Context) error {
 		select {
-		case <-time.After(patience):
+		case <-time.After(discoveryTime):
 			return s.enterCluster()
 		case <-ctx.Done():
 			return ctx.Err()
@@ -189,6 +199,8 @@ func (s *Store) Join() error {
 	return nil
 }
 
+// enterCluster resumes the node's membership. An empty node instead forms a cluster or joins one, and a
+// node whose cluster was replaced by a rebuilt one stays out of Raft.
 func (s *Store) enterCluster() error {
 	switch {
 	case s.CheckCurrent() != nil:
@@ -203,7 +215,7 @@ func (s *Store) enterCluster() error {
 	return nil
 }
 
-// startInBackground runs a step of the start, and exits the process if it fails.
+// startInBackground runs a startup step in a goroutine, and exits the process if it fails.
 func (s *Store) startInBackground(step func(context.Context) error) {
 	s.running.Go(func() {
 		if err := step(s.life); err != nil && s.life.Err() == nil {
@@ -211,6 +223,10 @@ func (s *Store) startInBackground(step func(context.Context) error) {
 		}
 	})
 }
+
+// logFolderFormat is the first format that keeps the log in a folder. An existing log moves there only
+// after the upgrade, because older releases could not read it.
+const logFolderFormat = 2
 
 func (s *Store) openStorage() (err error) {
 	if s.data, err = datadir.Open(s.config.DataDir, datadir.Owner{Cluster: s.config.Cluster, Node: s.config.Node}); err != nil {
@@ -228,7 +244,7 @@ func (s *Store) openStorage() (err error) {
 		return err
 	}
 	s.logs, err = logstore.Open(logstore.Config{
-		Path: s.data.Join(datadir.OldLogFile), Folder: s.data.Join(datadir.LogFolder), Move: s.machine.Position().Format > 1,
+		Path: s.data.Join(datadir.OldLogFile), Folder: s.data.Join(datadir.LogFolder), Move: s.machine.Position().Format >= logFolderFormat,
 		Fatal: s.fatal, ObserveWrite: s.metrics.wrote,
 	})
 	if err == nil {
@@ -243,7 +259,8 @@ func (s *Store) openStorage() (err error) {
 	return err
 }
 
-// openMachine turns a state that cannot be read into an error.
+// openMachine opens the state machine. fsm.New panics on an unreadable state, which becomes an error
+// here.
 func openMachine(e *engine.Pebble) (m *fsm.Machine, err error) {
 	defer func() {
 		if reason := recover(); reason != nil {
@@ -267,19 +284,30 @@ func (s *Store) StartGossip(ctx context.Context, address string) (err error) {
 	return err
 }
 
-func (s *Store) startRaft(bootstrap bool) error {
-	t := s.config.Timing
+func (s *Store) raftConfig() *raft.Config {
+	timing := s.config.Timing
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(s.config.Node)
-	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = t.Heartbeat, t.Election, t.Heartbeat/2
-	c.CommitTimeout = t.Commit
+	c.HeartbeatTimeout = timing.Heartbeat
+	c.ElectionTimeout = timing.Election
+	c.LeaderLeaseTimeout = timing.Heartbeat / 2
+	c.CommitTimeout = timing.Commit
 	c.MaxAppendEntries = maxAppendEntries
-	c.SnapshotInterval, c.SnapshotThreshold, c.TrailingLogs = t.SnapshotInterval, s.config.Limits.SnapshotEntries, s.config.Limits.TrailingEntries
-	// The state is on disk already: see snapshots.
+	c.SnapshotInterval = timing.SnapshotInterval
+	c.SnapshotThreshold = s.config.Limits.SnapshotEntries
+	c.TrailingLogs = s.config.Limits.TrailingEntries
+	// The state is already on disk, so there is nothing to restore: see snapshots.go.
 	c.NoSnapshotRestoreOnStart = true
 	c.NoLegacyTelemetry = true
 	c.ShutdownOnRemove = false
 	c.Logger = raftLog(s.log)
+	return c
+}
+
+// startRaft starts Raft and the background loops of a member. With bootstrap, it first writes the
+// initial configuration of a new cluster.
+func (s *Store) startRaft(bootstrap bool) error {
+	c := s.raftConfig()
 	if bootstrap {
 		err := raft.BootstrapCluster(c, s.logs, s.logs, s.snapshots, s.transport, s.initialConfiguration())
 		if err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
@@ -295,7 +323,7 @@ func (s *Store) startRaft(bootstrap bool) error {
 		return fmt.Errorf("raft: %w", err)
 	}
 	s.raft.Store(r)
-	go transport.run() // not in n.running: Raft needs its messages until it is shut down
+	go transport.run() // not in s.running, because Raft needs its messages until it has shut down
 	s.running.Go(s.syncCommitMark)
 	s.running.Go(s.watchAge)
 	s.running.Go(s.watchMembers)
@@ -305,7 +333,7 @@ func (s *Store) startRaft(bootstrap bool) error {
 	s.running.Go(s.compareHashes)
 	s.running.Go(s.compactLoop)
 	s.running.Go(s.watchWrites)
-	s.running.Go(s.watchLeader)
+	s.running.Go(s.watchForLeaderExit)
 	s.running.Go(s.retireWhenSuperseded)
 	return nil
 }
@@ -320,5 +348,5 @@ func (s *Store) reportRemoval(ctx context.Context, by string) {
 	})
 }
 
-// fatal ends the process.
+// fatal exits the process, through Config.Fatal.
 func (s *Store) fatal(err error) { s.config.Fatal(err) }

@@ -11,51 +11,57 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// watchLeader makes elections sooner after the process of the leader has ended. A follower
-// that only hears nothing has to be patient: the leader may be slow. But a leader whose
-// address refuses connections leads no more, even if its process starts again.
+// watchForLeaderExit speeds up the election after the leader's process has exited. A silent leader may
+// just be slow, so followers normally wait for the full heartbeat timeout. But if its address refuses
+// connections, the process is gone, and would restart as a follower.
 //
-// The election itself is as always: no voter that hears a leader takes part.
-func (s *Store) watchLeader() {
-	r, patience := s.raft.Load(), s.config.Timing.Heartbeat
+// Only the timeouts change, so a wrong guess is safe: voters that still hear from a leader reject the
+// candidate.
+func (s *Store) watchForLeaderExit() {
+	r := s.raft.Load()
+	timeout := s.config.Timing.Heartbeat
 	if voters, err := s.voters(r); err == nil && slices.Equal(voters, []string{s.config.Node}) {
-		_ = s.setFastElection(true) // no other can lead: it begins at once
+		_ = s.setFastElection(true) // a sole voter has nobody to wait for
 	}
-	ticker := time.NewTicker(patience / 20)
+	ticker := time.NewTicker(timeout / 20)
 	defer ticker.Stop()
 	leader := ""
-	var ended time.Time // when its address refused a connection
+	var refusedAt time.Time // when the leader's address last refused a connection
 	for {
-		hungUp := false
+		connClosed := false
 		select {
 		case <-ticker.C:
-		case <-s.hungUp:
-			hungUp = true
+		case <-s.connClosed:
+			connClosed = true
 		case <-s.life.Done():
 			return
 		}
 		if id := s.LeaderID(); id != "" {
 			leader = id
 		}
-		heard := r.LastContact()
-		silence := time.Since(heard)
-		// Leaders send something in a fifth of the time.
-		suspect := (hungUp || silence > patience*3/10) && silence < 3*patience && leader != "" && leader != s.config.Node
-		if suspect && !ended.After(heard) && s.hasEnded(leader) {
-			ended = time.Now()
+		lastContact := r.LastContact()
+		silence := time.Since(lastContact)
+		// If there is still no leader after three timeouts, the cluster may be too slow for fast elections.
+		mayHurry := leader != "" && leader != s.config.Node && silence < 3*timeout
+		// A healthy leader sends a heartbeat within a fifth of the timeout.
+		suspect := connClosed || silence > timeout*3/10
+		if mayHurry && suspect && !refusedAt.After(lastContact) && s.refusesConnections(leader) {
+			refusedAt = time.Now()
 			s.log.LogAttrs(s.life, slog.LevelInfo, "the process of the leader has ended", slog.String("leader", leader))
 		}
-		// A cluster that has no leader for long may be too slow for short elections.
-		sooner := ended.After(heard) && leader != s.config.Node &&
-			silence >= patience/2+s.electionRank(r, leader)*patience/20 && silence < 3*patience
-		if err := s.setFastElection(sooner); err != nil {
+		fast := false
+		if mayHurry && refusedAt.After(lastContact) {
+			stagger := s.electionRank(r, leader) * timeout / 20
+			fast = silence >= timeout/2+stagger
+		}
+		if err := s.setFastElection(fast); err != nil {
 			s.log.LogAttrs(s.life, slog.LevelWarn, "the time until an election was not changed", slog.Any("error", err))
 		}
 	}
 }
 
-// hasEnded reports whether the system on which the node ran refuses connections to it.
-func (s *Store) hasEnded(id string) bool {
+// refusesConnections reports whether the node's host is up but nothing listens on its port.
+func (s *Store) refusesConnections(id string) bool {
 	ctx, cancel := context.WithTimeout(s.life, s.config.Timing.Heartbeat)
 	defer cancel()
 	conn, err := s.dial(ctx, id)
@@ -76,18 +82,18 @@ func (s *Store) electionRank(r *raft.Raft, leader string) time.Duration {
 	}
 	voters = slices.DeleteFunc(voters, func(id string) bool { return id == leader })
 	slices.Sort(voters)
-	turn := max(0, slices.Index(voters, s.config.Node))
+	rank := max(0, slices.Index(voters, s.config.Node))
 	if s.clock.IsKnown() && s.machine.Position().Index+promotionLag >= r.LastIndex() {
-		turn += len(voters)
+		rank += len(voters)
 	}
-	return time.Duration(turn)
+	return time.Duration(rank)
 }
 
-// setFastElection makes raft wait half as long before an election, which is as long as a
-// leader may go without hearing its followers, or as long as always.
-func (s *Store) setFastElection(sooner bool) error {
+// setFastElection switches between the configured timeouts and half the heartbeat timeout. That is the
+// leader's lease, and the lowest value that Raft accepts.
+func (s *Store) setFastElection(fast bool) error {
 	heartbeat, election := s.config.Timing.Heartbeat, s.config.Timing.Election
-	if sooner {
+	if fast {
 		heartbeat, election = heartbeat/2, heartbeat/2
 	}
 	return s.reloadRaftConfig(func(c *raft.ReloadableConfig) { c.HeartbeatTimeout, c.ElectionTimeout = heartbeat, election })
@@ -95,8 +101,8 @@ func (s *Store) setFastElection(sooner bool) error {
 
 // reloadRaftConfig updates the settings that raft can change while running.
 func (s *Store) reloadRaftConfig(change func(*raft.ReloadableConfig)) error {
-	s.tuning.Lock()
-	defer s.tuning.Unlock()
+	s.raftConfigMu.Lock()
+	defer s.raftConfigMu.Unlock()
 	r := s.raft.Load()
 	before := r.ReloadableConfig()
 	after := before
