@@ -22,34 +22,33 @@ import (
 )
 
 const (
-	// maxTransfers is how many transfers one request may have.
+	// maxTransfers limits the number of transfers in one request.
 	maxTransfers = 8190
-	// maxTransferLine bounds a line of a file of transfers.
+	// maxTransferLine limits the length of a line in a --file, in bytes.
 	maxTransferLine = 64 << 10
 )
 
-// transferFlags are the ways to say what to transfer.
+// transferFlags holds the flags of "ledger transfer", which describe either a single transfer or a file.
 type transferFlags struct {
-	one       pb.Transfer
+	single    pb.Transfer
 	effective string
 	file      string
 	chains    bool
 }
 
-// transferred is the answer to a transfer.
-type transferred struct {
-	// ID is that of the transfer, where there is just one.
+// transferResult is the output of "ledger transfer".
+type transferResult struct {
+	// ID is set only for a single transfer.
 	ID string `json:"id,omitempty"`
-	// Index is where the transfers that were made took effect; if all stood in the
-	// books already, where the last of them did at first.
+	// Index is the log index at which the new transfers took effect. If all of them already existed, it
+	// is the original index of the newest one.
 	Index   uint64 `json:"index"`
 	Created uint32 `json:"created"`
-	// Existing are those that stood in the books already.
+	// Existing lists the transfers that were already in the ledger.
 	Existing []cli.Answer `json:"existing"`
-	// Failed has one for each chain that was not made: the transfer for which it
-	// was not.
+	// Failed lists, for each refused chain, the transfer that caused the refusal.
 	Failed []cli.Answer `json:"failed,omitempty"`
-	// Moved is how much was moved, of transfers up to an amount.
+	// Moved lists the amounts that "up to" transfers actually moved.
 	Moved []cli.Answer `json:"moved,omitempty"`
 
 	answer *pb.TransferResponse
@@ -57,7 +56,7 @@ type transferred struct {
 	sentence string
 }
 
-func (t transferred) Table(w io.Writer) {
+func (t transferResult) Table(w io.Writer) {
 	if t.sentence != "" {
 		printOutcome(w, t.sentence, len(t.Existing) > 0)
 		return
@@ -71,8 +70,8 @@ func (t transferred) Table(w io.Writer) {
 	}
 }
 
-// verify refuses a list of which a chain was not made.
-func (t transferred) verify() error {
+// checkChains returns an error if any chain was refused, so that the exit status is not 0.
+func (t transferResult) checkChains() error {
 	if len(t.Failed) == 0 {
 		return nil
 	}
@@ -104,38 +103,39 @@ The exit status is 1 if any chain is refused.`,
   acquired ledger transfer --file transfers.jsonl`,
 		Args: cli.Arguments(0, 3, "FROM TO AMOUNT, or only flags"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			chosen := request.ID != "" || flags.one.Id != "" || flags.file != ""
+			hasExplicitID := request.ID != "" || flags.single.Id != "" || flags.file != ""
 			id := request.Resolve()
 			transfers, err := flags.transfers(cmd, args, id)
 			if err != nil {
 				return err
 			}
-			var made transferred
+			var result transferResult
 			err = g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				answer, err := c.Ledger.Transfer(client.WithRequestID(ctx, id), &pb.TransferRequest{Transfers: transfers, Chains: flags.chains})
+				req := &pb.TransferRequest{Transfers: transfers, Chains: flags.chains}
+				answer, err := c.Ledger.Transfer(client.WithRequestID(ctx, id), req)
 				if err != nil {
-					return nil, request.Explain(hintKept(&request, hintAccount(err), chosen))
+					return nil, request.Explain(hintKept(&request, hintAccount(err), hasExplicitID))
 				}
-				made = describeTransfer(transfers, answer)
+				result = describeTransfer(transfers, answer)
 				if flags.file == "" && g.Output == cli.FormatTable {
-					made.sentence = transferSentence(ctx, c, transfers[0], answer)
+					result.sentence = transferSentence(ctx, c, transfers[0], answer)
 				}
-				return made, nil
+				return result, nil
 			})
 			if err != nil {
 				return err
 			}
-			return made.verify()
+			return result.checkChains()
 		},
 	}
 	request.Register(cmd.Flags())
 	flags.register(cmd.Flags())
-	sharesFlag(cmd, &flags.one.Shares)
+	sharesFlag(cmd, &flags.single.Shares)
 	return cmd
 }
 
-func describeTransfer(transfers []*pb.Transfer, answer *pb.TransferResponse) transferred {
-	t := transferred{
+func describeTransfer(transfers []*pb.Transfer, answer *pb.TransferResponse) transferResult {
+	t := transferResult{
 		Index: answer.Index, Created: answer.Created, answer: answer,
 		Existing: cli.Answers(answer.Existing), Failed: cli.Answers(answer.Failed), Moved: cli.Answers(answer.Moved),
 	}
@@ -151,16 +151,17 @@ func describeTransfer(transfers []*pb.Transfer, answer *pb.TransferResponse) tra
 	return t
 }
 
+// register defines the flags. Add any flag that describes a single transfer to singleFlags too.
 func (f *transferFlags) register(flags *pflag.FlagSet) {
-	flags.StringVar(&f.one.Id, "id", "", "id of the transfer (default: the request id)")
-	flags.StringVar(&f.one.Debit, "from", "", "account that pays")
-	flags.StringVar(&f.one.Credit, "to", "", "account that is paid")
-	flags.StringVar(&f.one.Amount, "amount", "", "how much, in the unit of the asset")
-	flags.StringVar(&f.one.Asset, "asset", "", "refuse the transfer if the accounts have another asset (default: any)")
-	flags.StringArrayVar(&f.one.ThenDebit, "then", nil, "fallback account that pays any shortfall; may be repeated, up to 16")
-	flags.BoolVar(&f.one.UpTo, "up-to", false, "move as much of the amount as is available, even zero (default: all or nothing)")
+	flags.StringVar(&f.single.Id, "id", "", "id of the transfer (default: the request id)")
+	flags.StringVar(&f.single.Debit, "from", "", "account that pays")
+	flags.StringVar(&f.single.Credit, "to", "", "account that is paid")
+	flags.StringVar(&f.single.Amount, "amount", "", "how much, in the unit of the asset")
+	flags.StringVar(&f.single.Asset, "asset", "", "refuse the transfer if the accounts have another asset (default: any)")
+	flags.StringArrayVar(&f.single.ThenDebit, "then", nil, "fallback account that pays any shortfall; may be repeated, up to 16")
+	flags.BoolVar(&f.single.UpTo, "up-to", false, "move as much of the amount as is available, even zero (default: all or nothing)")
 	flags.StringVar(&f.effective, "effective", "", effectiveHelp)
-	flags.StringVar(&f.one.Description, "description", "", descriptionHelp)
+	flags.StringVar(&f.single.Description, "description", "", descriptionHelp)
 	flags.StringVar(&f.file, "file", "", `file of at most 8190 transfers, "-" is standard input`)
 	flags.BoolVar(&f.chains, "chains", false, "with --file: each chain of linked transfers succeeds or fails alone (default: the whole list does)")
 }
@@ -168,7 +169,7 @@ func (f *transferFlags) register(flags *pflag.FlagSet) {
 // singleFlags are the flags that describe one transfer. --file refuses them.
 var singleFlags = []string{"id", "from", "to", "amount", "asset", "then", "share", "up-to", "effective", "description"}
 
-// transfers gives what the flags and the arguments together name.
+// transfers returns the transfers in --file, or the one that the flags and arguments describe.
 func (f *transferFlags) transfers(cmd *cobra.Command, args []string, defaultID string) ([]*pb.Transfer, error) {
 	if f.file != "" {
 		for _, name := range singleFlags {
@@ -184,30 +185,32 @@ func (f *transferFlags) transfers(cmd *cobra.Command, args []string, defaultID s
 	if f.chains {
 		return nil, cli.Usage("--chains is for --file")
 	}
-	if err := f.take(cmd, args); err != nil {
+	if err := f.mergeArguments(cmd, args); err != nil {
 		return nil, err
 	}
-	f.one.Id = cmp.Or(f.one.Id, defaultID)
+	f.single.Id = cmp.Or(f.single.Id, defaultID)
 	var err error
-	f.one.EffectiveUnixNanos, err = cli.ParseInstant("effective", f.effective, time.Now())
-	return []*pb.Transfer{&f.one}, err
+	f.single.EffectiveUnixNanos, err = cli.ParseInstant("effective", f.effective, time.Now())
+	return []*pb.Transfer{&f.single}, err
 }
 
-// transferPart is one that may be given as an argument or as a flag.
+// transferPart is a value that can be given either as an argument or as a flag.
 type transferPart struct {
 	flag, name string
 	value      *string
 }
 
-// take completes the flags with the arguments. There is no TO with shares.
-func (f *transferFlags) take(cmd *cobra.Command, args []string) error {
-	parts := []transferPart{{"from", "FROM", &f.one.Debit}, {"to", "TO", &f.one.Credit}, {"amount", "AMOUNT", &f.one.Amount}}
+// mergeArguments copies the positional arguments into f.single, and checks that each value is given
+// exactly once. With --share, there is no TO.
+func (f *transferFlags) mergeArguments(cmd *cobra.Command, args []string) error {
+	parts := []transferPart{{"from", "FROM", &f.single.Debit}, {"to", "TO", &f.single.Credit}, {"amount", "AMOUNT", &f.single.Amount}}
 	names := "FROM TO AMOUNT"
-	if len(f.one.Shares) > 0 {
+	if len(f.single.Shares) > 0 {
 		if cmd.Flags().Changed("to") {
 			return cli.Usage("--share and --to do not go together")
 		}
-		parts, names = slices.Delete(parts, 1, 2), "FROM AMOUNT with --share"
+		parts = slices.Delete(parts, 1, 2)
+		names = "FROM AMOUNT with --share"
 	}
 	if len(args) != 0 && len(args) != len(parts) {
 		return cli.HintHelp(cmd, cli.Usage("%s takes %s, got %d arguments", cmd.CommandPath(), names, len(args)))
@@ -235,7 +238,7 @@ func (f *transferFlags) readFile(in io.Reader) ([]*pb.Transfer, error) {
 	return readTransfers(text, title)
 }
 
-// readTransfers reads one transfer a line. Empty lines are passed over.
+// readTransfers reads one JSON transfer per line, and skips blank lines.
 func readTransfers(r io.Reader, name string) ([]*pb.Transfer, error) {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, maxTransferLine)
@@ -266,7 +269,7 @@ func readTransfers(r io.Reader, name string) ([]*pb.Transfer, error) {
 	return transfers, nil
 }
 
-// decodeTransfer reads a transfer with the names of the API.
+// decodeTransfer parses a JSON object that uses the API's field names.
 func decodeTransfer(line []byte) (*pb.Transfer, error) {
 	if err := cli.CheckLine(line); err != nil {
 		return nil, err

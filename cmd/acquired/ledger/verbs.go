@@ -6,7 +6,8 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// verbs are commands that make one call.
+// verbs lists the ledger verbs that make one API call and need no further setup. cli.Verb maps their
+// arguments and flags to the fields of the request.
 var verbs = []cli.Verb{{
 	Method:   pb.Ledger_CreateAsset_FullMethodName,
 	Use:      "create-asset CODE --scale N",
@@ -70,7 +71,7 @@ asset differ from its credits.`,
 	Verify: verifyTrialBalance,
 }}
 
-// balance and rollUp are of a time, which asOf checks.
+// balance and rollUp can report on a past time. asOf wraps them to validate --at and --effective.
 var balance = cli.Verb{
 	Method:   pb.Ledger_Balance_FullMethodName,
 	Use:      "balance PATH",
@@ -97,12 +98,12 @@ that have disappeared since. It sums at most 100,000 accounts.`,
 	Example: `  acquired ledger rollup /account/physics
   acquired ledger rollup /account/physics --at 2026-11-01 --effective`,
 	Flags: asOfFlags,
-	Shows: rolledUp,
-	JSON:  rolledUp,
+	Shows: rollUpFields,
+	JSON:  rollUpFields,
 	Hint:  cli.HintVisible,
 }
 
-const rolledUp = "asset accounts debits_posted credits_posted debits_pending credits_pending balance"
+const rollUpFields = "asset accounts debits_posted credits_posted debits_pending credits_pending balance"
 
 var showAccount = cli.Verb{
 	Method:  pb.Ledger_Account_FullMethodName,
