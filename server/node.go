@@ -1,7 +1,3 @@
-// Package server runs a node of a cluster. It assembles the packages under internal/, opens the
-// listeners, and serves health, metrics and the calls that administer the cluster.
-//
-// docs/architecture.md shows the packages, and follows a write and a read through them.
 package server
 
 import (

@@ -1,7 +1,3 @@
-// Package web is the console: server-rendered pages that need no JavaScript.
-//
-// A page calls the API in-process as the logged-in user, so it cannot show or do anything that the
-// API would refuse. The session cookie holds a cluster credential, which logging out revokes.
 package web
 
 import (

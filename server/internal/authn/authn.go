@@ -1,5 +1,3 @@
-// Package authn authenticates callers by certificate, token or access key, and signs credentials.
-// Whether a caller is allowed to do something is decided in the state machine.
 package authn
 
 import (

@@ -1,5 +1,3 @@
-// Package identityapi serves logins, and the other identity calls that handle secrets: it checks
-// passwords, TOTP codes and signatures, and has credentials signed.
 package identityapi
 
 import (

@@ -1,8 +1,3 @@
-// Package rpc serves the API over gRPC and REST. It admits, authenticates and decodes each call, forwards
-// writes to the leader, and runs the command or query of the call's name. It knows no domain: calls
-// that need more than that are implemented by a Service.
-//
-// A call passes through register.go, intercept.go, stream.go and message.go to Do in request.go.
 package rpc
 
 import (

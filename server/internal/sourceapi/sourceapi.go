@@ -1,5 +1,3 @@
-// Package sourceapi connects identity sources to the cluster: it syncs LDAP directories on the leader,
-// checks their passwords, and runs browser logins through OpenID and SAML providers.
 package sourceapi
 
 import (

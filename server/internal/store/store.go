@@ -1,9 +1,3 @@
-// Package store replicates the state machine: it owns Raft, the log, the state on disk, snapshots and
-// cluster membership. It knows no domain, and no call of the public API.
-//
-// A command goes through forward.go on a follower, the batcher and propose.go into the log, and comes
-// back through replica.go.
-// A read waits in read.go until the state is new enough, for which readindex.go asks the leader.
 package store
 
 import (
