@@ -12,8 +12,8 @@ import (
 	"acquired/proto/api"
 )
 
-// isBatchable reports whether a call means the same in a batch, which has the client's context and
-// credential, and no options.
+// isBatchable reports whether a call can be batched without changing its meaning. A batch uses the
+// client's own context and credential, so it cannot carry one call's token, headers or options.
 func (c *Client) isBatchable(ctx context.Context, m api.Call, options []grpc.CallOption) bool {
 	if m.Read && !m.Brief {
 		return false
@@ -23,31 +23,33 @@ func (c *Client) isBatchable(ctx context.Context, m api.Call, options []grpc.Cal
 	}
 	_, hasToken := tokenOf(ctx)
 	headers, _ := metadata.FromOutgoingContext(ctx)
-	return !hasToken && len(headers) == 0 && !slices.ContainsFunc(options, isOwn) && !c.hookKeys.anyIn(ctx)
+	return !hasToken && len(headers) == 0 && !slices.ContainsFunc(options, isPerCallOption) && !c.hookKeys.anyIn(ctx)
 }
 
-// isOwn reports whether the option is for one call alone. Generated clients give each the same.
-func isOwn(option grpc.CallOption) bool {
-	_, same := option.(grpc.StaticMethodCallOption)
-	return !same
+// isPerCallOption reports whether the caller supplied the option. Generated clients add
+// grpc.StaticMethod to every call.
+func isPerCallOption(option grpc.CallOption) bool {
+	_, isStatic := option.(grpc.StaticMethodCallOption)
+	return !isStatic
 }
 
-// maxHookKeys is the number of keys at which a client stops noting them, and sends every call alone.
+// maxHookKeys limits the recorded keys. A client that reaches it stops batching.
 const maxHookKeys = 64
 
-// hookKeys are the context keys that the hooks in Config.DialOptions look up, such as that of a
-// tracing library's span. A batch would hide their values from the hooks. Such keys are private, and
-// a context cannot list its values, so the client notes which ones are asked for, beginning with the
-// call that Dial makes. It is nil in a client without DialOptions.
+// hookKeys records the context keys that the hooks in Config.DialOptions look up, such as the key of a
+// tracing span. A call that has a value for one of them is not batched, because the hooks would not see
+// the value. Such keys are private and a context cannot list them, so the client observes lookups,
+// starting with Dial's call. A client without DialOptions has a nil *hookKeys.
 type hookKeys struct {
-	// shared is the context of batches. It answers only the keys of the package context itself.
+	// shared is the parent context of batches. Its only keys are internal to package context, and are
+	// ignored.
 	shared context.Context
 
 	mu   sync.RWMutex
 	keys []any
 }
 
-// observe returns a context that notes the keys that are looked up in it.
+// observe returns a context that records the keys that are looked up in it.
 func (h *hookKeys) observe(ctx context.Context) context.Context {
 	if h == nil {
 		return ctx
@@ -55,7 +57,7 @@ func (h *hookKeys) observe(ctx context.Context) context.Context {
 	return &observedContext{ctx, h}
 }
 
-func (h *hookKeys) note(key any) {
+func (h *hookKeys) record(key any) {
 	if key == nil || !reflect.TypeOf(key).Comparable() || h.shared.Value(key) != nil {
 		return
 	}
@@ -83,6 +85,6 @@ type observedContext struct {
 }
 
 func (c *observedContext) Value(key any) any {
-	c.keys.note(key)
+	c.keys.record(key)
 	return c.Context.Value(key)
 }

@@ -80,7 +80,7 @@ func (r *certificateRenewer) renewIfDue(ctx context.Context) time.Duration {
 // renews too, and then until the client is closed.
 func (c *Client) keepCertificateRenewed(ctx context.Context, config Config) {
 	r := &certificateRenewer{client: c, leaf: config.leaf}
-	ctx, cancel := context.WithTimeout(ctx, firstAttempt)
+	ctx, cancel := context.WithTimeout(ctx, initialAttemptTimeout)
 	defer cancel()
 	wait := r.renewIfDue(ctx)
 	c.background.Go(func() {

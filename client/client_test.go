@@ -459,7 +459,7 @@ func TestLongQueryStaysWhileItsNodeServes(t *testing.T) {
 		want                           []string
 	}{
 		"healthy":      {never, never, time.Minute, query, []string{"n1"}},
-		"behind":       {0, never, time.Minute, firstAttempt, []string{"n1", "n2"}},
+		"behind":       {0, never, time.Minute, initialAttemptTimeout, []string{"n1", "n2"}},
 		"falls behind": {10 * time.Second, never, time.Minute, 13 * time.Second, []string{"n1", "n2"}},
 		"halts":        {never, 10 * time.Second, time.Minute, 13 * time.Second, []string{"n1", "n2"}},
 		"times out":    {never, never, 20 * time.Second, 20 * time.Second, []string{"n1"}},
@@ -503,7 +503,7 @@ func TestLongQueryStaysWhileItsNodeServes(t *testing.T) {
 				} else if err != nil {
 					t.Error(err)
 				}
-				if took := time.Since(began); took > test.atMost+firstPause {
+				if took := time.Since(began); took > test.atMost+initialBackoff {
 					t.Errorf("the call took %s, want at most %s", took, test.atMost)
 				}
 				asked.want(t, test.want...)
@@ -515,7 +515,7 @@ func TestLongQueryStaysWhileItsNodeServes(t *testing.T) {
 // A node refuses reads for a moment when it is busy, or during an election.
 func TestLongQuerySurvivesBriefRefusals(t *testing.T) {
 	for name, test := range map[string]struct{ query, refuses time.Duration }{
-		"within the first attempt": {firstAttempt - firstPause, time.Hour},
+		"within the first attempt": {initialAttemptTimeout - initialBackoff, time.Hour},
 		"longer":                   {20 * time.Second, 2 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// maxSending is how many batches are under way at a time. With two, one is on
-	// its way while the cluster works on the other; with more they would be smaller.
-	maxSending    = 2
+	// maxInFlight limits a queue's concurrent batches. With two, one is in transit while the cluster
+	// works on the other. More would only make the batches smaller.
+	maxInFlight   = 2
 	maxBatchCalls = 512
 	maxBatchBytes = 1 << 20
 
@@ -22,107 +22,106 @@ const (
 	maxWaitingBytes = 64 << 20
 )
 
-// A queue gathers calls into batches. It has no timer: a call that finds the
-// way free is sent at once, and what comes while batches are under way waits for
-// one of them to end and then goes together.
+// A queue groups calls into batches. It needs no timer: a call is sent at once if fewer than maxInFlight
+// batches are in flight. Otherwise calls accumulate until a batch finishes, and form the next one.
 type queue struct {
 	writes bool
-	ctx    context.Context // what batches are sent under; it ends with the client
-	send   func(*batch)    // returns when no call of the batch is without an answer
+	ctx    context.Context // the parent context of batches; cancelled by Client.Close
+	send   func(*batch)    // blocks until every call of the batch has finished
 
 	senders sync.WaitGroup
 
-	mu      sync.Mutex
-	waiting *list.List // of *call, oldest first
-	bytes   int        // of those waiting
-	sending int        // batches
-	closed  bool
+	mu       sync.Mutex
+	waiting  *list.List // of *call, oldest first
+	bytes    int        // total size of the waiting calls
+	inFlight int        // batches and bypassing calls in progress
+	closed   bool
 }
 
 func newQueue(ctx context.Context, writes bool, send func(*batch)) *queue {
 	return &queue{ctx: ctx, writes: writes, send: send, waiting: list.New()}
 }
 
-// A call is a write or a brief read and, in the end, its answer.
+// A call is a queued write or read, with its eventual result.
 type call struct {
 	message  *pb.BatchCall
-	size     int // in a batch, in bytes
+	size     int // encoded size within a batch, in bytes
 	deadline time.Time
 	forward  bool          // see WithForwarding
 	done     chan struct{} // closed when body and err are set
 
-	// mu of the queue guards what follows. After done is closed body and err do
-	// not change and may be read without it.
-	place *list.Element // among those waiting; nil once it is in a batch
-	batch *batch        // nil while it waits
-	sent  bool          // a write in an attempt that is under way
-	open  bool          // a write was sent and it is not known what became of it
-	over  bool
-	body  []byte
-	err   error // until the call is over, the Unavailable fault of the last attempt
+	// queue.mu guards the fields below. Once done is closed, body and err can be read without it.
+	element  *list.Element // its place in queue.waiting; nil once it is in a batch
+	batch    *batch        // nil while it waits
+	sent     bool          // the write is part of an attempt in progress
+	inDoubt  bool          // an earlier attempt may have applied the write
+	finished bool
+	body     []byte
+	err      error // until the call finishes, the error of the last attempt
 
-	superseded error // the last refusal by an older generation
+	superseded error // the last refusal by a cluster that a rebuilt one has replaced
 }
 
-// do sends the message, in a batch, and waits for its answer until ctx ends. ctx
-// has a deadline. size is that of the message in a batch, in bytes.
-func (q *queue) do(ctx context.Context, message *pb.BatchCall, size int) ([]byte, error) {
+// submit sends the message in a batch, and waits for its response or for ctx to end. ctx must have a
+// deadline. size is the message's encoded size within a batch.
+func (q *queue) submit(ctx context.Context, message *pb.BatchCall, size int) ([]byte, error) {
 	if ctx.Err() != nil {
 		return nil, fault.Unserved(fault.Definite, "%s; the call was not sent", reasonOf(ctx.Err()))
 	}
 	deadline, _ := ctx.Deadline()
 	c := &call{message: message, size: size, deadline: deadline, forward: isForwarding(ctx), done: make(chan struct{})}
-	alone, err := q.add(c)
+	inline, err := q.add(c)
 	if err != nil {
 		return nil, err
 	}
-	if alone != nil {
-		stop := context.AfterFunc(ctx, func() { q.withdraw(c, reasonOf(ctx.Err())) })
-		q.send(alone)
+	if inline != nil {
+		stop := context.AfterFunc(ctx, func() { q.abandon(c, reasonOf(ctx.Err())) })
+		q.send(inline)
 		stop()
-		q.leave()
+		q.releaseSlot()
 		q.senders.Done()
 	}
 	select {
 	case <-c.done:
 	case <-ctx.Done():
-		q.withdraw(c, reasonOf(ctx.Err()))
+		q.abandon(c, reasonOf(ctx.Err()))
 	}
 	return c.body, c.err
 }
 
-// first reports whether nothing of the queue is under way. Then the caller may make its call by
-// itself, which costs less, and calls end after it. Meanwhile others gather.
-func (q *queue) first() (end func(), ok bool) {
+// tryBypass reserves a slot if the queue is idle. The caller may then send its call unbatched, which is
+// cheaper, and must call release afterwards. Calls that arrive meanwhile are batched.
+func (q *queue) tryBypass() (release func(), ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.sending > 0 {
+	if q.inFlight > 0 {
 		return nil, false
 	}
-	q.sending++
-	return q.leave, true
+	q.inFlight++
+	return q.releaseSlot, true
 }
 
-// leave frees the way after a caller has made its call by itself.
-func (q *queue) leave() {
+// releaseSlot frees the slot of a caller that sent its own call, and starts a sender for any waiting
+// calls.
+func (q *queue) releaseSlot() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.sending--
+	q.inFlight--
 	if q.waiting.Len() > 0 {
-		q.start()
+		q.startSender()
 	}
 }
 
-// start sends those that wait. mu is held.
-func (q *queue) start() {
-	q.sending++
-	first := q.take()
-	q.senders.Go(func() { q.run(first) })
+// startSender starts a goroutine that sends the waiting calls. The caller must hold mu.
+func (q *queue) startSender() {
+	q.inFlight++
+	first := q.takeBatch()
+	q.senders.Go(func() { q.runSender(first) })
 }
 
-// add queues the call. If nothing else is under way, it gives a batch of this call alone, which
-// the caller sends itself: another goroutine would first have to wake and to grow its stack.
-func (q *queue) add(c *call) (alone *batch, err error) {
+// add queues the call. If the queue was idle, it returns a batch of one for the caller to send inline,
+// which saves starting a goroutine and growing its stack.
+func (q *queue) add(c *call) (inline *batch, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch {
@@ -133,47 +132,50 @@ func (q *queue) add(c *call) (alone *batch, err error) {
 	case q.bytes+c.size > maxWaitingBytes:
 		return nil, fault.Exhausted.New("calls of %d bytes wait to be sent: with this one of %d they would be over the limit of %d", q.bytes, c.size, maxWaitingBytes)
 	}
-	c.place = q.waiting.PushBack(c)
+	c.element = q.waiting.PushBack(c)
 	q.bytes += c.size
 	switch {
-	case q.sending == 0:
-		q.sending++
+	case q.inFlight == 0:
+		q.inFlight++
 		q.senders.Add(1)
-		alone = q.take()
-	case q.sending < maxSending:
-		q.start()
+		inline = q.takeBatch()
+	case q.inFlight < maxInFlight:
+		q.startSender()
 	}
-	return alone, nil
+	return inline, nil
 }
 
-// run sends the batch, and then what has come to wait meanwhile, until there is
-// nothing.
-func (q *queue) run(b *batch) {
+// runSender sends b, and then further batches until the queue is empty.
+func (q *queue) runSender(b *batch) {
 	for b != nil {
 		q.send(b)
 		b.cancel()
-		// Callers who got an answer often have another call at once: these go together.
+		// Callers often make another call right after a response. Yield, so that they join the next
+		// batch.
 		runtime.Gosched()
-		b = q.next()
+		b = q.nextBatch()
 	}
 }
 
-// next gives the batch to send after one has ended, or nil.
-func (q *queue) next() *batch {
+// nextBatch returns the next batch to send. If no call is waiting, it frees the sender's slot and
+// returns nil.
+func (q *queue) nextBatch() *batch {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.waiting.Len() == 0 {
-		q.sending--
+		q.inFlight--
 		return nil
 	}
-	return q.take()
+	return q.takeBatch()
 }
 
-// take makes a batch of the calls that have waited longest. At least one must
-// wait. mu is held.
-func (q *queue) take() *batch {
+// takeBatch builds a batch from the oldest waiting calls, of which there must be at least one. The
+// caller must hold mu.
+func (q *queue) takeBatch() *batch {
 	b := &batch{queue: q}
-	bytes, latest, ctx := 0, time.Time{}, WithForwarding(q.ctx)
+	bytes := 0
+	var latestDeadline time.Time
+	ctx := WithForwarding(q.ctx) // kept only if every call asks for it
 	for e := q.waiting.Front(); e != nil && len(b.calls) < maxBatchCalls; e = q.waiting.Front() {
 		c := e.Value.(*call)
 		if len(b.calls) > 0 && bytes+c.size > maxBatchBytes {
@@ -183,58 +185,60 @@ func (q *queue) take() *batch {
 		c.batch = b
 		b.calls = append(b.calls, c)
 		bytes += c.size
-		if c.deadline.After(latest) {
-			latest = c.deadline
+		if c.deadline.After(latestDeadline) {
+			latestDeadline = c.deadline
 		}
 		if !c.forward {
 			ctx = q.ctx
 		}
 	}
 	b.unanswered = len(b.calls)
-	b.ctx, b.cancel = context.WithDeadline(ctx, latest)
+	b.ctx, b.cancel = context.WithDeadline(ctx, latestDeadline)
 	return b
 }
 
-// remove takes a call out of those waiting. mu is held.
+// remove removes a call from the waiting list. The caller must hold mu.
 func (q *queue) remove(c *call) {
-	q.waiting.Remove(c.place)
+	q.waiting.Remove(c.element)
 	q.bytes -= c.size
-	c.place = nil
+	c.element = nil
 }
 
-// withdraw ends a call whose caller waits no longer, unless it is over.
-func (q *queue) withdraw(c *call, reason string) {
+// abandon fails an unfinished call whose caller has stopped waiting. The error says whether the write
+// may have been applied.
+func (q *queue) abandon(c *call, reason string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch {
-	case c.over:
-	case c.place != nil:
+	case c.finished:
+	case c.element != nil:
 		q.remove(c)
-		c.settle(nil, fault.Unserved(fault.Definite, "%s; the call was waiting to be sent", reason))
+		c.finish(nil, fault.Unserved(fault.Definite, "%s; the call was waiting to be sent", reason))
 	case c.err != nil:
-		c.settle(nil, conclude(afterLastAttempt(reason, c.err), c.sent || c.open, 0))
+		c.finish(nil, finalError(afterLastAttempt(reason, c.err), c.sent || c.inDoubt, 0))
 	default:
-		c.settle(nil, conclude(fault.Unavailable.New("%s", reason), c.sent || c.open, 0))
+		c.finish(nil, finalError(fault.Unavailable.New("%s", reason), c.sent || c.inDoubt, 0))
 	}
 }
 
-// close ends the calls that wait and waits for the batches under way, which end
-// because ctx has.
+// close fails the waiting calls, and waits for the batches in flight. q.ctx must already be cancelled.
 func (q *queue) close() {
 	q.mu.Lock()
 	q.closed = true
 	for e := q.waiting.Front(); e != nil; e = q.waiting.Front() {
 		c := e.Value.(*call)
 		q.remove(c)
-		c.settle(nil, errClosed())
+		c.finish(nil, errClosed())
 	}
 	q.mu.Unlock()
 	q.senders.Wait()
 }
 
-// settle gives a call its answer. mu is held.
-func (c *call) settle(body []byte, err error) {
-	c.over, c.body, c.err = true, body, err
+// finish sets the call's result and wakes its caller. It requires queue.mu.
+func (c *call) finish(body []byte, err error) {
+	c.finished = true
+	c.body = body
+	c.err = err
 	close(c.done)
 	if c.batch == nil {
 		return
@@ -245,15 +249,17 @@ func (c *call) settle(body []byte, err error) {
 	}
 }
 
-// note takes in how an attempt ended that the call was in. An answer ends the
-// call; an Unavailable fault does not and is given back. mu is held.
-func (c *call) note(body []byte, index uint64, err error) error {
+// recordAttempt records the result of one attempt. It returns err if the call should be retried, and
+// otherwise finishes the call. It requires queue.mu.
+func (c *call) recordAttempt(body []byte, index uint64, err error) error {
 	c.sent = false
 	if !isRetryable(err) {
-		c.settle(body, conclude(err, c.open, index))
+		c.finish(body, finalError(err, c.inDoubt, index))
 		return nil
 	}
-	c.open = c.open || c.batch.queue.writes && isOpen(err)
+	if c.batch.queue.writes && isInDoubt(err) {
+		c.inDoubt = true
+	}
 	if isSuperseded(err) {
 		c.superseded = err
 	}

@@ -51,7 +51,7 @@ func (q *queueTest) start(ctx context.Context, id string, size int) {
 	errs := make(chan error, 1)
 	q.errs[id] = errs
 	go func() {
-		_, err := q.do(ctx, &pb.BatchCall{RequestId: id}, size)
+		_, err := q.submit(ctx, &pb.BatchCall{RequestId: id}, size)
 		errs <- err
 	}()
 }
@@ -78,7 +78,7 @@ func answers(calls []*pb.BatchCall) []*pb.BatchAnswer {
 
 func (q *queueTest) wantBatch(t *testing.T, b *batch, want ...string) []*pb.BatchCall {
 	t.Helper()
-	calls := b.begin()
+	calls := b.beginAttempt()
 	if diff := cmp.Diff(append([]string{}, want...), idsOf(calls)); diff != "" {
 		t.Errorf("calls of the batch (-want +got):\n%s", diff)
 	}
@@ -103,7 +103,7 @@ func TestQueueSendsAtOnce(t *testing.T) {
 		q.call(ctx, "d", 1)
 		q.wantBatch(t, first, "a")
 		calls := q.wantBatch(t, second, "b")
-		if err := second.end(answers(calls), nil); err != nil {
+		if err := second.endAttempt(answers(calls), nil); err != nil {
 			t.Errorf("end of an answered batch: %v", err)
 		}
 		q.wantBatch(t, <-q.batches, "c", "d")
@@ -136,11 +136,11 @@ func TestBatchesAreBounded(t *testing.T) {
 				}
 				var got []int
 				for b := first; len(got) < len(tt.want); {
-					if err := b.end(answers(b.begin()), nil); err != nil {
+					if err := b.endAttempt(answers(b.beginAttempt()), nil); err != nil {
 						t.Fatal(err)
 					}
 					b = <-q.batches
-					got = append(got, len(b.begin()))
+					got = append(got, len(b.beginAttempt()))
 				}
 				if diff := cmp.Diff(tt.want, got); diff != "" {
 					t.Errorf("calls in each batch (-want +got):\n%s", diff)
@@ -194,14 +194,14 @@ func TestCallersLeave(t *testing.T) {
 		want fault.Outcome
 	}{
 		{"before an attempt", func(*batch) {}, fault.Definite},
-		{"during an attempt", func(b *batch) { b.begin() }, fault.Unknown},
-		{"after an attempt that nobody answered", func(b *batch) { b.begin(); _ = b.end(nil, silence) }, fault.Unknown},
-		{"after an attempt that came to nothing", func(b *batch) { b.begin(); _ = b.end(nil, noLeader) }, fault.Definite},
+		{"during an attempt", func(b *batch) { b.beginAttempt() }, fault.Unknown},
+		{"after an attempt that nobody answered", func(b *batch) { b.beginAttempt(); _ = b.endAttempt(nil, silence) }, fault.Unknown},
+		{"after an attempt that came to nothing", func(b *batch) { b.beginAttempt(); _ = b.endAttempt(nil, noLeader) }, fault.Definite},
 		{"after one of each", func(b *batch) {
-			b.begin()
-			_ = b.end(nil, silence)
-			b.begin()
-			_ = b.end(nil, noLeader)
+			b.beginAttempt()
+			_ = b.endAttempt(nil, silence)
+			b.beginAttempt()
+			_ = b.endAttempt(nil, noLeader)
 		}, fault.Unknown},
 	}
 	for _, tt := range tests {
@@ -232,14 +232,14 @@ func TestAnswerComesAfterACallerLeft(t *testing.T) {
 		q.call(leaving, "c", 1)
 		q.call(ctx, "d", 1)
 		<-q.batches
-		if err := first.end(answers(first.begin()), nil); err != nil {
+		if err := first.endAttempt(answers(first.beginAttempt()), nil); err != nil {
 			t.Error(err)
 		}
 		b := <-q.batches
 		calls := q.wantBatch(t, b, "c", "d")
 		leave()
 		wantFault(t, q.error("c"), fault.Unavailable, fault.Unknown)
-		if err := b.end(answers(calls), nil); err != nil {
+		if err := b.endAttempt(answers(calls), nil); err != nil {
 			t.Error(err)
 		}
 		if err := q.error("d"); err != nil {
@@ -262,7 +262,7 @@ func TestWaitingCallIsWithdrawn(t *testing.T) {
 		leave()
 		wantFault(t, q.error("d"), fault.Unavailable, fault.Definite)
 		<-q.batches
-		if err := first.end(answers(first.begin()), nil); err != nil {
+		if err := first.endAttempt(answers(first.beginAttempt()), nil); err != nil {
 			t.Error(err)
 		}
 		q.wantBatch(t, <-q.batches, "c", "e")
@@ -276,8 +276,8 @@ func TestCallOfACallerWhoHasLeft(t *testing.T) {
 		cancel()
 		q.call(ctx, "a", 1)
 		wantFault(t, q.error("a"), fault.Unavailable, fault.Definite)
-		if q.sending != 0 {
-			t.Errorf("%d batches are sent, want none", q.sending)
+		if q.inFlight != 0 {
+			t.Errorf("%d batches are sent, want none", q.inFlight)
 		}
 	})
 }
@@ -297,7 +297,7 @@ func TestBatchHasTheLatestDeadline(t *testing.T) {
 			defer cancel()
 			q.call(limited, id, 1)
 		}
-		if err := first.end(answers(first.begin()), nil); err != nil {
+		if err := first.endAttempt(answers(first.beginAttempt()), nil); err != nil {
 			t.Error(err)
 		}
 		b := <-q.batches
@@ -314,8 +314,8 @@ func TestRefusalOfABatchIsThatOfItsCalls(t *testing.T) {
 		q := newQueueTest(t)
 		q.call(minute(t), "a", 1)
 		b := <-q.batches
-		b.begin()
-		if err := b.end(nil, fault.Unauthenticated.New("token has expired")); err != nil {
+		b.beginAttempt()
+		if err := b.endAttempt(nil, fault.Unauthenticated.New("token has expired")); err != nil {
 			t.Errorf("a refused batch gives %v back, to be sent again", err)
 		}
 		wantFault(t, q.error("a"), fault.Unauthenticated, fault.Definite)

@@ -23,7 +23,7 @@ const maxLearned = 16
 
 const (
 	// A connection to a node that is busy is not given up soon: another one costs the node more.
-	// Calls in a hurry leave a silent node long before.
+	// Attempts with a timeout leave a silent node long before.
 	connectTimeout = 20 * time.Second
 	pingTimeout    = 10 * time.Second
 	// gRPC pings no more often than that.
@@ -52,7 +52,7 @@ func (c Config) opener() (func(string) (*grpc.ClientConn, error), error) {
 		}),
 		grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window),
 		grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff:           backoff.Config{BaseDelay: firstPause, Multiplier: 2, Jitter: 0.2, MaxDelay: longestPause},
+			Backoff:           backoff.Config{BaseDelay: initialBackoff, Multiplier: 2, Jitter: 0.2, MaxDelay: maxBackoff},
 			MinConnectTimeout: connectTimeout,
 		}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage), grpc.MaxCallSendMsgSize(maxMessage)),
@@ -79,7 +79,7 @@ type node struct {
 	anonymous atomic.Pointer[grpc.ClientConn]
 	// staleRefusals counts the calls that the node refused because it had lost the cluster.
 	staleRefusals atomic.Uint64
-	hearing
+	liveness
 
 	// mu of nodes guards what follows.
 	learned bool

@@ -1,8 +1,7 @@
-// Package client calls a cluster of acquired from a Go program.
+// Package client is the Go client for an acquired cluster.
 //
-// Dial needs the addresses of some nodes, the id of the cluster, the certificate of its
-// authority, with which nodes prove that they belong to it, and a proof of who calls: a
-// certificate, or a token such as one from Identity.Login.
+// [Dial] requires the addresses of some nodes, the cluster's id, its CA certificate, and a credential:
+// either a client certificate, or a token such as one from Identity.Login.
 //
 //	c, err := client.Dial(ctx, client.Config{
 //		Addresses: []string{"node1:7400", "node2:7400"},
@@ -11,42 +10,41 @@
 //		Token:     token,
 //	})
 //
-// A Client has one field for each service of the API. A write answers with the index at which
-// it took effect. Later reads by the same client see it, whichever node answers:
+// A [Client] has one field for each service of the API. A write returns the log index at which it took
+// effect. Later reads by the same client see the write, whichever node serves them:
 //
 //	paid, err := c.Ledger.Transfer(ctx, &pb.TransferRequest{Transfers: transfers})
 //	balance, err := c.Ledger.Balance(ctx, &pb.BalanceRequest{Path: "/account/alice"})
 //
-// WithRead chooses another freshness for one call.
+// [WithRead] selects another consistency level for one call.
 //
-// LoadContext gives the Config of a context of the command line. An empty name is the context
-// that the variable ACQUIRED_CONTEXT or "acquired context use" chose:
+// [LoadContext] returns the Config of a command-line context. An empty name selects the current one, as
+// set by ACQUIRED_CONTEXT or "acquired context use":
 //
 //	config, err := client.LoadContext("")
 //
-// The programs in the folder examples do so: a service that checks before it serves, one that
-// charges, and one that watches.
+// The examples directory has complete programs that check permissions, charge for a service and watch
+// for changes.
 //
 // # Credentials
 //
-// A credential lives for an hour or less. A program that runs longer gives the client an ssh
-// key, or a function of its own in Config.Renew. The client then gets a new credential in time:
+// A token expires after an hour or less. For a program that runs longer, set an SSH key or your own
+// Config.Renew function, and the client renews the token before it expires:
 //
 //	key, err := ssh.ParsePrivateKey(pem)
-//	config = config.Stranger() // not as whom the context says
+//	config = config.Stranger() // drop the context's credential
 //	config.SSHKey, config.Principal = key, "/workload/storage"
 //
-// A service calls as one of its users with WithToken:
+// A service can call on behalf of one of its users with [WithToken]:
 //
 //	me, err := c.Identity.Whoami(client.WithToken(ctx, token), &pb.WhoamiRequest{})
 //
 // # Retries
 //
-// If a node is away, has no leader or is too slow, the client makes the call again at another
-// node, until its context ends. A write has the same request id each time, so the cluster
-// recognises it: it takes effect at most once, and the answer is that of the first time. Every
-// other refusal is final and is returned at once. A long query, such as a report, stays at its node
-// for as long as that serves other reads.
+// If a node is down, has no leader or is too slow, the client retries at another node until the context
+// ends. A write keeps its request id, so it takes effect at most once, and a retry returns the original
+// response. Other errors are returned at once. A long query, such as a report, stays at its node for as
+// long as the node serves other reads.
 //
 // Simultaneous writes and short reads are sent in batches. This does not change what they mean, and
 // a single call is not delayed. A call with its own token, gRPC metadata, call options or trace is
@@ -54,19 +52,29 @@
 //
 // # Errors
 //
-// Every error of a call is a fault: errors.Is(err, fault.NotFound) holds for a thing that does
-// not exist. A call without an answer in time ends with fault.Unavailable, and fault.OutcomeOf
-// says what became of the write. Definite: it was not applied and never will be. Unknown: it
-// was sent, and may have been applied, or may be applied later. To find out, make the same call
-// again with the same request id. For this, choose the id beforehand with WithRequestID and
-// keep it. Reads are always definite. If the caller's context ended the call, the fault also
-// matches context.Canceled or context.DeadlineExceeded.
+// Every error from a call is a fault, whose kind you can test with errors.Is(err, fault.NotFound). A
+// call that times out fails with fault.Unavailable, and fault.OutcomeOf returns the outcome of the
+// write. Definite means that it was not applied and never will be. Unknown means that it may have been
+// applied, or may still be. To find out, retry with the same request id, which you must have set
+// beforehand with [WithRequestID]. Reads are always definite. If your context ended the call, the fault
+// also matches context.Canceled or context.DeadlineExceeded.
 //
 // # Compatibility
 //
 // Programs that use this package continue to build and work with later versions of it, and with
 // every version of the cluster that speaks acquired.v1. Config and the messages may gain
-// fields, whose zero value means the old behaviour. So write a Config with the names of its
-// fields. Client may gain fields and methods, and faults may gain kinds and details. The text
+// fields, whose zero value means the old behaviour. So use field names in Config
+// literals. Client may gain fields and methods, and faults may gain kinds and details. The text
 // of messages may change, but not their kinds.
+//
+// # Source files
+//
+//   - Entry point and configuration: client.go, config.go, context.go, intercept.go, method.go.
+//   - Per-call options and headers: header.go, metadata.go, request_id.go, pin.go.
+//   - Batching: batchable.go, coalesce.go, batch.go.
+//   - Retries and timeouts: retry.go, timeout.go, silence.go.
+//   - Finding and choosing nodes: connection.go, members.go, failover.go, reconnect.go, generation.go.
+//   - Credentials: caller.go, token.go, authorization.go, certificate.go, login.go, ssh.go.
+//   - Streams, paging and transactions: stream.go, pages.go, transaction.go.
+//   - Signed documents and requests: document.go, signed.go.
 package client

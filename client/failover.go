@@ -8,16 +8,16 @@ import (
 	"acquired/client/contextfile"
 )
 
-// Calls go round the primary addresses, and turn to the fallbacks only when none of those can be
-// connected to. So addresses that do not work cost little time, and none that was configured is ever
-// given up. The fallbacks are:
+// The client rotates through the primary addresses, and tries the fallbacks only when it cannot connect
+// to any of those. Dead addresses therefore cost little time, but a configured address is never dropped.
+// The fallbacks are:
 //
 //   - the members, for a client that is only known to reach a proxy or load balancer;
 //   - standbys, which are at another site;
 //   - configured addresses that were retired: see contextfile.Members;
-//   - learned addresses that are no member's any more.
+//   - learned addresses that no longer belong to a member.
 
-// isPrimary reports whether calls go to the node in turn. mu is held.
+// isPrimary reports whether the node is in the normal rotation. The caller must hold mu.
 func (s *nodes) isPrimary(n *node) bool {
 	switch {
 	case len(s.members.Addresses) == 0:
@@ -28,19 +28,20 @@ func (s *nodes) isPrimary(n *node) bool {
 	return !slices.Contains(s.members.Retired, n.address)
 }
 
-// isListed reports whether the cluster last reported the node as a member or standby. mu is held.
+// isListed reports whether the cluster last reported the node as a member or standby. The caller must hold mu.
 func (s *nodes) isListed(n *node) bool {
 	return slices.Contains(s.members.Addresses, n.address) || slices.Contains(s.members.Standbys, n.address)
 }
 
-// next returns the node to try after one that failed. mu is held.
+// next returns the node to try after one that failed. The caller must hold mu.
 func (s *nodes) next(failed *node) *node {
 	after := slices.Index(s.ring, failed) + 1
-	primaries := slices.DeleteFunc(slices.Concat(s.ring[after:], s.ring[:after]), func(n *node) bool { return !s.isPrimary(n) })
+	rotated := slices.Concat(s.ring[after:], s.ring[:after])
+	primaries := slices.DeleteFunc(rotated, func(n *node) bool { return !s.isPrimary(n) })
 	fallbacks := s.fallbacks()
 	if at := slices.Index(fallbacks, failed); at >= 0 {
 		// A client behind a proxy returns to it after each member, as it may reach none of them.
-		if len(primaries) == 0 || s.members.Direct && at+1 < len(fallbacks) {
+		if len(primaries) == 0 || (s.members.Direct && at+1 < len(fallbacks)) {
 			return fallbacks[(at+1)%len(fallbacks)]
 		}
 		return primaries[0]
@@ -55,7 +56,7 @@ func (s *nodes) next(failed *node) *node {
 	return fallbacks[(s.fallbacksTried-1)%len(fallbacks)]
 }
 
-// fallbacks returns the nodes that are not primary, those that the cluster lists first. mu is held.
+// fallbacks returns the nodes that are not primary, those that the cluster lists first. The caller must hold mu.
 func (s *nodes) fallbacks() []*node {
 	var listed, others []*node
 	for _, n := range s.ring {
@@ -71,7 +72,7 @@ func (s *nodes) fallbacks() []*node {
 }
 
 // noteFailure records why a call failed. A node that has lost the cluster counts as down, so that
-// the fallbacks are tried too. mu is held.
+// the fallbacks are tried too. The caller must hold mu.
 func (n *node) noteFailure(err error) {
 	connected := hasState(n.conn, connectivity.Ready) || hasState(n.anonymous.Load(), connectivity.Ready)
 	n.down = !connected
@@ -81,18 +82,20 @@ func (n *node) noteFailure(err error) {
 	}
 }
 
-// restoreMembers begins with what an earlier process learned.
+// restoreMembers loads the members that an earlier process saved.
 func (s *nodes) restoreMembers(saved contextfile.Members) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.members = contextfile.Members{Retired: slices.Clone(saved.Retired), Direct: saved.Direct}
-	s.members.Addresses, s.members.Standbys = s.addAll(saved.Addresses), s.addAll(saved.Standbys)
+	s.members.Addresses = s.addAll(saved.Addresses)
+	s.members.Standbys = s.addAll(saved.Standbys)
 	if first := slices.IndexFunc(s.ring, s.isPrimary); first >= 0 {
 		s.preferred = s.ring[first]
 	}
 }
 
-// setMembers takes the members that a node has just reported.
+// setMembers records the members that a node has just reported, and retires configured addresses that
+// are down and no longer belong to a member.
 func (s *nodes) setMembers(from *node, addresses, standbys []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,7 +103,8 @@ func (s *nodes) setMembers(from *node, addresses, standbys []string) {
 		return
 	}
 	from.down = false
-	s.members.Addresses, s.members.Standbys = s.addAll(addresses), s.addAll(standbys)
+	s.members.Addresses = s.addAll(addresses)
+	s.members.Standbys = s.addAll(standbys)
 	isMember := func(n *node) bool { return slices.Contains(s.members.Addresses, n.address) }
 	var retired []string
 	for _, n := range s.ring {
@@ -124,7 +128,7 @@ func (s *nodes) addFallbacks(addresses []string) {
 	}
 }
 
-// addAll adds the valid addresses to the ring, and returns them. mu is held.
+// addAll adds the valid addresses to the ring, and returns them. The caller must hold mu.
 func (s *nodes) addAll(addresses []string) (valid []string) {
 	for _, address := range addresses[:min(len(addresses), maxLearned)] {
 		if checkAddress(address) == nil {
@@ -135,14 +139,15 @@ func (s *nodes) addAll(addresses []string) (valid []string) {
 	return valid
 }
 
-// learnedMembers returns what is worth keeping for the next process. Its slices are never changed.
+// learnedMembers returns the members to save for the next process. Its slices are never modified.
 func (s *nodes) learnedMembers() contextfile.Members {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.members
 }
 
-// isUnproven reports whether nothing shows that the node can be reached from here.
+// isUnproven reports whether the node is a fallback, which may be unreachable from this client's
+// network.
 func (s *nodes) isUnproven(n *node) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

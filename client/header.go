@@ -133,8 +133,8 @@ func requestIDOf(ctx context.Context) (string, error) {
 	return id, nil
 }
 
-// describe gives ctx with the headers of a call of the method.
-func (c *Client) describe(ctx context.Context, m api.Call) (context.Context, error) {
+// withCallHeaders returns ctx with the headers of a call of the method.
+func (c *Client) withCallHeaders(ctx context.Context, m api.Call) (context.Context, error) {
 	if err := checkToken(ctx); err != nil {
 		return ctx, err
 	}
@@ -171,8 +171,8 @@ func (c *Client) outgoing(ctx context.Context, pairs ...string) context.Context 
 // Index gives the newest index the client has seen in any answer; 0 is none.
 func (c *Client) Index() uint64 { return c.index.Load() }
 
-// see keeps the index if it is the newest.
-func (c *Client) see(index uint64) {
+// observeIndex keeps the index if it is the newest.
+func (c *Client) observeIndex(index uint64) {
 	for seen := c.index.Load(); index > seen; seen = c.index.Load() {
 		if c.index.CompareAndSwap(seen, index) {
 			return

@@ -119,7 +119,7 @@ func (c *Client) pollMembers() {
 		}
 		for range pollAttempts {
 			n, err := c.nodes.pick("")
-			if err != nil || !isRetryable(c.attempt(c.ctx, n, hurried, firstAttempt, poll)) {
+			if err != nil || !isRetryable(c.attempt(c.ctx, n, growingTimeout, initialAttemptTimeout, poll)) {
 				break
 			}
 		}

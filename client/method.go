@@ -9,14 +9,13 @@ import (
 	"acquired/proto/fault"
 )
 
-// maxMessage is the size of the largest message in bytes, either way.
+// maxMessage limits the size of requests and responses, in bytes.
 const maxMessage = 16 << 20
 
-// methods keeps what methodOf found. It holds known methods only, so it grows no
-// larger than the API.
+// methods caches the results of methodOf. Unknown names are not cached, so its size is bounded.
 var methods sync.Map // of string to api.Call
 
-// methodOf finds the method of that name in the API, or gives an Invalid fault.
+// methodOf looks up an API method by its full name. It returns fault.Invalid for an unknown one.
 func methodOf(name string) (api.Call, error) {
 	if m, ok := methods.Load(name); ok {
 		return m.(api.Call), nil
@@ -29,8 +28,7 @@ func methodOf(name string) (api.Call, error) {
 	return m, nil
 }
 
-// encode gives the bytes of a request, or the fault that no node would take it
-// with: a message over the limit, or one that cannot be encoded.
+// encode marshals a request. It rejects one that is malformed or too large, which no node would accept.
 func encode(m api.Call, request any) ([]byte, error) {
 	message, ok := request.(proto.Message)
 	if !ok {

@@ -35,11 +35,11 @@ func (p *pinned) invoke(ctx context.Context, name string, request, response any,
 	if _, err := encode(m, request); err != nil {
 		return err
 	}
-	ctx, cancel := p.client.limit(ctx)
+	ctx, cancel := p.client.withDefaultTimeout(ctx)
 	defer cancel()
 	return p.once(ctx, ctx, m, func(ctx context.Context, n *node) error {
 		_, err := p.client.send(ctx, n, m, request, response, options...)
-		return conclude(err, isOpen(err) && !m.Read, 0)
+		return finalError(err, isInDoubt(err) && !m.Read, 0)
 	})
 }
 
@@ -48,7 +48,7 @@ func (p *pinned) NewStream(ctx context.Context, description *grpc.StreamDesc, na
 	if err != nil {
 		return nil, err
 	}
-	limited, cancel := p.client.limit(ctx)
+	limited, cancel := p.client.withDefaultTimeout(ctx)
 	defer cancel()
 	var opened grpc.ClientStream
 	err = p.once(ctx, limited, m, func(ctx context.Context, n *node) error {
@@ -62,7 +62,7 @@ func (p *pinned) NewStream(ctx context.Context, description *grpc.StreamDesc, na
 // once does something at the node under ctx with the headers of the method,
 // after it waited for the connection under connect.
 func (p *pinned) once(ctx, connect context.Context, m api.Call, do func(context.Context, *node) error) error {
-	ctx, err := p.client.describe(ctx, m)
+	ctx, err := p.client.withCallHeaders(ctx, m)
 	if err != nil {
 		return err
 	}

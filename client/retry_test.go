@@ -12,13 +12,13 @@ import (
 func TestLimitOf(t *testing.T) {
 	var got []time.Duration
 	for _, attempt := range []int{0, 1, 2, 3, 1000} {
-		got = append(got, limitOf(attempt, true))
+		got = append(got, attemptTimeout(attempt, true))
 	}
 	want := []time.Duration{3 * time.Second, 6 * time.Second, 10 * time.Second, 10 * time.Second, 10 * time.Second}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("limits of attempts (-want +got):\n%s", diff)
 	}
-	if got := limitOf(5, false); got != 0 {
+	if got := attemptTimeout(5, false); got != 0 {
 		t.Errorf("limit of an unhurried attempt is %s, want none", got)
 	}
 }
@@ -35,8 +35,8 @@ func TestPauseAfter(t *testing.T) {
 		{100000, 500 * time.Millisecond, time.Second},
 	}
 	for _, tt := range tests {
-		longest := pauseAfter(tt.attempt, longestPause, func(int64) int64 { return 0 })
-		shortest := pauseAfter(tt.attempt, longestPause, func(n int64) int64 { return n - 1 })
+		longest := backoffAfter(tt.attempt, maxBackoff, func(int64) int64 { return 0 })
+		shortest := backoffAfter(tt.attempt, maxBackoff, func(n int64) int64 { return n - 1 })
 		if longest != tt.longest || shortest != tt.shortest {
 			t.Errorf("pause after attempt %d is %s to %s, want %s to %s", tt.attempt, shortest, longest, tt.shortest, tt.longest)
 		}
@@ -57,7 +57,7 @@ func TestNextHint(t *testing.T) {
 		{"no leader", "", fault.Unavailable.New(""), ""},
 	}
 	for _, tt := range tests {
-		if got := nextHint(tt.followed, asked, tt.err); got != tt.want {
+		if got := nextLeaderHint(tt.followed, asked, tt.err); got != tt.want {
 			t.Errorf("%s: hint is %q, want %q", tt.name, got, tt.want)
 		}
 	}
@@ -80,12 +80,12 @@ func TestConclude(t *testing.T) {
 		{"an error inside", fault.Internal.New("bug"), false, 0, fault.Internal, fault.Unknown},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) { wantFault(t, conclude(tt.err, tt.open, tt.index), tt.kind, tt.outcome) })
+		t.Run(tt.name, func(t *testing.T) { wantFault(t, finalError(tt.err, tt.open, tt.index), tt.kind, tt.outcome) })
 	}
-	if err := conclude(nil, true, 0); err != nil {
+	if err := finalError(nil, true, 0); err != nil {
 		t.Errorf("an answer after a silence ends with %v, want no error", err)
 	}
-	with := conclude(fault.Unavailable.New("not the leader").With(detailLeader, "n2:1"), true, 0).(*fault.Fault)
+	with := finalError(fault.Unavailable.New("not the leader").With(detailLeader, "n2:1"), true, 0).(*fault.Fault)
 	if with.Details[detailLeader] != "n2:1" {
 		t.Errorf("details are %v, want those of the fault kept", with.Details)
 	}

@@ -11,57 +11,56 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// A process that hangs keeps its connections: all that shows is that it says
-// nothing. A slow answer looks the same. So a node that is silent is asked for its
-// health, which a node that runs gives at once, and an attempt ends early only at a
-// node that does not give it.
+// A hung process keeps its connections open, so it looks just like a slow call. To tell them apart, the
+// client sends a health check to a silent node. A running node responds at once. If the node does not,
+// the attempt is cancelled early.
 
-// hearing is when a node said something last.
-type hearing struct {
-	heard  atomic.Int64 // in nanoseconds since 1970
-	asking atomic.Bool
+// liveness records when a node last responded.
+type liveness struct {
+	lastHeard atomic.Int64 // in nanoseconds since 1970
+	probing   atomic.Bool
 }
 
-// silenceOf gives how long a node may say nothing during an attempt with the limit.
-func silenceOf(limit time.Duration) time.Duration { return limit / 6 }
+// maxSilence returns how long a node may be silent during an attempt with the given timeout.
+func maxSilence(timeout time.Duration) time.Duration { return timeout / 6 }
 
-// listen calls end, from another goroutine, if the node says nothing for so long
-// before ctx ends. The caller stops it. A patient attempt allows more silence the longer
-// it has run, because more work would be lost.
-func (n *node) listen(ctx context.Context, p pace, silence time.Duration, end func()) (stop func() bool) {
-	begin, conn := time.Now(), n.connFor(ctx) // when the call has ended, the node may have another
+// watchForSilence calls cancel, from another goroutine, if the node stays silent for the given time
+// before ctx ends. The caller must call stop. With extendableTimeout, the allowed silence grows as the
+// attempt runs, because more work would be lost.
+func (n *node) watchForSilence(ctx context.Context, p timeoutPolicy, silence time.Duration, cancel func()) (stop func() bool) {
+	begin, conn := time.Now(), n.connFor(ctx) // n's connection may be replaced once the call has ended
 	return time.AfterFunc(silence/2, func() {
 		for ctx.Err() == nil {
 			last := begin
-			if heard := time.Unix(0, n.heard.Load()); heard.After(begin) {
+			if heard := time.Unix(0, n.lastHeard.Load()); heard.After(begin) {
 				last = heard
 			}
-			if p == patient {
-				silence = max(silence, min(last.Sub(begin), firstAttempt))
+			if p == extendableTimeout {
+				silence = max(silence, min(last.Sub(begin), initialAttemptTimeout))
 			}
 			if time.Since(last) >= silence {
-				end()
+				cancel()
 				return
 			}
-			n.ask(ctx, conn, silence/2)
+			n.probeHealth(ctx, conn, silence/2)
 		}
 	}).Stop
 }
 
-// ask waits for as long as given, and meanwhile, unless another call does so already,
-// asks the node for its health. A refusal is an answer, too.
-func (n *node) ask(ctx context.Context, conn *grpc.ClientConn, wait time.Duration) {
+// probeHealth sends a health check, unless one is already in progress, and returns after wait. Even a
+// refusal shows that the node is alive.
+func (n *node) probeHealth(ctx context.Context, conn *grpc.ClientConn, wait time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	if n.asking.CompareAndSwap(false, true) {
+	if n.probing.CompareAndSwap(false, true) {
 		_, err := grpc_health_v1.NewHealthClient(conn).Check(ctx, &grpc_health_v1.HealthCheckRequest{})
-		n.asking.Store(false)
+		n.probing.Store(false)
 		if code := status.Code(err); code != codes.DeadlineExceeded && code != codes.Canceled && code != codes.Unavailable {
-			n.hear()
+			n.markAlive()
 		}
 	}
 	<-ctx.Done()
 }
 
-// hear notes that the node said something.
-func (n *node) hear() { n.heard.Store(time.Now().UnixNano()) }
+// markAlive records that the node has just responded.
+func (n *node) markAlive() { n.lastHeard.Store(time.Now().UnixNano()) }

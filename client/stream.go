@@ -26,14 +26,14 @@ func (c *Client) NewStream(ctx context.Context, description *grpc.StreamDesc, na
 	if err != nil {
 		return nil, err
 	}
-	ctx, err = c.describe(ctx, m)
+	ctx, err = c.withCallHeaders(ctx, m)
 	if err != nil {
 		return nil, err
 	}
-	limited, cancel := c.limit(ctx)
+	limited, cancel := c.withDefaultTimeout(ctx)
 	defer cancel()
 	var opened grpc.ClientStream
-	err = c.retry(limited, "", hurried, func(_ context.Context, n *node) error {
+	err = c.retry(limited, "", growingTimeout, func(_ context.Context, n *node) error {
 		var err error
 		opened, err = c.openStream(ctx, n, m, description, options)
 		return err
@@ -50,7 +50,7 @@ func (c *Client) openStream(ctx context.Context, n *node, m api.Call, descriptio
 	c.nodes.hold(n)
 	var header metadata.MD
 	finish := sync.OnceFunc(func() {
-		c.see(indexOf(header))
+		c.observeIndex(indexOf(header))
 		c.nodes.release(n)
 	})
 	var isSent atomic.Bool
@@ -74,7 +74,7 @@ func (c *Client) openStream(ctx context.Context, n *node, m api.Call, descriptio
 	if err != nil {
 		cancel()
 		finish()
-		return nil, conclude(unsentFault(err), false, 0)
+		return nil, finalError(unsentFault(err), false, 0)
 	}
 	isSent.Store(true)
 	s := &stream{ClientStream: opened, caller: ctx, read: m.Read, single: !description.ServerStreams, cancel: cancel}
@@ -143,6 +143,6 @@ func (s *stream) fault(err error) error {
 		return err
 	}
 	err = fault.FromGRPC(err)
-	err = conclude(err, isOpen(err) && !s.read, 0)
+	err = finalError(err, isInDoubt(err) && !s.read, 0)
 	return withContextError(s.caller, err)
 }

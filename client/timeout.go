@@ -10,46 +10,46 @@ import (
 	"acquired/proto/fault"
 )
 
-// A pace says how long one attempt of a call may take.
-type pace int
+// A timeoutPolicy decides how long one attempt of a call may take.
+type timeoutPolicy int
 
 const (
-	// hurried attempts end at their limit.
-	hurried pace = iota
-	// careful attempts begin with the longest limit. Hashing a password can keep a busy node silent, and
-	// a second attempt would count a wrong password twice, or find a two-factor code used.
-	careful
-	// patient attempts outlast their limit while the node serves other reads. A long query would take just
-	// as long at the next node.
-	patient
-	// unhurried attempts have no limit.
-	unhurried
+	// growingTimeout is the default. The timeout doubles with each attempt, up to maxAttemptTimeout.
+	growingTimeout timeoutPolicy = iota
+	// longTimeout starts at maxAttemptTimeout. Hashing a password can keep a busy node silent, and a
+	// second attempt would count a wrong password twice, or find the two-factor code already used.
+	longTimeout
+	// extendableTimeout lets an attempt continue for as long as the node serves other reads. A long
+	// query would take just as long at the next node.
+	extendableTimeout
+	// noTimeout leaves only the caller's deadline.
+	noTimeout
 )
 
-func paceOf(m api.Call) pace {
+func timeoutPolicyOf(m api.Call) timeoutPolicy {
 	switch {
 	case m.Unhurried:
-		return unhurried
+		return noTimeout
 	case m.Name == pb.Identity_LoginPassword_FullMethodName:
-		return careful
+		return longTimeout
 	case m.Read && !m.Brief && !m.Open && !m.Alone:
-		return patient
+		return extendableTimeout
 	}
-	return hurried
+	return growingTimeout
 }
 
-// limitAttempt returns the context of an attempt. The caller must end it before it releases the node.
-func (c *Client) limitAttempt(ctx context.Context, n *node, p pace, limit time.Duration) (_ context.Context, end func()) {
-	if p != patient {
-		return context.WithTimeout(ctx, limit)
+// limitAttempt returns the context for an attempt. The caller must call end before it releases the node.
+func (c *Client) limitAttempt(ctx context.Context, n *node, p timeoutPolicy, timeout time.Duration) (_ context.Context, end func()) {
+	if p != extendableTimeout {
+		return context.WithTimeout(ctx, timeout)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	stopped := make(chan struct{})
-	probing := time.AfterFunc(limit/2, func() {
+	probing := time.AfterFunc(timeout/2, func() {
 		defer close(stopped)
 		defer cancel()
-		for c.servesReads(ctx, n, limit/2) {
-			if !c.pause(ctx, limit/2) {
+		for c.servesReads(ctx, n, timeout/2) {
+			if !c.pause(ctx, timeout/2) {
 				return
 			}
 		}
