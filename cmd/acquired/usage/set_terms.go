@@ -14,7 +14,8 @@ var setTerms = cli.Verb{
 	Short:  "Set when months close, and how long records are kept",
 	Says:   "Months now close {slack_days} days after their end, and records are kept for {keep_days} more days",
 	Long: `set-terms applies from the current month on. It does not reopen closed months. A longer retention
-also applies to the earlier months whose records are still kept.`,
+also applies to the earlier months whose records are still kept. A request for approval requires
+both flags.`,
 	Example: `  acquired usage set-terms --slack-days 5
   acquired usage set-terms --keep-days 1095`,
 	Flags: map[string]string{
@@ -36,6 +37,10 @@ func fillOmittedTerm(g *cli.Globals, cmd *cobra.Command, req *pb.SetUsageTermsRe
 	hasKeep := cmd.Flags().Changed("keep-days")
 	if hasSlack && hasKeep {
 		return nil
+	}
+	if cli.IsAsking(cmd.Context()) {
+		// A value copied now would undo any change made before the request is approved.
+		return cli.HintHelp(cmd, cli.Usage("%s: a request requires both --slack-days and --keep-days", cmd.CommandPath()))
 	}
 	if !hasSlack && !hasKeep {
 		return cli.HintHelp(cmd, cli.Usage("%s: give --slack-days, --keep-days or both", cmd.CommandPath()))
