@@ -28,7 +28,7 @@
 //
 // # Credentials
 //
-// A token expires after an hour or less. For a program that runs longer, set an SSH key or your own
+// A login token expires after an hour or less. For a program that runs longer, set an SSH key or your own
 // Config.Renew function, and the client renews the token before it expires:
 //
 //	key, err := ssh.ParsePrivateKey(pem)

@@ -9,7 +9,7 @@ import (
 	"acquired/proto/fault"
 )
 
-func TestLimitOf(t *testing.T) {
+func TestAttemptTimeout(t *testing.T) {
 	var got []time.Duration
 	for _, attempt := range []int{0, 1, 2, 3, 1000} {
 		got = append(got, attemptTimeout(attempt, true))
@@ -23,7 +23,7 @@ func TestLimitOf(t *testing.T) {
 	}
 }
 
-func TestPauseAfter(t *testing.T) {
+func TestBackoffAfter(t *testing.T) {
 	tests := []struct {
 		attempt           int
 		shortest, longest time.Duration
@@ -43,7 +43,7 @@ func TestPauseAfter(t *testing.T) {
 	}
 }
 
-func TestNextHint(t *testing.T) {
+func TestNextLeaderHint(t *testing.T) {
 	asked := &node{address: "n1:1"}
 	tests := []struct {
 		name     string
@@ -63,7 +63,7 @@ func TestNextHint(t *testing.T) {
 	}
 }
 
-func TestConclude(t *testing.T) {
+func TestFinalError(t *testing.T) {
 	tests := []struct {
 		name    string
 		err     error

@@ -34,8 +34,8 @@ type methodInfo struct {
 	builtin bool
 	// needsLeader is set for writes, which a follower forwards.
 	needsLeader bool
-	// longRunning methods may change the leader themselves, so a forwarded call is not cancelled when
-	// the leader changes.
+	// longRunning methods may take minutes, and some change the leader, so a forwarded call is not
+	// cancelled when the leader changes.
 	longRunning bool
 	// allowsReadOnly is set if a read-only access token may call the method.
 	allowsReadOnly bool

@@ -33,9 +33,9 @@ func (s *Store) LatestView(ctx context.Context, caller command.Caller) (*command
 	return s.machine.View(caller), nil
 }
 
-// waitForConsistency waits until the state satisfies the call's read level. An "any" read does not wait.
-// A "seen" read waits for the newest index that the client has seen. A "latest" read also waits for an
-// index that the leader confirms: see readindex.go.
+// waitForConsistency waits until the state satisfies the call's read level. An "any" read waits for no
+// index. A "seen" read waits for the newest index that the client has seen. A "latest" read also waits
+// for an index that the leader confirms: see readindex.go.
 func (s *Store) waitForConsistency(ctx context.Context, c *call.Info) error {
 	defer call.TracePart(ctx, "wait for state")()
 	if err := s.canServe(ctx, c); err != nil {
