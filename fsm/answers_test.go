@@ -63,9 +63,9 @@ func requestWith(t *testing.T, id int) *statev1.Command {
 func (l *log) set(change func(*position)) {
 	store := kv.Open(l.engine, schemas()...)
 	tx := store.Begin()
-	at := positionOf(tx)
-	change(&at)
-	positions.Put(tx, at)
+	pos := positionOf(tx)
+	change(&pos)
+	positions.Put(tx, pos)
 	tx.Commit()
 	store.Retire()
 	l.machine = New(l.engine)
@@ -80,16 +80,16 @@ func (l *log) kept() (n, size uint64) {
 		size += uint64(len(a.response))
 	}
 	found := 0
-	for p := range pages.All(view) {
-		for _, r := range p.answers {
+	for p := range answerPages.All(view) {
+		for _, encoded := range p.answers {
 			n++
-			size += r.size()
-			if l.machine.paged.entryOf[r.asker()] == p.id.Index {
+			size += encoded.size()
+			if l.machine.answerIndex.entryOf[encoded.key()] == p.id.Index {
 				found++
 			}
 		}
 	}
-	if inMemory := len(l.machine.paged.entryOf); inMemory != found {
+	if inMemory := len(l.machine.answerIndex.entryOf); inMemory != found {
 		l.t.Errorf("memory leads to %d answers, and %d of them are there", inMemory, found)
 	}
 	return n, size
@@ -100,8 +100,8 @@ func (l *log) wantKept(n int) {
 	found, size := l.kept()
 	view := l.machine.View(command.Caller{})
 	defer view.Close()
-	if at := positionOf(view); found != uint64(n) || at.answers != found || at.answerBytes != size {
-		l.t.Errorf("%d answers of %d bytes are kept, the position says %d of %d; want %d", found, size, at.answers, at.answerBytes, n)
+	if pos := positionOf(view); found != uint64(n) || pos.answers != found || pos.answerBytes != size {
+		l.t.Errorf("%d answers of %d bytes are kept, the position says %d of %d; want %d", found, size, pos.answers, pos.answerBytes, n)
 	}
 }
 
@@ -155,8 +155,8 @@ func TestOldPagesGoInSmallSteps(t *testing.T) {
 // says it has kept nearly as many.
 func TestTheOldestAnswersGoWhenThereAreTooMany(t *testing.T) {
 	t.Parallel()
-	number := func(at *position) { at.answers = AnswerLimit }
-	size := func(at *position) { at.answerBytes = AnswerBytes }
+	number := func(pos *position) { pos.answers = AnswerLimit }
+	size := func(pos *position) { pos.answerBytes = AnswerBytes }
 	for name, test := range map[string]struct {
 		upgrade bool
 		fill    func(*position)
@@ -257,7 +257,7 @@ func TestAnErrorThatIsNoFaultStopsTheNode(t *testing.T) {
 	l := newLog(t)
 	broken := l.define("test.broken", 0, func(*command.Tx) error { return errors.New("disk full") })
 	defer func() {
-		if got := fmt.Sprint(recover()); got != "command test.broken: its error is no fault: disk full" {
+		if got := fmt.Sprint(recover()); got != "command test.broken: its error is not a fault: disk full" {
 			t.Errorf("it panicked with %s", got)
 		}
 	}()
@@ -316,15 +316,15 @@ func FuzzDecodeAnswer(f *testing.F) {
 
 func TestRepliesComeBack(t *testing.T) {
 	t.Parallel()
-	by := asker{1, 2, 3}
+	key := answerKey{1, 2, 3}
 	for _, a := range []answer{
 		{digest: "0123456789abcdef"},
 		{id: command.ID{Index: 7}, digest: "0123456789abcde\x00", response: []byte{1, 0}},
 		{digest: "0123456789abcdef", refusal: fault.Denied.New("no").With("b", "2").With("a", "1").With("", "")},
 	} {
-		r := reply(appendReply(nil, by, &a))
-		got, err := r.answer(a.id)
-		if err != nil || r.asker() != by || fmt.Sprintf("%+v", flat(got)) != fmt.Sprintf("%+v", flat(a)) {
+		encoded := encodedAnswer(appendAnswer(nil, key, &a))
+		got, err := encoded.decode(a.id)
+		if err != nil || encoded.key() != key || fmt.Sprintf("%+v", flat(got)) != fmt.Sprintf("%+v", flat(a)) {
 			t.Errorf("%+v comes back as %+v, %v", flat(a), flat(got), err)
 		}
 	}
@@ -332,19 +332,19 @@ func TestRepliesComeBack(t *testing.T) {
 
 func FuzzDecodePage(f *testing.F) {
 	for _, a := range []answer{{digest: "0123456789abcdef"}, {digest: "0123456789abcdef", refusal: fault.Denied.New("no")}} {
-		f.Add(kv.Append(nil, (&page{id: command.ID{Index: 1}, time: 2, answers: []reply{appendReply(nil, asker{}, &a)}}).fields))
+		f.Add(kv.Append(nil, (&answerPage{id: command.ID{Index: 1}, time: 2, answers: []encodedAnswer{appendAnswer(nil, answerKey{}, &a)}}).fields))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		p, err := kv.Decode(data, (*page).fields)
+		p, err := kv.Decode(data, (*answerPage).fields)
 		if err != nil {
 			return
 		}
-		again, err := kv.Decode(kv.Append(nil, p.fields), (*page).fields)
+		again, err := kv.Decode(kv.Append(nil, p.fields), (*answerPage).fields)
 		if err != nil || fmt.Sprintf("%+v", again) != fmt.Sprintf("%+v", p) {
 			t.Errorf("%+v comes back as %+v, %v", p, again, err)
 		}
-		for _, r := range p.answers {
-			_, _ = r.answer(p.id) // does not panic
+		for _, encoded := range p.answers {
+			_, _ = encoded.decode(p.id) // does not panic
 		}
 	})
 }

@@ -18,7 +18,7 @@ import (
 	"acquired/proto/fault"
 )
 
-// What requests and responses cost to decode, check and encode.
+// The cost of decoding, validating and encoding messages, in units of work.
 const (
 	bytesPerMessageUnit = 64
 	costOfElement       = 10
@@ -29,20 +29,21 @@ const (
 
 var errDeferred = fault.Unserved(fault.Definite, "other commands used up the budget of the log entry: send it again")
 
-// decideWithinBudget is decide for a command that may be too expensive. Such a command is
-// interrupted, undone and refused.
+// decideWithinBudget calls decide with a limit on its work, because a slow command delays all other
+// writes. A command that exceeds the limit is interrupted and rolled back. It runs again if its caller
+// is entitled to a higher limit, and is refused otherwise.
 func decideWithinBudget(tx *command.Tx, d *command.Definition, req proto.Message, body []byte) (result Result) {
-	if tx.Format < 4 {
+	if tx.Format < budgetFormat {
 		return decide(tx, d, req)
 	}
 	tx.CountWork() // the format may have been raised in this entry
 	meter := kv.MeterOf(tx)
-	before := meter.Used()
+	usedBefore := meter.Used()
 	costOfRequest := len(body) / bytesPerMessageUnit
 	if len(body) >= largeRequest {
 		costOfRequest += costOfFields(req.ProtoReflect().Descriptor(), body)
 	}
-	try := func(limit int64) bool {
+	runWithLimit := func(limit int64) bool {
 		return tx.Within(limit, func() {
 			meter.Charge(costOfRequest)
 			result = decide(tx, d, req)
@@ -56,23 +57,24 @@ func decideWithinBudget(tx *command.Tx, d *command.Definition, req proto.Message
 	case tx.Caller.Operator:
 		limit = budget.AdminCommand
 	}
-	finished := try(limit)
-	// Few commands get here, so the others are spared the check.
+	finished := runWithLimit(limit)
+	// Higher limits are looked up only after an interruption, so that ordinary commands do not pay for
+	// the lookup.
 	if !finished && limit < budget.AdminCommand && administersRoot(tx, &tx.Caller, tx.Time) {
 		limit = budget.AdminCommand
-		finished = try(limit)
+		finished = runWithLimit(limit)
 	}
 	if !finished && tx.Format >= userlimit.WorkFormat {
 		raised := configuredBudget(tx)
 		if raised > limit {
 			limit = raised
-			finished = try(limit)
+			finished = runWithLimit(limit)
 		}
 	}
 	if !finished {
 		result = refuseOverBudget(tx, d, req, limit)
 	}
-	result.Work = meter.Used() - before
+	result.Work = meter.Used() - usedBefore
 	return result
 }
 
@@ -85,8 +87,8 @@ func configuredBudget(tx *command.Tx) int64 {
 	return int64(limit)
 }
 
-// costOfFields returns the price of the list elements and nested messages in an encoded message, which
-// has been decoded without error. Reading the encoding takes a fraction of the time of reflection.
+// costOfFields returns the cost of the list elements and nested messages in an encoded message, which
+// must be valid. It walks the wire format because that is much faster than reflection.
 func costOfFields(message protoreflect.MessageDescriptor, encoded []byte) (cost int) {
 	fields := message.Fields()
 	for len(encoded) > 0 {
@@ -115,15 +117,15 @@ func costOfFields(message protoreflect.MessageDescriptor, encoded []byte) (cost 
 	return cost
 }
 
-// administersRoot is not counted: after an interruption, its price would depend on what the
-// interrupted work had already been charged for.
+// administersRoot reports whether the caller has Admin on the root. The check is free of charge, because
+// its cost would depend on which cached values the interrupted attempt had already paid for.
 func administersRoot(r kv.Reader, caller *command.Caller, now int64) (allowed bool) {
 	kv.MeterOf(r).Uncounted(func() { allowed = acl.MayOne(r, caller, now, command.Admin)(path.Root) })
 	return allowed
 }
 
-// refuseOverBudget passes the refusal to the audit log, so that operators can see who sends such
-// commands. The log's limits on refusals apply, so not each one gets a line.
+// refuseOverBudget refuses a command that exceeded its budget. It audits the refusal, subject to the
+// audit log's limits on refusals, so that operators can see who sends such commands.
 func refuseOverBudget(tx *command.Tx, d *command.Definition, req proto.Message, limit int64) Result {
 	advice := "split it into smaller requests, or ask an operator to run it"
 	if name, length := longestList(req); length > 1 {
@@ -153,30 +155,30 @@ func longestList(req proto.Message) (name string, length int) {
 	return name, length
 }
 
-// askUnlessCancelled stops a query whose caller has left.
-func askUnlessCancelled(v *command.Reading, d *command.Definition, req proto.Message) (res proto.Message, err error) {
+// runQueryUnlessCancelled runs a query, and interrupts it if the call is cancelled or times out.
+func runQueryUnlessCancelled(v *command.Reading, d *command.Definition, req proto.Message) (res proto.Message, err error) {
 	counted := *v
 	counted.View = v.CountingWork()
-	if !d.Exhaustive { // those can run for minutes
+	if !d.Exhaustive { // a session should be short, and an exhaustive query can take minutes
 		endSession := counted.BeginSession()
 		defer endSession()
 	}
-	finished := kv.MeterOf(counted.View).UnlessCancelled(v.Cancelled, func() { res, err = askWithinBudget(&counted, d, req) })
+	finished := kv.MeterOf(counted.View).UnlessCancelled(v.Cancelled, func() { res, err = runQueryWithinBudget(&counted, d, req) })
 	if !finished {
 		return nil, fault.Unserved(fault.Definite, "%s was stopped: the call was cancelled or timed out", d.Name)
 	}
 	return res, err
 }
 
-// askWithinBudget is ask for a query that may be too expensive. Queries change nothing, so they have
-// a budget in every format. The view must count its work.
-func askWithinBudget(v *command.Reading, d *command.Definition, req proto.Message) (res proto.Message, err error) {
+// runQueryWithinBudget calls runQuery with a limit on its work. Queries are not replicated, so this
+// needs no format check. The view must come from CountingWork.
+func runQueryWithinBudget(v *command.Reading, d *command.Definition, req proto.Message) (res proto.Message, err error) {
 	isOperator := v.Caller.Operator || v.Caller.Principal == command.System
 	if d.Exhaustive && (isOperator || administersRoot(v, &v.Caller, v.Time)) {
-		return ask(v, d, req)
+		return runQuery(v, d, req)
 	}
-	try := func(limit int64) bool {
-		return kv.MeterOf(v.View).Within(limit, func() { res, err = ask(v, d, req) })
+	runWithLimit := func(limit int64) bool {
+		return kv.MeterOf(v.View).Within(limit, func() { res, err = runQuery(v, d, req) })
 	}
 	limit := int64(budget.Query)
 	switch {
@@ -185,10 +187,10 @@ func askWithinBudget(v *command.Reading, d *command.Definition, req proto.Messag
 	case isOperator:
 		limit = budget.AdminQuery
 	}
-	finished := try(limit)
+	finished := runWithLimit(limit)
 	if !finished && limit == budget.Query && administersRoot(v, &v.Caller, v.Time) {
 		limit = budget.AdminQuery
-		finished = try(limit)
+		finished = runWithLimit(limit)
 	}
 	if !finished && d.Exhaustive {
 		return nil, overBudget(d, limit, "ask an operator to run it")

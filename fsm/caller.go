@@ -6,7 +6,7 @@ import (
 	statev1 "acquired/proto/acquired/state/v1"
 )
 
-// CallerOf reads a caller from the log.
+// CallerOf decodes the caller of a command in the log.
 func CallerOf(c *statev1.Caller) command.Caller { return logged.Caller(c) }
 
 // EncodeCaller is the inverse of CallerOf.

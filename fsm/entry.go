@@ -11,10 +11,9 @@ import (
 	statev1 "acquired/proto/acquired/state/v1"
 )
 
-// An entry in the log is a version byte, the CRC-32C of what follows, and a
-// statev1.Entry. The checksum travels with the entry from the leader to every
-// state machine, so bytes that change on the way, on a disk or in memory, stop
-// the node that meets them instead of making it differ from the others.
+// A log entry consists of a version byte, a CRC-32C of the rest, and a statev1.Entry. The leader
+// computes the checksum and every state machine verifies it. A node whose copy was corrupted in transit,
+// on disk or in memory therefore stops instead of diverging.
 const (
 	entryVersion = 1
 	entryHeader  = 1 + 4
@@ -22,7 +21,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// EncodeEntry gives the bytes of a log entry.
+// EncodeEntry encodes an entry for the Raft log.
 func EncodeEntry(entry *statev1.Entry) ([]byte, error) {
 	b := make([]byte, entryHeader, entryHeader+proto.Size(entry))
 	b, err := proto.MarshalOptions{}.MarshalAppend(b, entry)

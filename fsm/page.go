@@ -11,74 +11,78 @@ import (
 	statev1 "acquired/proto/acquired/state/v1"
 )
 
-// page is what the commands of a log entry were answered. Since format 2, answers are kept in
-// pages, and only memory knows which page has the answer to a request: see paged. Before, each was
-// a record of the table answers, and after an upgrade they stay there until they are old.
-type page struct {
-	id      command.ID // of the entry: the counter is 0
+// answerPage holds the answers to all commands of one log entry, so storing them takes a single write.
+// Pages have no index on disk: see answerIndex.
+type answerPage struct {
+	id      command.ID // the entry's index, with a counter of 0
 	time    int64
-	answers []reply
+	answers []encodedAnswer
 }
 
-func (p *page) fields(f kv.Fields) kv.Fields {
+func (p *answerPage) fields(f kv.Fields) kv.Fields {
 	f = f.With(p.id.Fields).Int(&p.time)
-	return kv.List(f, &p.answers, maxReplies, (*reply).fields)
+	return kv.List(f, &p.answers, maxAnswersPerPage, (*encodedAnswer).fields)
 }
 
-var pages = kv.NewTable(&schema, "machine/answer_page", (*page).fields, func(p page) command.ID { return p.id }, kv.Bookkeeping)
+var answerPages = kv.NewTable(&schema, "machine/answer_page", (*answerPage).fields, func(p answerPage) command.ID { return p.id }, kv.Bookkeeping)
 
-// maxReplies bounds what a damaged page can make a node do. An entry has at most 512 commands.
-const maxReplies = 1 << 16
+// maxAnswersPerPage limits the memory that decoding a corrupt page can allocate. A real entry has at
+// most 512 commands.
+const maxAnswersPerPage = 1 << 16
 
-// reply is an answer in a page: who asked, the digest of the command, and the response or refusal.
-type reply []byte
+// encodedAnswer is one answer in a page: its key, the command's digest, a flag that marks a refusal, and
+// the response or refusal.
+type encodedAnswer []byte
 
-func (r *reply) fields(f kv.Fields) kv.Fields {
-	if f = f.Bytes((*[]byte)(r)); f.Reading() && len(*r) <= replyHeader {
+func (r *encodedAnswer) fields(f kv.Fields) kv.Fields {
+	f = f.Bytes((*[]byte)(r))
+	if f.Reading() && len(*r) <= answerHeaderSize {
 		return f.Damaged()
 	}
 	return f
 }
 
-// asker is a hash of a principal and its request id.
-type asker [16]byte
+// answerKey is a hash of a principal and a request id.
+type answerKey [16]byte
 
-const replyHeader = len(asker{}) + digestSize
+const answerHeaderSize = len(answerKey{}) + digestSize
 
-// askerOf returns the key of a command's answer. From format 4 it follows the caller's identity, so it
-// survives a rename and is never that of a removed namesake.
-func askerOf(tx *command.Tx, c *statev1.Command) asker {
+// answerKeyOf returns the key of a command's answer. Where possible it uses the principal's unique id
+// instead of its path, so that a retry works after a rename, and a new user cannot get the answers of a
+// removed user with the same name.
+func answerKeyOf(tx *command.Tx, c *statev1.Command) answerKey {
 	principal := principalNode(tx)
 	if principal == nil {
-		return askerByPath(c)
+		return answerKeyByPath(c)
 	}
-	return askerByNode(principal, c.RequestId)
+	return answerKeyByNode(principal, c.RequestId)
 }
 
-func askerByNode(principal *tree.Node, requestID string) asker {
-	b := kv.AppendString(make([]byte, 0, 128), "") // no path is empty
+func answerKeyByNode(principal *tree.Node, requestID string) answerKey {
+	b := kv.AppendString(make([]byte, 0, 128), "") // no path is empty, so this cannot collide with answerKeyByPath
 	b = kv.AppendUint64Key(b, principal.Born)
 	sum := sha256.Sum256(append(b, requestID...))
-	return asker(sum[:len(asker{})])
+	return answerKey(sum[:len(answerKey{})])
 }
 
-// principalNode returns the caller's node, or nil if its answers are stored by path. An operator's are,
-// because its certificate works with or without a node, which the command itself may create or remove.
+// principalNode returns the caller's node in the tree, or nil if the caller's answers are keyed by path.
+// Operators always use the path: their certificates work without a node, and the command itself may
+// create or remove that node.
 func principalNode(tx *command.Tx) *tree.Node {
-	if tx.Format < 4 || tx.Caller.Operator {
+	if tx.Format < answerByNodeFormat || tx.Caller.Operator {
 		return nil
 	}
 	return tree.Find(tx, tx.Caller.Principal)
 }
 
-func askerByPath(c *statev1.Command) asker {
+func answerKeyByPath(c *statev1.Command) answerKey {
 	b := kv.AppendString(make([]byte, 0, 128), c.Caller.GetPrincipal())
 	sum := sha256.Sum256(append(b, c.RequestId...))
-	return asker(sum[:len(asker{})])
+	return answerKey(sum[:len(answerKey{})])
 }
 
-func appendReply(b []byte, by asker, a *answer) []byte {
-	b = append(append(b, by[:]...), a.digest...)
+func appendAnswer(b []byte, key answerKey, a *answer) []byte {
+	b = append(append(b, key[:]...), a.digest...)
 	b = kv.AppendBool(b, a.refusal != nil)
 	if a.refusal != nil {
 		return kv.Append(b, func(f kv.Fields) kv.Fields { return command.FaultFields(&a.refusal, f) })
@@ -86,84 +90,84 @@ func appendReply(b []byte, by asker, a *answer) []byte {
 	return append(b, a.response...)
 }
 
-func (r reply) asker() asker { return asker(r[:len(asker{})]) }
+func (encoded encodedAnswer) key() answerKey { return answerKey(encoded[:len(answerKey{})]) }
 
-// size is how many bytes the response or refusal has.
-func (r reply) size() uint64 { return uint64(len(r) - replyHeader) }
+// size returns the number of bytes that count towards AnswerBytes.
+func (encoded encodedAnswer) size() uint64 { return uint64(len(encoded) - answerHeaderSize) }
 
-// answer gives what appendReply was given.
-func (r reply) answer(id command.ID) (answer, error) {
-	a := answer{id: id, digest: string(r[len(asker{}):replyHeader])}
-	refused, what := r[replyHeader], r[replyHeader+1:]
+// decode is the inverse of appendAnswer.
+func (encoded encodedAnswer) decode(id command.ID) (answer, error) {
+	a := answer{id: id, digest: string(encoded[len(answerKey{}):answerHeaderSize])}
+	refused, payload := encoded[answerHeaderSize], encoded[answerHeaderSize+1:]
 	if refused == 0 {
-		a.response = slices.Clone(what)
+		a.response = slices.Clone(payload)
 		return a, nil
 	}
 	var err error
-	a.refusal, err = kv.Decode(what, command.FaultFields)
+	a.refusal, err = kv.Decode(payload, command.FaultFields)
 	return a, err
 }
 
-// paged finds the answers in pages. It follows from the pages, and is made anew when a state is
-// opened.
-type paged struct {
-	entryOf map[asker]uint64
-	// now is the page of the entry that is applied, and bytes the memory of its answers.
-	now   page
-	bytes []byte
-	// read is the page that was read last: a batch that is sent again asks for one often.
-	read page
+// answerIndex maps the key of each answer to the log entry whose page holds it. It exists only in
+// memory, and is rebuilt from the pages when a state is opened.
+type answerIndex struct {
+	entryOf map[answerKey]uint64
+	// current is the page of the entry being applied. Its answers point into buffer.
+	current answerPage
+	buffer  []byte
+	// lastRead caches one stored page, because the commands of a retried batch usually share a page.
+	lastRead answerPage
 }
 
-func (p *paged) open(r kv.Reader, oldest command.ID) {
-	*p = paged{entryOf: make(map[asker]uint64)}
-	for page := range pages.From(r, command.ID{Index: oldest.Index}) {
-		for _, reply := range page.answers {
-			p.entryOf[reply.asker()] = page.id.Index
+func (p *answerIndex) open(r kv.Reader, oldest command.ID) {
+	*p = answerIndex{entryOf: make(map[answerKey]uint64)}
+	for page := range answerPages.From(r, command.ID{Index: oldest.Index}) {
+		for _, encoded := range page.answers {
+			p.entryOf[encoded.key()] = page.id.Index
 		}
 	}
 }
 
-// begin makes an empty page for an entry.
-func (p *paged) begin(index uint64, time int64) {
-	p.now = page{id: command.ID{Index: index}, time: time, answers: p.now.answers[:0]}
-	p.bytes = p.bytes[:0]
+// begin starts an empty page for an entry.
+func (p *answerIndex) begin(index uint64, time int64) {
+	p.current = answerPage{id: command.ID{Index: index}, time: time, answers: p.current.answers[:0]}
+	p.buffer = p.buffer[:0]
 }
 
-func (p *paged) add(by asker, a *answer) reply {
-	begin := len(p.bytes)
-	p.bytes = appendReply(p.bytes, by, a)
-	added := reply(p.bytes[begin:len(p.bytes):len(p.bytes)])
-	p.now.answers = append(p.now.answers, added)
-	p.entryOf[by] = p.now.id.Index
+func (p *answerIndex) add(key answerKey, a *answer) encodedAnswer {
+	begin := len(p.buffer)
+	p.buffer = appendAnswer(p.buffer, key, a)
+	added := encodedAnswer(p.buffer[begin:len(p.buffer):len(p.buffer)])
+	p.current.answers = append(p.current.answers, added)
+	p.entryOf[key] = p.current.id.Index
 	return added
 }
 
-func (p *paged) find(r kv.Reader, by asker) (answer, bool) {
-	index, ok := p.entryOf[by]
+func (p *answerIndex) find(r kv.Reader, key answerKey) (answer, bool) {
+	index, ok := p.entryOf[key]
 	if !ok {
 		return answer{}, false
 	}
-	in := &p.now
-	if index != in.id.Index {
-		in = &p.read
+	page := &p.current
+	if index != page.id.Index {
+		page = &p.lastRead
 	}
-	if index != in.id.Index {
-		p.read, _ = pages.Get(r, command.ID{Index: index})
+	if index != page.id.Index {
+		p.lastRead, _ = answerPages.Get(r, command.ID{Index: index})
 	}
-	i := slices.IndexFunc(in.answers, func(r reply) bool { return r.asker() == by })
+	i := slices.IndexFunc(page.answers, func(encoded encodedAnswer) bool { return encoded.key() == key })
 	if i < 0 {
 		panic(fmt.Sprintf("an answer of log entry %d is not where it was put", index))
 	}
-	a, err := in.answers[i].answer(in.id)
+	a, err := page.answers[i].decode(page.id)
 	if err != nil {
 		panic(fmt.Sprintf("an answer of log entry %d: %v", index, err))
 	}
 	return a, true
 }
 
-func (p *paged) forget(gone page) {
-	for _, reply := range gone.answers {
-		delete(p.entryOf, reply.asker())
+func (p *answerIndex) forget(page answerPage) {
+	for _, encoded := range page.answers {
+		delete(p.entryOf, encoded.key())
 	}
 }

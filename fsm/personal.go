@@ -19,13 +19,13 @@ func init() {
 
 // storedResponses are masked and not deleted, because a retry would then run its command again.
 var storedResponses = &personal.Hook{Rules: []personal.TableRule{
-	personal.For(pages, personal.Rule[page]{Kind: "responses kept for retries", Erase: maskPage}),
+	personal.For(answerPages, personal.Rule[answerPage]{Kind: "responses kept for retries", Erase: maskPage}),
 }}
 
 // maskPage keeps the size of each reply, which the position has counted.
-func maskPage(_ *command.Tx, p *personal.Person, pg *page) (keep bool) {
-	for i, r := range pg.answers {
-		a, err := r.answer(pg.id)
+func maskPage(_ *command.Tx, p *personal.Person, pg *answerPage) (keep bool) {
+	for i, encoded := range pg.answers {
+		a, err := encoded.decode(pg.id)
 		if err != nil {
 			panic("a stored response: " + err.Error())
 		}
@@ -36,7 +36,7 @@ func maskPage(_ *command.Tx, p *personal.Person, pg *page) (keep bool) {
 				a.refusal.Details[key] = p.Mask(a.refusal.Details[key], pg.id.Index)
 			}
 		}
-		pg.answers[i] = appendReply(nil, r.asker(), &a)
+		pg.answers[i] = appendAnswer(nil, encoded.key(), &a)
 	}
 	return true
 }

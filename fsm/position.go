@@ -8,16 +8,16 @@ import (
 	"acquired/fsm/kv"
 )
 
-// schema lists the machine's own tables. All are bookkeeping: where the machine
-// is and what it answered.
+// schema lists the machine's own tables, which hold its position and the stored answers. The state hash
+// does not cover them.
 var schema kv.Schema
 
-// position is where the state is in the log. It is written with every entry,
-// in the same batch, so a state always knows which entries it holds.
+// position records the last applied entry. It is written in the same batch as that entry's changes, so
+// after a crash the node knows exactly where to resume.
 type position struct {
 	index, term uint64
 	time        int64
-	// The answers that are kept: how many, how large, and the oldest.
+	// The number and total size of the stored answers, and the id of the oldest.
 	answers, answerBytes uint64
 	oldestAnswer         command.ID
 }
@@ -36,24 +36,24 @@ func positionOf(r kv.Reader) position {
 	return p
 }
 
-// Advance moves a state that no machine has open to an index and term, as when
-// a backup is restored into a cluster whose log is further. It never moves one
-// back.
+// Advance moves a state forward to an index and term, for example when a backup is restored into a
+// cluster with a longer log. It does nothing if the state has reached the index. No machine may have the
+// engine open.
 func Advance(engine kv.Engine, index, term uint64) {
 	store := kv.Open(engine, schemas()...)
 	defer store.Retire()
 	tx := store.Begin()
-	at := positionOf(tx)
-	if at.index >= index {
+	pos := positionOf(tx)
+	if pos.index >= index {
 		return
 	}
-	at.index, at.term = index, term
-	positions.Put(tx, at)
+	pos.index, pos.term = index, term
+	positions.Put(tx, pos)
 	tx.Commit()
 }
 
-// Check says whether a state that no machine has open is at the index and has
-// the hash that it is said to have.
+// Check returns an error unless a state, such as a snapshot, has the expected index and hash. No machine
+// may have the engine open.
 func Check(engine kv.Engine, index uint64, hash string) error {
 	store := kv.Open(engine, schemas()...)
 	defer store.Retire()
@@ -68,8 +68,8 @@ func Check(engine kv.Engine, index uint64, hash string) error {
 	return nil
 }
 
-// hashes remembers the state hash after each of the newest entries.
-type hashes struct {
+// hashRing is a ring buffer of the state hashes after the most recent entries.
+type hashRing struct {
 	mu   sync.Mutex
 	ring [4096]struct {
 		index uint64
@@ -78,27 +78,27 @@ type hashes struct {
 	next int
 }
 
-func (h *hashes) add(index uint64, hash kv.Hash) {
+func (h *hashRing) add(index uint64, hash kv.Hash) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.put(index, hash)
 }
 
-// reset forgets all but the one.
-func (h *hashes) reset(index uint64, hash kv.Hash) {
+// reset replaces the contents with a single hash.
+func (h *hashRing) reset(index uint64, hash kv.Hash) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.next = 0
 	h.put(index, hash)
 }
 
-func (h *hashes) put(index uint64, hash kv.Hash) {
+func (h *hashRing) put(index uint64, hash kv.Hash) {
 	at := &h.ring[h.next%len(h.ring)]
 	at.index, at.hash = index, hash
 	h.next++
 }
 
-func (h *hashes) at(index uint64) (kv.Hash, bool) {
+func (h *hashRing) at(index uint64) (kv.Hash, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for i := 1; i <= min(h.next, len(h.ring)); i++ {

@@ -13,9 +13,9 @@ import (
 	"acquired/proto/fault"
 )
 
-// RestoreOptions are what the server knows about a restore.
+// RestoreOptions are the inputs of a restore that only the server can supply.
 type RestoreOptions struct {
-	// By restores the backup.
+	// By is the caller who requested the restore.
 	By command.Caller
 	// Now is the leader's clock, in nanoseconds since 1970. Zero means the cluster's log time.
 	Now int64
@@ -35,25 +35,30 @@ type Restored struct {
 	command.RestoreReport
 }
 
-// A rebuilt cluster cannot know which numbers were used after the backup, by the lost cluster or by one
-// that was rebuilt before. It continues at the number that each sequence would have reached at its
-// highest rate since their common origin. That depends on the time alone, not on the backup.
+// Log indexes and counters must never repeat. But a cluster that is rebuilt from a backup cannot know
+// which numbers the lost cluster, or an earlier rebuild, used after that backup. So each sequence skips
+// to the value that it would have reached at its maximum rate since a fixed starting time
+// (system.Origin). That value depends only on the clock, so a later rebuild starts higher whichever
+// backup it uses.
 const (
-	// spareAge is added to every age, for bursts and for differences between clocks.
-	spareAge = 100 * calendar.Second
+	// ageMargin is added to the elapsed time, to allow for bursts and clock skew.
+	ageMargin = 100 * calendar.Second
 	// maxIndex keeps the numbers that hold an index in their upper bits, such as fencing tokens,
 	// within a signed 64-bit integer, with room to grow.
 	maxIndex = 1 << 42
 )
 
-// keptChangesFormat is the first format in which the audit line of a restore lists how the result differs
-// from the backup. The lines of the commands that made those changes are dropped.
+// keptChangesFormat is the first format in which the audit line of a restore lists how the result
+// differs from the backup, such as revocations that were kept. Their original audit lines are lost in
+// the restore.
 const keptChangesFormat = 5
 
-// Restore turns the state of a backup, which no machine has open, into the next state of a cluster.
-// It calls the restore hook of every domain. From format 4 it also moves the log index and all
-// counters past every number that may have been used, and records the restore. The cluster must apply
-// no command between the state that is passed here and the restored one.
+// Restore rewrites a backup in place, so that it can become the cluster's next state. It calls every
+// domain's restore hook. From format 4 it also records the restore, and moves the log index and all
+// counters past any number that may have been used.
+//
+// No machine may have the backup open, and the cluster must apply no command until it has switched to
+// the result.
 func Restore(backup kv.Engine, cluster kv.Reader, options RestoreOptions) (Restored, error) {
 	store := kv.Open(backup, schemas()...)
 	defer store.Retire()
@@ -61,32 +66,26 @@ func Restore(backup kv.Engine, cluster kv.Reader, options RestoreOptions) (Resto
 	defer saved.Close()
 	r := &command.Restore{Cluster: cluster, Backup: saved, SameName: options.SameName, Resealed: options.Resealed}
 	format := max(system.CurrentFormat(saved), system.CurrentFormat(cluster))
-	at := positionOf(saved)
+	pos := positionOf(saved)
 	var origin system.Origin
-	if format < 4 {
-		at.index++
-		at.time = max(at.time, positionOf(cluster).time) // log time never runs back
+	if format < recordedRestoreFormat {
+		pos.index++
+		pos.time = max(pos.time, positionOf(cluster).time) // log time never goes backwards
 	} else {
 		describeRestore(r, options)
 		origin = commonOrigin(r)
 		r.Age = r.Record.Time - origin.Time
-		r.Record.Index = max(positionOf(cluster).index, highestUsed(r, at.index, system.EntriesPerSecond)) + 1
-		at.index, at.time = r.Record.Index, r.Record.Time
-		if r.Record.Rebuild && at.index > maxIndex {
+		r.Record.Index = max(positionOf(cluster).index, highestUsed(r, pos.index, system.EntriesPerSecond)) + 1
+		pos.index, pos.time = r.Record.Index, r.Record.Time
+		if r.Record.Rebuild && pos.index > maxIndex {
 			return Restored{}, fault.Conflict.New("the backup is from %s and it is now %s, so the log index would pass its limit of %d: check the leader's clock",
-				calendar.Format(r.Record.BackupTime), calendar.Format(at.time), uint64(maxIndex))
+				calendar.Format(r.Record.BackupTime), calendar.Format(pos.time), uint64(maxIndex))
 		}
 	}
-	tx := &command.Tx{Tx: store.Begin(), Index: at.index, Time: at.time, Entropy: options.Entropy, Entry: new(command.Entry)}
-	if format >= 4 {
+	tx := &command.Tx{Tx: store.Begin(), Index: pos.index, Time: pos.time, Entropy: options.Entropy, Entry: new(command.Entry)}
+	if format >= recordedRestoreFormat {
 		tx.Format, tx.Caller, tx.Command = format, options.By, "cluster.restore"
-		tx.Commands = make(map[string]*command.Definition) // requests that have lapsed decode theirs
-		for _, d := range Domains {
-			tx.Hooks = append(tx.Hooks, d.Hooks)
-			for _, definition := range d.Commands.Commands {
-				tx.Commands[definition.Name] = definition
-			}
-		}
+		registerDomains(tx)
 		system.SetOrigin(tx, origin)
 		raiseCounters(tx, r)
 	}
@@ -102,24 +101,41 @@ func Restore(backup kv.Engine, cluster kv.Reader, options RestoreOptions) (Resto
 		}
 	}
 	keepFormat3OnRestore(tx, r)
-	if format >= 4 {
-		audit.End(tx, nil)
-		tx.Configuring = false
-		system.RecordRestore(tx, r.Record)
-		pause.Begin(tx, r)
-		tx.CountWork()
-		expire(tx) // log time has moved on, and no query may see what has lapsed since the backup
-		history.AfterRestore(tx, r)
-		erasure.AfterRestore(tx)
+	if format >= recordedRestoreFormat {
+		finishRestore(tx, r)
 	}
 	tx.Hash()
-	positions.Put(tx.Tx, at)
+	positions.Put(tx.Tx, pos)
 	tx.Commit()
 	return Restored{r.Record, r.Report}, nil
 }
 
-// Inherit is Restore by the cluster itself, at its log time. It returns the issuers that were removed
-// because sealed lacks their secrets, and panics where Restore returns an error.
+// registerDomains gives the transaction of a restore the hooks and commands of all domains. Expiry needs
+// the commands to decode requests for approval.
+func registerDomains(tx *command.Tx) {
+	tx.Commands = make(map[string]*command.Definition)
+	for _, d := range Domains {
+		tx.Hooks = append(tx.Hooks, d.Hooks)
+		for _, definition := range d.Commands.Commands {
+			tx.Commands[definition.Name] = definition
+		}
+	}
+}
+
+// finishRestore records the restore, and runs the steps that must follow all restore hooks.
+func finishRestore(tx *command.Tx, r *command.Restore) {
+	audit.End(tx, nil)
+	tx.Configuring = false
+	system.RecordRestore(tx, r.Record)
+	pause.Begin(tx, r)
+	tx.CountWork()
+	expireAllDomains(tx) // queries must not see records that have expired since the backup
+	history.AfterRestore(tx, r)
+	erasure.AfterRestore(tx)
+}
+
+// Inherit calls Restore with the cluster itself as the caller, at its current log time. It returns the
+// issuers that were removed because sealed lacks their secrets. It panics if Restore fails.
 func Inherit(backup kv.Engine, cluster kv.Reader, same bool, sealed identity.Secrets) (removed []string) {
 	options := RestoreOptions{By: command.Caller{Principal: command.System}, SameName: same, Resealed: command.Resealed(sealed)}
 	restored, err := Restore(backup, cluster, options)
@@ -129,7 +145,8 @@ func Inherit(backup kv.Engine, cluster kv.Reader, same bool, sealed identity.Sec
 	return restored.RemovedIssuers
 }
 
-// describeRestore works out what the cluster knows of the backup.
+// describeRestore fills in r.Record, and the last point of history that the cluster shares with the
+// backup.
 func describeRestore(r *command.Restore, options RestoreOptions) {
 	saved, current := positionOf(r.Backup), positionOf(r.Cluster)
 	shared := sharedHistory(r.Cluster, r.Backup, r.SameName)
@@ -142,20 +159,20 @@ func describeRestore(r *command.Restore, options RestoreOptions) {
 
 // commonOrigin returns an origin that covers the numbers of both the backup and the cluster.
 func commonOrigin(r *command.Restore) system.Origin {
-	ours, ok := system.OriginOf(r.Cluster)
+	ofCluster, ok := system.OriginOf(r.Cluster)
 	if !ok {
-		ours = system.OriginAt(positionOf(r.Cluster).index, r.Record.Time)
+		ofCluster = system.OriginAt(positionOf(r.Cluster).index, r.Record.Time)
 	}
-	theirs, ok := system.OriginOf(r.Backup)
+	ofBackup, ok := system.OriginOf(r.Backup)
 	switch {
 	case ok:
 	case !r.Record.Rebuild:
-		return ours
+		return ofCluster
 	default:
-		theirs = system.OriginAt(r.Record.BackupIndex, r.Record.BackupTime)
-		theirs.WideUntil = system.AlwaysWide
+		ofBackup = system.OriginAt(r.Record.BackupIndex, r.Record.BackupTime)
+		ofBackup.WideUntil = system.AlwaysWide
 	}
-	return ours.Merge(theirs)
+	return ofCluster.Merge(ofBackup)
 }
 
 // highestUsed returns the highest number of a sequence that may have been used without the cluster's
@@ -164,8 +181,9 @@ func highestUsed(r *command.Restore, saved, perSecond uint64) uint64 {
 	if !r.Record.Rebuild {
 		return saved
 	}
-	// The second is higher only if the sequence has exceeded its rate, as in an import into a new cluster.
-	return max(usedIn(r.Age+spareAge, perSecond), saved+usedIn(unknownTime(r), perSecond))
+	// The second estimate wins only if the sequence has exceeded its rate, as in an import into a new
+	// cluster.
+	return max(usedIn(r.Age+ageMargin, perSecond), saved+usedIn(unknownTime(r), perSecond))
 }
 
 func usedIn(nanos int64, perSecond uint64) uint64 {
@@ -173,11 +191,12 @@ func usedIn(nanos int64, perSecond uint64) uint64 {
 	return perSecond * milliseconds / 1000
 }
 
-// unknownTime returns the age of the backup, with the spare.
+// unknownTime returns for how long numbers may have been used that the backup does not know: its age
+// plus ageMargin.
 func unknownTime(r *command.Restore) int64 {
-	// Rebuilds in quick succession share the spare. If each added its own, they would get ahead of a
-	// later rebuild from the first backup.
-	since := r.Record.BackupTime - spareAge
+	// Rebuilds in quick succession share one margin. If each added its own, their numbers would overtake
+	// those of a later rebuild from the original backup.
+	since := r.Record.BackupTime - ageMargin
 	for _, earlier := range system.Restores(r.Backup) {
 		if earlier.Rebuild {
 			since = max(since, earlier.Time)

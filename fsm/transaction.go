@@ -74,8 +74,8 @@ func transact(tx *command.Tx, req *pb.TransactRequest) (*pb.TransactResponse, er
 // predictRetry returns what the real run of a dry run would get, if its request id has been used.
 func (m *Machine) predictRetry(tx *command.Tx, c *statev1.Command, req *pb.TransactRequest) (Result, bool) {
 	realRun := proto.CloneOf(c)
-	realRun.Body = encode(&pb.TransactRequest{Steps: req.Steps})
-	stored, ok := m.answered(tx, realRun, askerOf(tx, realRun))
+	realRun.Body = mustMarshal(&pb.TransactRequest{Steps: req.Steps})
+	stored, ok := m.storedResult(tx, realRun, answerKeyOf(tx, realRun))
 	if !ok || stored.Err != nil {
 		return stored, ok
 	}
@@ -84,7 +84,7 @@ func (m *Machine) predictRetry(tx *command.Tx, c *statev1.Command, req *pb.Trans
 		panic(fmt.Sprintf("stored response to request %q: %v", c.RequestId, err))
 	}
 	res.DryRun = true
-	return Result{Index: stored.Index, Response: res, Body: encode(res)}, true
+	return Result{Index: stored.Index, Response: res, Body: mustMarshal(res)}, true
 }
 
 var errUndo = errors.New("undo the transaction")
@@ -144,7 +144,7 @@ func (t *transaction) run(tx *command.Tx, req *pb.TransactRequest) (*pb.Transact
 			return nil, t.refusal.visible
 		}
 		t.done = append(t.done, endStep(tx, d, step))
-		body := encode(response)
+		body := mustMarshal(response)
 		responseBytes += len(body)
 		if responseBytes > maxResponseBytes {
 			tooLarge := fault.Exhausted.New("the responses have %d bytes: a transaction may return %d", responseBytes, maxResponseBytes)
@@ -182,7 +182,7 @@ func runStep(tx *command.Tx, d *command.Definition, req proto.Message, isLast bo
 
 // endStep does for a step what the machine does after a command, except that it stores no response.
 func endStep(tx *command.Tx, d *command.Definition, req proto.Message) stepNote {
-	describe(tx, d, req)
+	addAuditNote(tx, d, req)
 	note := tx.TakeNote()
 	if note != nil {
 		tx.Note(note)

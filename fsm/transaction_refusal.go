@@ -46,7 +46,7 @@ func refuseStep(tx *command.Tx, position int, step *anypb.Any, d *command.Defini
 			delete(f.Details, "kept_as") // what it has just stored is undone with the steps
 		}
 	}
-	describe(tx, d, req)
+	addAuditNote(tx, d, req)
 	visible := acl.NamesFor(tx, &tx.Caller, tx.Time).With(tx.Disclosed).Refusal(f)
 	return &stepRefusal{
 		stepNote: stepNote{command: d.Name, note: tx.TakeNote()},

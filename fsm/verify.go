@@ -22,10 +22,10 @@ func VerifyIndexes(v *kv.View, proceed func() error, found func(problem string))
 			return err
 		}
 	}
-	for p := range pages.All(v) {
-		for _, r := range p.answers {
+	for p := range answerPages.All(v) {
+		for _, encoded := range p.answers {
 			kept++
-			if _, err := r.answer(p.id); err != nil {
+			if _, err := encoded.decode(p.id); err != nil {
 				found(fmt.Sprintf("an answer of log entry %d: %v", p.id.Index, err))
 			}
 			if err := proceed(); err != nil {

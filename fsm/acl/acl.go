@@ -22,16 +22,15 @@ import (
 	"acquired/proto/fault"
 )
 
-// Commands of the package.
+// Commands lists the package's commands and queries.
 var Commands command.Set
 
-// Schema lists the tables of the package: it has none, the tree is in package
-// tree.
+// Schema is empty, because package tree stores the access rules.
 var Schema kv.Schema
 
-// Allow returns nil when the caller has every need, at the log time. Otherwise it
-// returns fault.NotFound for a path that the caller may not View, and
-// fault.Denied for one that it may. No needs are met by nobody.
+// Allow checks that the caller has all required permissions at the given log time. It returns
+// fault.Denied for a missing permission, or fault.NotFound if the caller may not even View the path. An
+// empty list denies everyone, so a faulty rule fails closed.
 func Allow(r kv.Reader, caller *command.Caller, now int64, needs []command.Need) error {
 	if len(needs) == 0 {
 		return fault.Denied.New("nobody may do this: its rule asks for nothing")
@@ -48,54 +47,58 @@ func Allow(r kv.Reader, caller *command.Caller, now int64, needs []command.Need)
 			who.notePermitted(need.Operation)
 			continue
 		}
+		// Roles are resolved on first use, because the cases above do not need them.
 		if who.closure == nil {
 			who.closure = identity.ClosureOf(r, caller, now)
 		}
-		err := who.need(need.Operation, need.Path)
+		err := who.require(need.Operation, need.Path)
 		switch {
 		case err == nil:
-			if err = who.checkSecondOfChanged(need); err == nil {
+			err = who.checkSecondOfChanged(need)
+			if err == nil {
 				continue
 			}
 		case need.For != "":
 			return command.NotFound(need.For)
 		case need.Above:
-			return who.refusalAbove(need.Operation, need.Path)
+			return who.refuseCreation(need.Operation, need.Path)
 		}
 		return err
 	}
 	return nil
 }
 
-// subject is somebody of whom it is asked what they may do, in one state.
+// subject is a principal whose permissions are being evaluated, in one state and at one time.
 type subject struct {
 	r         kv.Reader
 	now       int64
 	principal path.Path
-	// operator may do everything with what exists.
+	// operator grants every permission on every existing path.
 	operator bool
-	// disabled may do nothing. It is never set for a caller, whom identity.Standing has admitted.
+	// disabled denies every permission. It is only set when a query asks about another principal,
+	// because identity.Standing has already rejected a disabled caller.
 	disabled bool
-	// querying is set in a query, where the subject may be an auditor.
+	// querying is set in a query. An auditor's permissions only apply there.
 	querying bool
-	// second is who asked for what the principal approves.
+	// second is Caller.Second.
 	second path.Path
 	// permitted is Caller.Permitted.
 	permitted *bool
 	// supposing is Caller.Supposing.
 	supposing func(path.Path, bool)
-	closure   *policy.Closure
+	// closure is the set of roles that the subject holds.
+	closure *policy.Closure
 }
 
-// BarrenFor gives what says that the caller of a query may not do one of the operations
-// anywhere below a path that has a node: who looks for what it may can pass it over.
+// BarrenFor returns a function that reports whether the caller is certain to lack one of the operations
+// everywhere below an existing path. Listings use it to skip whole subtrees.
 func BarrenFor(v *command.Reading, operations ...command.Operation) func(path.Path) bool {
 	who := callerOf(v)
 	return func(p path.Path) bool { return who.barren(p, operations...) }
 }
 
-// MayOne gives what says whether the caller may do one of the operations, at the log time,
-// on a path that has a node. It asks less and makes less than Allow.
+// MayOne returns a function that reports whether the caller may perform at least one of the operations
+// on an existing path. It is cheaper than Allow: it builds no fault, and ignores two-person rules.
 func MayOne(r kv.Reader, caller *command.Caller, now int64, operations ...command.Operation) func(path.Path) bool {
 	who := subjectOf(r, now, caller)
 	return func(p path.Path) bool {
@@ -108,7 +111,7 @@ func MayOne(r kv.Reader, caller *command.Caller, now int64, operations ...comman
 	}
 }
 
-// callerOf gives the caller of a query as a subject.
+// callerOf returns the caller of a query as a subject.
 func callerOf(v *command.Reading) subject { return subjectOf(v, v.Time, &v.Caller) }
 
 func subjectOf(r kv.Reader, now int64, caller *command.Caller) subject {
@@ -118,9 +121,9 @@ func subjectOf(r kv.Reader, now int64, caller *command.Caller) subject {
 	}
 }
 
-// named gives the subject that a query asks about: the caller, or another, whom
-// the rule of the query has let it ask about.
-func named(v *command.Reading, name string) (subject, error) {
+// subjectNamed returns the subject that a query asks about. An empty name means the caller. The query's
+// rule must have authorized the question: see mayAskAbout.
+func subjectNamed(v *command.Reading, name string) (subject, error) {
 	if name == "" {
 		return callerOf(v), nil
 	}
@@ -137,8 +140,7 @@ func named(v *command.Reading, name string) (subject, error) {
 	return who, nil
 }
 
-// parseSubject reads the path of somebody who can hold roles: a principal or a
-// directory of principals.
+// parseSubject parses a path that can hold roles: a principal or a directory of principals.
 func parseSubject(name string) (path.Path, error) {
 	p, err := path.Parse(name)
 	if err != nil {
@@ -150,8 +152,8 @@ func parseSubject(name string) (path.Path, error) {
 	return p, nil
 }
 
-// mayAskAbout is the rule of the queries that ask about a principal: everybody
-// about themselves, about others who may Read them.
+// mayAskAbout is the rule for queries about a principal. Callers may always ask about themselves. Asking
+// about another principal requires Read on it.
 func mayAskAbout(name string) ([]command.Need, error) {
 	if name == "" {
 		return []command.Need{{Operation: command.Anyone, Path: path.Root}}, nil

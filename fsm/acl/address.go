@@ -26,10 +26,10 @@ func (s *subject) seesAddress(p path.Path) bool {
 	if s.operator || p == s.principal {
 		return true
 	}
-	if !s.sees(p) {
+	if !s.mayView(p) {
 		return false
 	}
-	if s.meets(command.Read, p) || s.meets(command.Admin, p) {
+	if s.wouldAllow(command.Read, p) || s.wouldAllow(command.Admin, p) {
 		return true
 	}
 	own := identity.Applied(s.r, s.principal)
@@ -39,7 +39,7 @@ func (s *subject) seesAddress(p path.Path) bool {
 			continue
 		}
 		shared := slices.ContainsFunc(own, func(one identity.AppliedRole) bool { return one.Role == role && one.InForce(s.now) })
-		if shared || s.meets(command.Admin, tree.ProjectOf(role)) {
+		if shared || s.wouldAllow(command.Admin, tree.ProjectOf(role)) {
 			return true
 		}
 	}

@@ -119,7 +119,7 @@ func (c *changer) limitsOfAllow(p path.Path, wanted *tree.Clause, rules, below r
 		return "the permission applies to " + string(p) + " itself, and not to the paths below it"
 	}
 	for _, r := range below.unmetBy(wanted.Sets, wanted.Operation, c.tx.Time) {
-		if c.caller().sees(r.at) {
+		if c.caller().mayView(r.at) {
 			return "clauses below still restrict some paths, such as " + string(r.at)
 		}
 	}

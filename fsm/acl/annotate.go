@@ -178,7 +178,7 @@ func (c *changer) mayAlterClause(there tree.Clause) error {
 	var hidden error
 	err := eachRole(there.Sets, func(role path.Path) error {
 		err := c.mayAlter(command.UseRole, role)
-		if err != nil && !c.caller().meets(command.View, role) {
+		if err != nil && !c.caller().wouldAllow(command.View, role) {
 			hidden, err = err, nil
 		}
 		return err
@@ -193,12 +193,12 @@ func (c *changer) mayName(o command.Operation, role path.Path) error {
 	switch {
 	case n == nil && c.force:
 		return nil
-	case n != nil && !tree.IsRole(n) && who.sees(role):
+	case n != nil && !tree.IsRole(n) && who.mayView(role):
 		return fault.Invalid.New("%s is a directory of roles, not a role", role)
-	case !who.sees(role):
+	case !who.mayView(role):
 		return command.NotFound(role)
 	}
-	return who.need(c.toUse(o, role))
+	return who.require(c.toUse(o, role))
 }
 
 // toUse gives what it takes to do the operation with a role: to name that of a project in a
@@ -223,9 +223,9 @@ func (c *changer) checkGiven(role path.Path) error {
 // who may not View it.
 func (c *changer) mayAlter(o command.Operation, role path.Path) error {
 	switch who := c.caller(); {
-	case who.meets(c.toUse(o, role)):
+	case who.wouldAllow(c.toUse(o, role)):
 		return nil
-	case who.meets(command.View, role):
+	case who.wouldAllow(command.View, role):
 		return who.denied(c.toUse(o, role))
 	default:
 		return fault.Denied.New("%s may not %s a role there, which is hidden from it", who.principal, o).With("operation", o.String())

@@ -120,7 +120,7 @@ func (c *changer) find(name string) (*tree.Node, error) {
 		return nil, err
 	}
 	n := tree.Find(c.tx, p)
-	if n == nil || !c.caller().sees(p) {
+	if n == nil || !c.caller().mayView(p) {
 		return nil, command.NotFound(p)
 	}
 	return n, nil

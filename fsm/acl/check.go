@@ -60,7 +60,7 @@ type question struct {
 }
 
 func ask(v *command.Reading, principal string) (question, error) {
-	about, err := named(v, principal)
+	about, err := subjectNamed(v, principal)
 	if err != nil {
 		return question{}, err
 	}
@@ -74,7 +74,7 @@ func ask(v *command.Reading, principal string) (question, error) {
 
 // check is subject.check; what the asker may not View does not exist.
 func (q *question) check(o command.Operation, p path.Path) (allowed, visible bool) {
-	if q.asker != nil && !q.asker.sees(p) {
+	if q.asker != nil && !q.asker.mayView(p) {
 		return false, false
 	}
 	return q.about.check(o, p)

@@ -261,7 +261,7 @@ func (s *side) rightsIf(there bool, p path.Path) *policy.Rights {
 		above = s.rightsBelow(p.Parent())
 	}
 	if clauses := tree.Clauses(s.r, p); len(clauses) > 0 {
-		return narrow(above, clauses, s.caller.now)
+		return applyClauses(above, clauses, s.caller.now)
 	}
 	return above
 }

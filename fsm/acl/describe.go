@@ -120,7 +120,7 @@ func (s *subject) roleNames(set []path.Path) (names []*pb.RoleName) {
 // roleName shows a role. One that the subject may not View is redacted. One that
 // does not exist is shown to those who could View it if it did.
 func (s *subject) roleName(role path.Path) *pb.RoleName {
-	if !s.knows(role) {
+	if !s.mayKnowName(role) {
 		return &pb.RoleName{Redacted: true}
 	}
 	return &pb.RoleName{Path: string(role), Dangling: tree.Find(s.r, role) == nil}

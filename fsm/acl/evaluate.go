@@ -12,13 +12,13 @@ import (
 	"acquired/proto/fault"
 )
 
-// check says whether the subject may do the operation at the path, and whether
-// it may View it.
+// check reports whether the subject may perform the operation on a path, and whether it may View the
+// path.
 func (s *subject) check(o command.Operation, p path.Path) (allowed, visible bool) {
 	return s.checkNode(o, tree.Find(s.r, p))
 }
 
-// checkNode is check for a path whose node was looked up; nil is none.
+// checkNode is like check, but takes the path's node, which is nil if the path does not exist.
 func (s *subject) checkNode(o command.Operation, n *tree.Node) (allowed, visible bool) {
 	switch {
 	case n == nil, s.disabled:
@@ -37,30 +37,37 @@ func (s *subject) checkNode(o command.Operation, n *tree.Node) (allowed, visible
 	return false, visible
 }
 
-// sees says whether the path exists and the subject may View it.
-func (s *subject) sees(p path.Path) bool {
+// mayView reports whether the path exists and the subject may View it.
+func (s *subject) mayView(p path.Path) bool {
 	_, visible := s.check(command.View, p)
 	return visible
 }
 
-// meets says whether the subject could do the operation at a path, whether or not
-// there is a node: it is how a role is judged that something names and that does
-// not exist.
-func (s *subject) meets(o command.Operation, p path.Path) bool {
+// wouldAllow is like check, but the path need not exist: a missing path is judged by the clauses that it
+// would inherit. A clause can name a role that has no node, for example.
+func (s *subject) wouldAllow(o command.Operation, p path.Path) bool {
 	if s.operator {
 		return true
 	}
 	rights := rightsAt(s.r, p, s.now)
-	return s.closure.May(command.View, rights) && (s.suppose(o, p, rights) || s.closure.May(o, rights)) || s.isAuditor() && auditorMay(o, p)
+	visible := s.closure.May(command.View, rights)
+	if visible && (s.suppose(o, p, rights) || s.closure.May(o, rights)) {
+		return true
+	}
+	return s.isAuditor() && auditorMay(o, p)
 }
 
-// knows says whether the subject may be told a name: it may View what has it or, when
-// nothing has it, could. Its own name it knows.
-func (s *subject) knows(p path.Path) bool { return p == s.principal || s.meets(command.View, p) }
+// mayKnowName reports whether a response may reveal a path to the subject. The path must be the
+// subject's own, or one that it could View. It need not exist.
+func (s *subject) mayKnowName(p path.Path) bool {
+	return p == s.principal || s.wouldAllow(command.View, p)
+}
 
-// need returns nil when the subject may do the operation at the path.
-func (s *subject) need(o command.Operation, p path.Path) error {
-	switch allowed, visible := s.check(o, p); {
+// require returns a fault unless the subject may perform the operation on the path. For an operation
+// that changes something, it also enforces two-person rules.
+func (s *subject) require(o command.Operation, p path.Path) error {
+	allowed, visible := s.check(o, p)
+	switch {
 	case allowed && o != command.View && o != command.Read && o != command.Audit:
 		s.notePermitted(o)
 		return s.checkSecond(o, p)
@@ -79,15 +86,15 @@ func (s *subject) notePermitted(o command.Operation) {
 	}
 }
 
-// refusalAbove says why the subject may not do the operation in a directory in which it wants
-// to make something: what it would be told if there were none of what it may not View. If it
-// may make that, the name is taken.
-func (s *subject) refusalAbove(o command.Operation, p path.Path) error {
+// refuseCreation returns the fault for a subject that may not create a node below p. To avoid revealing
+// hidden directories, it checks the nearest visible ancestor instead. If the subject has the permission
+// there, the fault only says that the name of the first hidden directory is taken.
+func (s *subject) refuseCreation(o command.Operation, p path.Path) error {
 	taken := path.Path("")
-	for p != path.Root && !s.sees(p) {
+	for p != path.Root && !s.mayView(p) {
 		taken, p = p, p.Parent()
 	}
-	if err := s.need(o, p); err != nil || taken == "" {
+	if err := s.require(o, p); err != nil || taken == "" {
 		return err
 	}
 	return fault.Exists.New("%s exists", taken).With("path", string(taken))
@@ -97,7 +104,8 @@ func (s *subject) denied(o command.Operation, p path.Path) error {
 	return fault.Denied.New("%s may not %s %s", s.principal, o, p).With("operation", o.String()).With("path", string(p))
 }
 
-// rightsAt gives the policies of a path, whether or not there is a node.
+// rightsAt returns the policies that apply to a path. A missing path inherits them from its nearest
+// ancestor.
 func rightsAt(r kv.Reader, p path.Path, now int64) *policy.Rights {
 	n := tree.Nearest(r, p)
 	rights := rightsOf(r, n, now)
@@ -107,7 +115,8 @@ func rightsAt(r kv.Reader, p path.Path, now int64) *policy.Rights {
 	return rights
 }
 
-// rightsOf gives the policies of a node. It charges the same work whether or not they are cached.
+// rightsOf returns the policies that apply to a node. It charges the same work whether or not they are
+// cached, because the servers' caches differ.
 func rightsOf(r kv.Reader, n *tree.Node, now int64) *policy.Rights {
 	meter := kv.MeterOf(r)
 	rights := findRights(r, meter, n, tree.ClausesStamp(r), now)
@@ -117,6 +126,9 @@ func rightsOf(r kv.Reader, n *tree.Node, now int64) *policy.Rights {
 	return rights
 }
 
+// findRights returns a node's cached policies, or derives them from its parent's and caches them. They
+// stay valid until any clause is changed, which changes the stamp, or one of their clauses starts or
+// expires.
 func findRights(r kv.Reader, meter *budget.Meter, n *tree.Node, stamp uint64, now int64) *policy.Rights {
 	if rights := n.Memo.Rights.Load(); rights.Valid(stamp, now) {
 		chargeSources(meter, stamp, rights.Source)
@@ -134,21 +146,22 @@ func findRights(r kv.Reader, meter *budget.Meter, n *tree.Node, stamp uint64, no
 	}
 	if len(clauses) > 0 {
 		source := sourceOf(n, clauses, rights.Source)
-		chargeSources(meter, stamp, source) // before the work is done
-		rights = narrow(rights, clauses, now)
+		chargeSources(meter, stamp, source) // charge first, so that the budget can prevent the work
+		rights = applyClauses(rights, clauses, now)
 		rights.Source, rights.Below.Source = source, source
 	}
 	n.Memo.Rights.Store(rights)
 	return rights
 }
 
-// narrow gives the policies of a node that has clauses, below one whose children
-// begin with those of above.
-func narrow(above *policy.Rights, clauses []tree.Clause, now int64) *policy.Rights {
+// applyClauses combines the policies that a node inherits with its own clauses. The result's Below holds
+// the policies that its children inherit, which leave out local clauses.
+func applyClauses(above *policy.Rights, clauses []tree.Clause, now int64) *policy.Rights {
 	below := *above
 	below.Below = &below
 	rights := &policy.Rights{Below: &below}
-	// Each policy is made once, from the sets of all its clauses. Nil is no clause.
+	// Collect the role sets first, so that each operation's policy is built only once. Nil means no
+	// clause.
 	var inherited, local [command.OperationCount][][]string
 	for i := range clauses {
 		c := &clauses[i]
@@ -172,7 +185,7 @@ func narrow(above *policy.Rights, clauses []tree.Clause, now int64) *policy.Righ
 			rights.Self[o] = policy.And(rights.Self[o], local[o]...)
 		}
 	}
-	// What begins now did not hold before, and so it is for what ended.
+	// Other clauses may have been in force earlier, so the result is only valid from now on.
 	below.From = now
 	rights.Stamp, rights.From, rights.Until = below.Stamp, below.From, below.Until
 	rights.Index()
@@ -180,7 +193,8 @@ func narrow(above *policy.Rights, clauses []tree.Clause, now int64) *policy.Righ
 	return rights
 }
 
-// appendNames appends sets of roles. The result is not nil.
+// appendNames appends sets of roles. It never returns nil, so a clause without sets still counts as a
+// clause.
 func appendNames(names [][]string, sets [][]path.Path) [][]string {
 	if names == nil {
 		names = make([][]string, 0, len(sets))

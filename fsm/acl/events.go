@@ -83,7 +83,7 @@ func (w *watcher) outdatesChecks(e *tree.Event, under path.Path) bool {
 	}
 	isRelevant := under.Covers(e.Path) || under.Covers(e.From) || mayHold(e.Path)
 	// An auditor, for one, may View nodes whose events it does not get.
-	return isRelevant && (w.mayKnow(e) || w.knows(e.Path))
+	return isRelevant && (w.mayKnow(e) || w.mayKnowName(e.Path))
 }
 
 // mayKnow says whether the watcher may know of the event. The name that a moved

@@ -27,7 +27,7 @@ func GrantExclusively(tx *command.Tx, principal, role, at path.Path, operations 
 	grantee := subjectOf(tx, tx.Time, &command.Caller{Principal: principal})
 	caller := subjectOf(tx, tx.Time, &tx.Caller)
 	for _, o := range operations {
-		if !grantee.meets(o, at) {
+		if !grantee.wouldAllow(o, at) {
 			return fault.Conflict.New("%s cannot get %s on %s: %s", principal, o, at, grantee.obstacle(&caller, o, at)).With("path", string(at))
 		}
 	}

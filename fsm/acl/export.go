@@ -40,7 +40,7 @@ func answerExport(v *command.Reading, req *pb.ExportRequest) (*pb.ExportResponse
 	res := &pb.ExportResponse{}
 	bytes := 0
 	for n := range tree.Subtree(v, p, after) {
-		if !who.sees(n.Path) {
+		if !who.mayView(n.Path) {
 			continue
 		}
 		if len(res.Nodes) == limit || bytes >= MaxExportBytes {

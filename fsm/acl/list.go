@@ -45,7 +45,7 @@ func answerList(v *command.Reading, req *pb.ListRequest) (*pb.ListResponse, erro
 	}
 	res := &pb.ListResponse{}
 	for n := range nodes {
-		if !who.sees(n.Path) {
+		if !who.mayView(n.Path) {
 			continue
 		}
 		if len(res.Nodes) == limit {

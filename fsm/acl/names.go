@@ -32,7 +32,7 @@ func NamesFor(r kv.Reader, caller *command.Caller, now int64) *Names {
 func (n *Names) Known(p path.Path) bool {
 	known, ok := n.known[p]
 	if !ok {
-		known = p == command.System || n.who.knows(p)
+		known = p == command.System || n.who.mayKnowName(p)
 		n.known[p] = known
 	}
 	return known

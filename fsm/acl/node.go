@@ -27,7 +27,7 @@ func (c *changer) create(req *pb.CreateNode) error {
 	}
 	// What is there and the caller may not View is to be like what is not there.
 	who, seen := c.caller(), p.Parent()
-	for seen != path.Root && !who.sees(seen) {
+	for seen != path.Root && !who.mayView(seen) {
 		seen = seen.Parent()
 	}
 	for above := range p.Parent().Ancestors() {
@@ -42,7 +42,7 @@ func (c *changer) create(req *pb.CreateNode) error {
 }
 
 func (c *changer) createAt(p path.Path, kind tree.Kind) error {
-	if err := c.caller().need(command.Write, p.Parent()); err != nil {
+	if err := c.caller().require(command.Write, p.Parent()); err != nil {
 		return err
 	}
 	if what, kept := tree.Keeper(p); kept && c.tx.Format >= 2 {
@@ -63,7 +63,7 @@ func (c *changer) remove(req *pb.RemoveNode) error {
 	if n.Path == path.Root {
 		return fault.Invalid.New("the root cannot be removed")
 	}
-	if err := c.caller().need(command.Write, n.Path.Parent()); err != nil {
+	if err := c.caller().require(command.Write, n.Path.Parent()); err != nil {
 		return err
 	}
 	if !tree.HasChildren(c.tx, n.Path) {
@@ -143,7 +143,7 @@ func (c *changer) checkUnused(role path.Path) error {
 	}
 	used, who := false, c.caller()
 	for at := range c.uses(role) {
-		if who.sees(at) {
+		if who.mayView(at) {
 			return fault.Conflict.New("role %s is in use at %s", role, at).With("path", string(role)).With("used_by", string(at))
 		}
 		used = true
@@ -203,7 +203,7 @@ func (c *changer) move(req *pb.MoveNode) error {
 	if to.Parent() != n.Path.Parent() {
 		return fault.Invalid.New("%q is no name: a node moves within its parent", req.Name)
 	}
-	if err := c.caller().need(command.Write, n.Path.Parent()); err != nil {
+	if err := c.caller().require(command.Write, n.Path.Parent()); err != nil {
 		return err
 	}
 	if tree.Find(c.tx, to) != nil {

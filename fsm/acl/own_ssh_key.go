@@ -17,7 +17,7 @@ func (c *changer) annotatable(req *pb.Annotate) (*tree.Node, error) {
 	if a := req.GetAnnotation(); a.GetUnique() == 0 && c.isOwnSSHKey(n, a.GetTag()) {
 		return n, identity.MayAddOwnSSHKey(c.tx, a.GetText(), a.GetEndUnixNanos())
 	}
-	return n, c.caller().need(command.Admin, n.Path)
+	return n, c.caller().require(command.Admin, n.Path)
 }
 
 // unannotatable returns the node of a change, if the caller may remove the annotation there.
@@ -29,7 +29,7 @@ func (c *changer) unannotatable(req *pb.Unannotate) (*tree.Node, error) {
 	if c.isOwnSSHKey(n, req.Tag) {
 		return n, identity.MayRemoveOwnSSHKey(c.tx, req.Unique)
 	}
-	return n, c.caller().need(command.Admin, n.Path)
+	return n, c.caller().require(command.Admin, n.Path)
 }
 
 // isOwnSSHKey reports whether a user without Admin changes their own SSH keys. Approving a request

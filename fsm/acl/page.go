@@ -6,13 +6,13 @@ import (
 	"acquired/proto/fault"
 )
 
-// Limits of a page of an answer.
+// The default and maximum number of items in one page of a list.
 const (
 	DefaultPage = 1000
 	MaxPage     = 10_000
 )
 
-// pageLimit gives how many lines a page has.
+// pageLimit returns the page size for a request's limit.
 func pageLimit(asked uint32) (int, error) {
 	switch {
 	case asked == 0:
@@ -23,7 +23,7 @@ func pageLimit(asked uint32) (int, error) {
 	return int(asked), nil
 }
 
-// cursorPath reads a cursor that is the last path of the page before.
+// cursorPath parses a cursor that holds the last path of the previous page.
 func cursorPath(cursor string) (path.Path, error) {
 	if cursor == "" {
 		return "", nil

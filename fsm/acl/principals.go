@@ -52,14 +52,14 @@ func listPrincipals(v *command.Reading, req *pb.PrincipalsRequest) (*pb.Principa
 	}
 	who, res := callerOf(v), &pb.PrincipalsResponse{}
 	for n := range tree.SubtreeBut(v, under, after, func(p path.Path) bool { return !holdsPrincipals(p) || who.barren(p, command.View) }) {
-		if !identity.IsPrincipal(n) || !who.sees(n.Path) || req.Disabled && !identity.Disabled(v, n.Path) {
+		if !identity.IsPrincipal(n) || !who.mayView(n.Path) || req.Disabled && !identity.Disabled(v, n.Path) {
 			continue
 		}
 		if len(res.Principals) == limit {
 			res.Cursor = res.Principals[limit-1].Path
 			break
 		}
-		res.Principals = append(res.Principals, describePrincipal(v, n.Path, who.meets(command.Admin, n.Path)))
+		res.Principals = append(res.Principals, describePrincipal(v, n.Path, who.wouldAllow(command.Admin, n.Path)))
 	}
 	return res, nil
 }

@@ -31,7 +31,7 @@ func checkAdministered(tx *command.Tx, suspects []path.Path) error {
 		if !s.administrable(p, false) {
 			continue
 		}
-		if who.sees(p) {
+		if who.mayView(p) {
 			return fault.Conflict.New("nobody could administer %s any more; only an operator may force it", p).With("path", string(p))
 		}
 		lost = true

@@ -70,7 +70,7 @@ func (c *changer) lossWarning(p path.Path, o command.Operation, at int64, was, i
 		if roleSets(r.Sets).meets(required) {
 			continue
 		}
-		if !c.caller().sees(r.at) {
+		if !c.caller().mayView(r.at) {
 			return inGeneral
 		}
 		return c.describeLoss(o, "on "+string(r.at), r.Sets, required)
@@ -128,7 +128,7 @@ func (c *changer) furtherConditions(was, is roleSets) (text string) {
 }
 
 func (c *changer) describeRule(r rule) string {
-	if !c.caller().sees(r.at) {
+	if !c.caller().mayView(r.at) {
 		return "meeting a clause for " + r.Operation.String() + " that is hidden from you"
 	}
 	text := fmt.Sprintf("meeting clause %d for %s on %s", r.Unique, r.Operation, r.at)
@@ -143,7 +143,7 @@ func (c *changer) listRoles(roles []path.Path, conjunction string) string {
 	var names []string
 	who := c.caller()
 	for _, role := range roles {
-		if len(names) < maxWarnedRoles && who.knows(role) {
+		if len(names) < maxWarnedRoles && who.mayKnowName(role) {
 			names = append(names, string(role))
 		}
 	}

@@ -1,16 +1,15 @@
-// Package command says what a command is: a name, a rule and a body.
+// Package command defines commands and queries. Each has a name, a rule and a body.
 //
 // A domain declares its commands and queries as package-level variables:
 //
 //	var Transfer = command.Define(&Commands, "ledger.transfer", mayTransfer, transfer)
 //	var Balance  = command.DefineQuery(&Commands, "ledger.balance", maySeeBalance, balance)
 //
-// The rule names the rights that the caller needs. The machine asks the access evaluator for
-// them in Apply, on the state that the command changes. A command or a query without a rule
-// cannot be declared.
+// The rule lists the permissions that the caller needs, and the body does the work. The machine checks
+// the permissions inside Apply, against the same state that the command changes. The rule is mandatory.
 //
-// Never change what a name does. A new behaviour gets a new name. The replicated format number
-// keeps commands from nodes of an older release that do not know them.
+// Old logs must replay to the same state, so never change what a released command does. Put new
+// behaviour in a new command or behind a format check: see docs/contribute/formats.md.
 package command
 
 import (
@@ -23,85 +22,81 @@ import (
 	"acquired/proto/fault"
 )
 
-// A Need is an operation on a path that a caller must be allowed, and that it
-// must be allowed to View.
+// A Need is a required permission: an operation on a path. It also requires View on that path.
 type Need struct {
 	Operation Operation
 	Path      path.Path
-	// OrSelf: a caller that is the principal of the path has the need.
+	// OrSelf waives the check if Path is the caller's own principal.
 	OrSelf bool
-	// For is set when the caller named something that has gone: Path is then the nearest
-	// name that is left, which decides, and For is what was named. Who has not the need is
-	// told that there is nothing at For, as where nothing ever was. Empty is the path
-	// itself.
+	// For is the path in the request, if that no longer exists. Path is then its nearest existing
+	// ancestor. A caller without the permission gets NotFound for For, and so cannot tell that it ever
+	// existed.
 	For path.Path
-	// Above is set for the nearest directory that there is above a thing which is to be
-	// made. Who may not View it is refused as if it were not there.
+	// Above marks Path as the nearest existing ancestor of a node to be created. A caller who may not
+	// View it is refused as if it did not exist.
 	Above bool
 	// Changes is the node that the command changes, if the permission is required on another one,
 	// such as its parent. A two-person rule on it applies too.
 	Changes path.Path
 }
 
-// NotFound is the answer for a path that does not exist, and for one that the
-// caller may not see: the two are not told apart.
+// NotFound returns the fault for a path that is missing or that the caller may not View. The two cases
+// look the same, so that callers cannot probe for hidden names.
 func NotFound(p path.Path) *fault.Fault {
 	return fault.NotFound.New("nothing at %s", p).With("path", string(p))
 }
 
-// A Rule gives the needs of a request. All must be met. A rule that gives none
-// is met by nobody. Its error, a fault, refuses the request before any need is
-// looked at, so it must say only what every caller may know.
+// A Rule returns the permissions that a request requires. The caller needs all of them, and an empty
+// list denies everyone. A rule can also reject the request with a fault. That happens before
+// authorization, so the fault must reveal nothing confidential.
 type Rule[Req proto.Message] func(r kv.Reader, req Req) ([]Need, error)
 
-// Public is the rule of what every authenticated caller may do.
+// Public is a rule that allows every authenticated caller.
 func Public[Req proto.Message](kv.Reader, Req) ([]Need, error) {
 	return []Need{{Operation: Anyone, Path: "/"}}, nil
 }
 
-// Internal is the rule of what only the cluster itself does.
+// Internal is a rule that allows only the cluster itself.
 func Internal[Req proto.Message](kv.Reader, Req) ([]Need, error) {
 	return []Need{{Operation: ClusterItself, Path: "/"}}, nil
 }
 
-// A Set is the list of the commands and queries of a domain.
+// A Set lists the commands and queries of a domain.
 type Set struct {
 	Commands []*Definition
 	Queries  []*Definition
 }
 
-// A Definition is a command or a query without its types, as the machine
-// handles it.
+// A Definition is the untyped form of a command or query, which lets the machine handle all of them
+// alike.
 type Definition struct {
 	// Name is "domain.verb".
 	Name string
-	// Since is the format number from which on the command may be used; 0 is
-	// always.
+	// Since is the first format that allows the command. Zero means all formats.
 	Since uint32
 	// Exhaustive is set for a query that has no limit of work for operators and administrators of the root.
 	Exhaustive bool
 
-	// Decode reads a request, strictly: unknown fields are an error.
+	// Decode decodes a request, and rejects unknown fields.
 	Decode func(body []byte) (proto.Message, error)
-	// DecodeAnswer reads a stored answer.
+	// DecodeAnswer decodes a stored response.
 	DecodeAnswer func(body []byte) (proto.Message, error)
 	// Needs is the rule.
 	Needs func(r kv.Reader, req proto.Message) ([]Need, error)
 	// Run is the body of a command; nil for a query.
 	Run func(tx *Tx, req proto.Message) (proto.Message, error)
-	// Refused is called when a command is refused, after what the command changed was
-	// taken back, and gives the refusal that is answered. What it changes itself stays.
-	// Nil does nothing. It is not called for what is unavailable, such as a command of a
-	// newer format, nor for a caller whose proof no longer counts.
+	// Refused, if not nil, runs after a refused command has been rolled back, and returns the fault for
+	// the caller. Its own writes are kept. It does not run for a fault.Unavailable, or if the caller's
+	// credential is invalid.
 	Refused func(tx *Tx, req proto.Message, refusal *fault.Fault) *fault.Fault
-	// Describe gives what the audit log says of a request since format 2, whether it was done
-	// or refused. Nil: what the command said of itself with Tx.Note, if it did.
+	// Describe returns the audit note of a request, whether it succeeded or was refused. If it is nil,
+	// the audit line only has the notes that the command added with Tx.Note.
 	Describe func(req proto.Message) *Note
 	// DescribedSince is the format from which Describe is used, if that is later than 2.
 	DescribedSince uint32
-	// Routine is set by the function of that name.
+	// Routine marks everyday traffic: see [Routine].
 	Routine bool
-	// AuditedRead is set by the function of that name.
+	// AuditedRead marks a read that runs as a command to leave an audit line: see [AuditedRead].
 	AuditedRead bool
 	// Essential reports whether a request is served while the cluster is low on disk space. Nil
 	// refuses all. It is checked before a command enters the log, so it can change between releases.
@@ -110,17 +105,17 @@ type Definition struct {
 	Ask func(v *Reading, req proto.Message) (proto.Message, error)
 }
 
-// Command is a command with its types.
+// Command is the definition of a command, with its request and response types.
 type Command[Req, Res proto.Message] struct{ *Definition }
 
-// Query is a query with its types.
+// Query is the definition of a query, with its request and response types.
 type Query[Req, Res proto.Message] struct{ *Definition }
 
 // All commands share one compiled instance of each function below. Those that create closures are
 // not inlined, because the closures would be compiled again for each command.
 
-// Define declares a command. The body returns a fault to refuse; whatever it
-// changed is then taken back. It must not keep or change the request.
+// Define declares a command. The body refuses a request by returning a fault, which rolls back its
+// changes. It must not retain or modify the request.
 func Define[Req, Res proto.Message](set *Set, name string, rule Rule[Req], body func(*Tx, Req) (Res, error)) Command[Req, Res] {
 	definition := define[Req, Res](name, rule)
 	definition.Run = func(tx *Tx, req proto.Message) (proto.Message, error) { return body(tx, req.(Req)) }
@@ -128,7 +123,7 @@ func Define[Req, Res proto.Message](set *Set, name string, rule Rule[Req], body 
 	return Command[Req, Res]{definition}
 }
 
-// Since marks a command that may be used from that format on. It returns the command.
+// Since sets the first format that allows a command. It returns the command.
 func Since[Req, Res proto.Message](format uint32, c Command[Req, Res]) Command[Req, Res] {
 	c.Definition.Since = format
 	return c
@@ -151,9 +146,9 @@ func EssentialIf[Req, Res proto.Message](c Command[Req, Res], essential func(Req
 	return c
 }
 
-// Audited gives a command a line in the audit log, also when it is refused: what the function says of
-// the request. It must name no secret. The machine adds the values that the command changed. It returns
-// the command.
+// Audited makes a command write an audit line, even when it is refused. describe summarizes the request,
+// and must leave out secrets. The machine adds the values that the command changed. Audited returns the
+// command.
 //
 //go:noinline
 func Audited[Req, Res proto.Message](c Command[Req, Res], describe func(Req) *Note) Command[Req, Res] {
@@ -161,28 +156,31 @@ func Audited[Req, Res proto.Message](c Command[Req, Res], describe func(Req) *No
 	return c
 }
 
-// AuditedSince is Audited for a command that had no line before a format.
+// AuditedSince is like Audited, but only takes effect from the given format.
 func AuditedSince[Req, Res proto.Message](format uint32, c Command[Req, Res], describe func(Req) *Note) Command[Req, Res] {
 	c.DescribedSince = format
 	return Audited(c, describe)
 }
 
+// describeFormat is the first format that uses Definition.Describe. Before it, only the ledger was audited.
+const describeFormat = 2
+
 // Described reports whether Describe applies at a format.
 func (d *Definition) Described(format uint32) bool {
-	return d.Describe != nil && format >= max(2, d.DescribedSince)
+	return d.Describe != nil && format >= max(describeFormat, d.DescribedSince)
 }
 
-// Routine marks a command that is everyday traffic and configures nothing, such as a transfer, a login or
-// a heartbeat. It need not write an audit line, and the machine spends no time on what it changed. It
-// returns the command.
+// Routine marks a command that is everyday traffic and changes no configuration, such as a transfer, a
+// login or a heartbeat. It need not write an audit line, and the machine skips comparing its records
+// before and after. Routine returns the command.
 func Routine[Req, Res proto.Message](c Command[Req, Res]) Command[Req, Res] {
 	c.Definition.Routine = true
 	return c
 }
 
-// WhenRefused has a function called when the command was refused by its rule, the access
-// evaluator or its body. What the function gives is answered: the same refusal, it may
-// be with more details. It returns the command. See Definition.Refused.
+// WhenRefused sets Definition.Refused, which runs when the command's rule, the permission check or its
+// body refuses it. The function returns the same fault, possibly with more details. WhenRefused returns
+// the command.
 //
 //go:noinline
 func WhenRefused[Req, Res proto.Message](c Command[Req, Res], refused func(*Tx, Req, *fault.Fault) *fault.Fault) Command[Req, Res] {
@@ -220,9 +218,8 @@ func define[Req, Res proto.Message](name string, rule Rule[Req]) *Definition {
 	}
 }
 
-// decode refuses what this release would not have written itself: a field it
-// does not know would be lost without a word on this node, and kept on a newer
-// one.
+// decode rejects a message that this release could not have encoded. If it silently dropped an unknown
+// field that a newer node acts on, their states would diverge.
 func decode[M proto.Message](body []byte) (proto.Message, error) {
 	var zero M
 	m := zero.ProtoReflect().New().Interface()

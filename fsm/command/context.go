@@ -13,21 +13,20 @@ import (
 // System is the principal of the cluster itself.
 const System path.Path = "/system"
 
-// Caller is who a command or query is from, as the node that received the call
-// proved it. Whether what was proved still counts is a matter of the state:
-// identity.Standing.
+// Caller is the sender of a command or query, as authenticated by the node that received the call. The
+// credential may have been revoked since, so the machine checks it again with identity.Standing.
 type Caller struct {
 	Principal path.Path
-	// Operator may do everything.
+	// Operator is set for an operator, who passes all permission checks.
 	Operator bool
-	// Method is what the proof was: one of those below.
+	// Method is the authentication method, such as ByCertificate.
 	Method string
-	// Issued is when the proof was made, and Expires when it ends, in nanoseconds since
-	// 1970. 0 is not known for the one, and never for the other.
+	// Issued and Expires bound the credential's lifetime, in nanoseconds since 1970. Issued is zero if
+	// unknown, and Expires is zero if the credential never expires.
 	Issued, Expires int64
-	// Born tells the principal from others of its name, Epoch is its epoch,
-	// Session names the credential and Key the key that signed it. They are those
-	// of a credential of the cluster, and zero for other proofs.
+	// These fields describe a credential that the cluster issued. Born is the principal's unique id.
+	// Epoch changes when all of the principal's credentials are revoked. Session identifies the
+	// credential, and Key the key that signed it.
 	Born, Epoch  uint64
 	Session, Key string
 	// Origin names the password or key that a credential derives from: see identity.Origin.
@@ -35,62 +34,60 @@ type Caller struct {
 	// ReadOnly is set for an access token that may only read. It is not in the log, because the node
 	// that receives a call refuses everything else.
 	ReadOnly bool
-	// Actors vouched for the caller, newest first.
+	// Actors are the principals that vouched for the caller, newest first.
 	Actors []Actor
-	// Second is who asked for the command that the caller approves.
+	// Second is the requester, when the caller runs a command by approving somebody else's request.
 	Second path.Path
-	// Permitted, if not nil, is set when the caller passes a check for a permission other than View
-	// and Read. It tells who could approve a command that is then refused for another reason.
+	// Permitted, if not nil, is set to true when the caller passes a check for a permission other than
+	// View and Read. This identifies a valid approver even if the command then fails for another reason.
 	Permitted *bool
-	// Supposing, if not nil, lets the caller do everything with what it may View, for a dry run. It is
-	// called for each operation other than View that the caller lacks, or does on what it may not Read.
+	// Supposing, if not nil, makes a dry run assume that the caller has every permission on the paths
+	// that it may View. It is called for each operation other than View that the caller really lacks, or
+	// whose path the caller may not Read.
 	Supposing func(p path.Path, readable bool)
-	// Issuer is the outside issuer of the token, as it was at IssuerIndex; Scopes
-	// are those of the token.
+	// Issuer names the external issuer of the caller's token, and IssuerIndex the version of its
+	// settings that verified the token. Scopes are the token's scopes.
 	Issuer      string
 	IssuerIndex uint64
 	Scopes      []string
 }
 
-// The methods of a proof.
+// Authentication methods.
 const (
-	// ByCertificate is a certificate of the cluster's authority.
+	// ByCertificate is a client certificate signed by the cluster's CA.
 	ByCertificate = "certificate"
-	// BySSH is a credential of the cluster for who signed with an ssh key.
+	// BySSH is a cluster credential from a login with an SSH key.
 	BySSH = "ssh"
-	// ByVouching is a credential of the cluster that another principal obtained.
+	// ByVouching is a cluster credential that another principal obtained on the caller's behalf.
 	ByVouching = "vouch"
-	// ByPassword is a credential of the cluster for who knows the password.
+	// ByPassword is a cluster credential from a login with a local password.
 	ByPassword = "password"
-	// BySource is a credential of the cluster for a login through an identity source: an LDAP
-	// password, OpenID or SAML.
+	// BySource is a cluster credential from a login through an identity source: LDAP, OpenID or SAML.
 	BySource = "source"
-	// ByApproval is a credential of the cluster for who asked for a login that the principal
-	// approved elsewhere.
+	// ByApproval is a cluster credential from a device login.
 	ByApproval = "approval"
 	// ByOAuth is the access token of an OpenID client. Session is the id of its grant.
 	ByOAuth = "oauth"
 	// ByAccessKey is the secret of an access key, which Key names.
 	ByAccessKey = "access-key"
-	// ByIssuer is a token of an outside issuer.
+	// ByIssuer is a token from an external issuer.
 	ByIssuer = "issuer"
-	// ByName is no proof at all.
+	// ByName is an unverified name, which is only accepted in demo mode.
 	ByName = "none"
 )
 
-// Actor is a principal that vouched for a caller, and what it was then.
+// Actor is a principal that vouched for a caller, with the credential that it used.
 type Actor struct {
 	Principal path.Path
 	// Born is 0 for an operator, who need not be in the tree.
 	Born, Epoch uint64
-	// Session is empty for who showed a certificate; Key signed the credential of
-	// the session.
+	// Session is empty if the actor used a certificate. Key is the key that signed the session's
+	// credential.
 	Session, Key string
 }
 
-// ID names something that a command made: the index of the log entry and a
-// counter that runs through all commands of the entry. IDs grow with time. The
-// zero value names nothing.
+// ID identifies an object that a command created. It consists of the log index and a counter that all
+// commands of the entry share, so IDs sort in order of creation. The zero value means no object.
 type ID struct {
 	Index   uint64
 	Counter uint32
@@ -99,19 +96,19 @@ type ID struct {
 // Fields is its [kv.Layout].
 func (id *ID) Fields(f kv.Fields) kv.Fields { return f.Uint(&id.Index).Uint32(&id.Counter) }
 
-// String gives "INDEX.COUNTER".
+// String formats the ID as "INDEX.COUNTER".
 func (id ID) String() string { return fmt.Sprintf("%d.%d", id.Index, id.Counter) }
 
-// ParseID reads what String gives.
+// ParseID is the inverse of ID.String.
 func ParseID(s string) (id ID, ok bool) {
 	index, counter, _ := strings.Cut(s, ".")
-	i, err1 := strconv.ParseUint(index, 10, 64)
-	c, err2 := strconv.ParseUint(counter, 10, 32)
+	i, indexErr := strconv.ParseUint(index, 10, 64)
+	c, counterErr := strconv.ParseUint(counter, 10, 32)
 	id = ID{Index: i, Counter: uint32(c)}
-	return id, err1 == nil && err2 == nil && id.String() == s
+	return id, indexErr == nil && counterErr == nil && id.String() == s
 }
 
-// Before says whether what has the id was made before what has the other.
+// Before reports whether id was issued before other.
 func (id ID) Before(other ID) bool {
 	return id.Index < other.Index || id.Index == other.Index && id.Counter < other.Counter
 }
@@ -121,37 +118,38 @@ func (id ID) AppendKey(b []byte) []byte {
 	return kv.AppendUint32Key(kv.AppendUint64Key(b, id.Index), id.Counter)
 }
 
-// AppendID appends an id as a record has it, for what is hashed or compared.
+// AppendID appends an ID in its record encoding, for hashing or comparison.
 func AppendID(b []byte, id ID) []byte { return kv.Append(b, id.Fields) }
 
-// Tx is all that the body of a command may see and change.
+// Tx is the transaction in which a command runs. Apart from the request, it is the command's only input.
 type Tx struct {
 	*kv.Tx
 	// Index of the log entry.
 	Index uint64
-	// Time is the log time in nanoseconds since 1970: the leader's clock, which
-	// never runs back.
+	// Time is the log time in nanoseconds since 1970. The leader assigns it, and it never goes
+	// backwards.
 	Time   int64
 	Caller Caller
-	// Command is the name of the command that is applied.
+	// Command is the name of the running command.
 	Command string
-	// RequestID is that of the command; those of the cluster itself have none.
+	// RequestID identifies the command across retries. It is empty for the cluster's own commands.
 	RequestID string
-	// Format is the format number in force. What a command does since a format only, it
-	// does not do below it: an old log gives its old state.
+	// Format is the cluster's current format. Commands check it before any behaviour that a later format
+	// added, so that old logs replay to the same state.
 	Format uint32
 	// Entropy is random, and comes with the log entry. It must not be stored: see package salt.
 	Entropy []byte
-	// Entry is what the commands of the log entry share.
+	// Entry holds the counters that all commands of the log entry share.
 	Entry *Entry
-	// Commands are all there are, by name, for a command that runs another.
+	// Commands holds every command by name, so that one command can run another.
 	Commands map[string]*Definition
-	// Hooks are those of all domains, in order.
+	// Hooks holds the hooks of all domains, in order.
 	Hooks []Hooks
 	// Collected limits the collection of debts before the command's purchases.
 	Collected Collected
-	// Configuring is set while a command runs whose audit line records what it changed, in full. That is
-	// any but a Routine one, from format 4. ChangesFrom is what Changes returned when it began.
+	// Configuring is set if the audit line should list the values that the running command changes. From
+	// format 4, that applies to all but Routine commands. ChangesFrom is the value of Changes when the
+	// command began.
 	Configuring bool
 	ChangesFrom int
 	// Disclosed are the paths that the command's refusal may name even if the caller may not View them.
@@ -160,39 +158,43 @@ type Tx struct {
 	note *Note
 }
 
-// RecordChanges makes a routine command or an expiry Configuring. Call it where such a one changes a
-// setting, so that its audit line has the values before and after.
-func (tx *Tx) RecordChanges() { tx.Configuring = tx.Format >= 4 }
+// fullAuditFormat is the first format whose audit lines list changed values, and keep notes in full.
+const fullAuditFormat = 4
 
-// A Note is what a command says of itself to the audit log.
+// RecordChanges sets Configuring. Call it when a routine command or an expiry changes a setting, so that
+// the audit line shows the old and new values.
+func (tx *Tx) RecordChanges() { tx.Configuring = tx.Format >= fullAuditFormat }
+
+// A Note is a command's contribution to its audit line.
 type Note struct {
-	// What names what was asked for, Details is what that said.
+	// What summarizes the request, and Details lists its arguments.
 	What, Details string
-	// Accounts are the paths that it is about and that are not in its entries.
+	// Accounts are the affected paths, apart from those in the command's journal entries.
 	Accounts []path.Path
-	// Entries is how many entries of the journal it made, Written their records.
+	// Entries is the number of journal entries that the command wrote, and Written is their encoding.
 	Entries uint32
 	Written []byte
-	// Refusal is set when nothing was done though the command was not refused.
+	// Refusal marks the line as refused although the command returned a response, as when every chain in
+	// a list of transfers fails.
 	Refusal *fault.Fault
-	// Abridged says that Details and Accounts only list some of the changes. A line that records the
-	// changes themselves leaves both out.
+	// Abridged means that Details and Accounts list only some of the changes. Both are omitted from a
+	// line that lists the changed values.
 	Abridged bool
 	// Unabridged has the parts that Details leaves out. From format 4, the line of a refusal adds them.
 	Unabridged []string
-	// RefusedPart has the details of what was refused of a routine command that succeeded. They count
-	// against the limit on the lines of refusals.
+	// RefusedPart describes the refused items of a routine command that otherwise succeeded. It counts
+	// against the audit log's limit on refusals.
 	RefusedPart string
-	// Mentions are other nodes of which the changed records have only the id. They are not stored.
+	// Mentions are the paths of nodes that the changed records refer to only by id. They are not stored.
 	Mentions []path.Path
-	// For is the principal for whom the cluster runs one of its own commands. The line is in its name.
+	// For attributes the line of one of the cluster's own commands to the principal that caused it.
 	For path.Path
 
-	// laterWhat and laterDetails are those of the notes that were added to this one.
+	// laterWhat and laterDetails collect the texts of further notes until TakeNote joins them.
 	laterWhat, laterDetails []string
 }
 
-// NoteOn makes a note about a path. Whoever may Read the path sees it.
+// NoteOn returns a note about a path. Anyone who may Read the path can see the audit line.
 func NoteOn(what, at string) *Note {
 	n := &Note{What: what + " " + at}
 	if p, err := path.Parse(at); err == nil {
@@ -201,30 +203,30 @@ func NoteOn(what, at string) *Note {
 	return n
 }
 
-// maxNoteText is several times what a line keeps of a text before format 4.
+// maxNoteText stops a note from growing before fullAuditFormat. Those formats store much less of it
+// anyway.
 const maxNoteText = 4096
 
-// Note adds to what the command says of itself. The machine writes it down when the command
-// has ended.
+// Note adds a note to the command's audit line, which the machine writes when the command ends.
 func (tx *Tx) Note(n *Note) {
 	if tx.note == nil {
 		tx.note = n
 		return
 	}
-	if tx.Format >= 4 {
+	if tx.Format >= fullAuditFormat {
 		tx.note.laterWhat = append(tx.note.laterWhat, n.What)
 		tx.note.laterDetails = append(tx.note.laterDetails, n.Details)
 		tx.note.Mentions = append(tx.note.Mentions, n.Mentions...)
 		tx.note.Unabridged = append(tx.note.Unabridged, n.Unabridged...)
 	} else {
-		tx.note.joinAtMost(n)
+		tx.note.appendUnlessFull(n)
 	}
 	tx.note.Accounts = append(tx.note.Accounts, n.Accounts...)
 	tx.note.Entries += n.Entries
 	tx.note.Written = append(tx.note.Written, n.Written...)
 }
 
-func (n *Note) joinAtMost(later *Note) {
+func (n *Note) appendUnlessFull(later *Note) {
 	if len(n.What) < maxNoteText {
 		n.What += ", " + later.What
 	}
@@ -233,39 +235,38 @@ func (n *Note) joinAtMost(later *Note) {
 	}
 }
 
-// TakeNote gives what the command said of itself, and forgets it; nil is nothing.
+// TakeNote returns the command's notes merged into one, or nil if there are none, and clears them.
 func (tx *Tx) TakeNote() *Note {
 	n := tx.note
 	tx.note = nil
 	if n != nil && len(n.laterWhat) > 0 {
-		n.What, n.laterWhat = joinTexts(n.What, n.laterWhat, ", "), nil
-		n.Details, n.laterDetails = joinTexts(n.Details, n.laterDetails, "; "), nil
+		n.What = joinTexts(n.What, n.laterWhat, ", ")
+		n.Details = joinTexts(n.Details, n.laterDetails, "; ")
+		n.laterWhat, n.laterDetails = nil, nil
 	}
 	return n
 }
 
-// joinTexts leaves out those that are empty.
+// joinTexts joins the non-empty texts.
 func joinTexts(first string, later []string, separator string) string {
 	all := append([]string{first}, later...)
 	return strings.Join(slices.DeleteFunc(all, func(s string) bool { return s == "" }), separator)
 }
 
-// Entry counts what the commands of a log entry did together, those that were refused
-// included. The zero value is for an entry that begins.
+// Entry holds counters that cover all commands of a log entry, including refused ones. Each entry starts
+// with the zero value.
 type Entry struct {
-	// made is how many IDs, grown how many bytes Grow was told of, expired how many things
-	// Expire let end.
-	made    uint32
-	grown   int
-	expired int
+	idsIssued  uint32 // by NewID
+	grownBytes int    // counted by Grow
+	expired    int    // counted by Expire
 }
 
-// MaxExpired is how many things end by themselves with an entry, those of all domains
-// together. It is about a second of work.
+// MaxExpired is the maximum number of records that expire in one log entry, across all domains. It
+// amounts to about a second of work.
 const MaxExpired = 10_000
 
-// Expire says whether one more thing may end with the entry, and counts it. What may not
-// ends with the next.
+// Expire reports whether one more record may expire in this log entry, and counts it if so. Otherwise
+// the record must wait for the next entry.
 func (tx *Tx) Expire() bool {
 	if tx.Entry.expired == MaxExpired {
 		return false
@@ -278,57 +279,58 @@ func (tx *Tx) Expire() bool {
 // with the next one. It is false until some work is done, and always before format 4.
 func (tx *Tx) StepDone() bool { return kv.MeterOf(tx).StepDone() }
 
-// Within runs do, and reports whether it finished within a limit of work. If not, do was interrupted,
-// and the transaction is as it was before.
+// Within runs do, and reports whether it finished within a limit of work. If not, do was interrupted and
+// its changes are rolled back.
 func (tx *Tx) Within(limit int64, do func()) (finished bool) {
 	caller, entry := tx.Caller, *tx.Entry
 	var note *Note
 	if tx.note != nil {
 		note = new(*tx.note)
 	}
-	if finished = tx.Tx.Within(limit, do); !finished {
+	finished = tx.Tx.Within(limit, do)
+	if !finished {
 		tx.Caller, *tx.Entry, tx.note = caller, entry, note
 	}
 	return finished
 }
 
-// MaxGrowth is how many bytes the commands of an entry may write that they do not carry
-// themselves: a command of a few bytes may list what others did.
+// MaxGrowth limits the bytes that the commands of one entry write beyond the contents of their requests.
+// The entry's size does not bound those: a small request for a receipt can list many earlier payments.
 const MaxGrowth = 4 << 20
 
-// Grow does what writes such bytes, and gives how many they were, unless commands of the
-// entry before came to MaxGrowth: then it returns fault.Unavailable, and the command is to
-// be sent again.
+// Grow calls write, and counts the bytes that it reports towards MaxGrowth. If the entry has already
+// reached that limit, Grow returns a fault.Unavailable instead, and the client retries.
 func (tx *Tx) Grow(write func() (bytes int, err error)) error {
-	if tx.Entry.grown >= MaxGrowth {
+	if tx.Entry.grownBytes >= MaxGrowth {
 		return fault.Unserved(fault.Definite, "commands at the same time write more than %d bytes of lists: send it again", MaxGrowth)
 	}
 	bytes, err := write()
-	tx.Entry.grown += bytes
+	tx.Entry.grownBytes += bytes
 	return err
 }
 
-// NewID gives an ID that nothing else has.
+// NewID returns a new unique ID.
 func (tx *Tx) NewID() ID {
-	tx.Entry.made++
-	return ID{Index: tx.Index, Counter: tx.Entry.made}
+	tx.Entry.idsIssued++
+	return ID{Index: tx.Index, Counter: tx.Entry.idsIssued}
 }
 
-// Reading is all that the body of a query may see.
+// Reading is the input of a query: a read-only snapshot of the state, and the caller.
 type Reading struct {
 	*kv.View
-	// Index of the newest entry that the view holds.
+	// Index is the last log entry that the view includes.
 	Index uint64
 	// Time is the log time of that entry.
 	Time   int64
 	Caller Caller
-	// Commands are all there are, by name, for a query that tries one.
+	// Commands holds every command by name, for queries that do a dry run.
 	Commands map[string]*Definition
-	// Hooks are those of all domains, in order.
+	// Hooks holds the hooks of all domains, in order.
 	Hooks []Hooks
-	// Cancelled reports whether the caller has left, which stops a query. It may be nil.
+	// Cancelled reports whether the call was cancelled or timed out, which stops the query. It may be
+	// nil.
 	Cancelled func() bool
-	// AccessChanged is an index after which no access rule, role or principal's status has changed in the
-	// view, by a write or by the passing of time. It is no part of the state, and differs between nodes.
+	// AccessChanged is an index since which no access rule, role or principal's status has changed,
+	// whether by a write or by expiry. It is not replicated, and can differ between nodes.
 	AccessChanged uint64
 }

@@ -2,13 +2,13 @@ package command
 
 import "acquired/proto/fault"
 
-// The answer to a list is a page. It has DefaultLines lines when the request has no limit.
+// The default and maximum number of items in one page of a list.
 const (
 	DefaultLines = 100
 	MaxLines     = 1000
 )
 
-// Lines gives how many lines a page has, by the limit of its request.
+// Lines returns the page size for a request's limit. Zero selects DefaultLines.
 func Lines(limit uint32) (int, error) {
 	switch {
 	case limit == 0:
@@ -19,7 +19,7 @@ func Lines(limit uint32) (int, error) {
 	return int(limit), nil
 }
 
-// BadCursor refuses a cursor that no answer had.
+// BadCursor returns the fault for an invalid page cursor.
 func BadCursor(cursor string) error {
 	return fault.Invalid.New("cursor %s: it is not from an earlier answer", fault.Quote(cursor))
 }

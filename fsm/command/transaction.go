@@ -10,4 +10,4 @@ func AuditedRead[Req, Res proto.Message](c Command[Req, Res]) Command[Req, Res] 
 }
 
 // Grown returns how many bytes the commands of the entry have written with Tx.Grow.
-func (e *Entry) Grown() int { return e.grown }
+func (e *Entry) Grown() int { return e.grownBytes }

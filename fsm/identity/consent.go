@@ -87,7 +87,7 @@ func (c *Client) Revocations(r kv.Reader, born uint64) uint64 {
 func recordConsent(tx *command.Tx, born uint64, c *Client, scopes []string, revocations uint64) error {
 	one := c.consentOf(tx, born)
 	if one.revocations != revocations {
-		return ended("the authorization was revoked")
+		return unauthenticated("the authorization was revoked")
 	}
 	one.scopes, one.lastLogin = slices.Compact(slices.Sorted(slices.Values(slices.Concat(scopes, one.scopes)))), tx.Time
 	c.putConsent(tx, born, one)

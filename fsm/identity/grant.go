@@ -119,7 +119,7 @@ func (g *Grant) delete(tx *command.Tx) {
 func ActiveGrant(r kv.Reader, id string, now int64) (Grant, Client, error) {
 	g, ok := grants.Get(r, kv.StringKey(id))
 	if !ok {
-		return g, Client{}, ended("the authorization has expired")
+		return g, Client{}, unauthenticated("the authorization has expired")
 	}
 	c, err := g.check(r, now)
 	return g, c, err
@@ -130,32 +130,32 @@ func (g *Grant) check(r kv.Reader, now int64) (Client, error) {
 	p := g.Principal.Path
 	switch {
 	case g.Expires <= now:
-		return c, ended("the authorization has expired")
+		return c, unauthenticated("the authorization has expired")
 	case g.ended:
-		return c, ended("the authorization was revoked")
+		return c, unauthenticated("the authorization was revoked")
 	case !registered || c.Generation != g.clientGeneration || !c.IsActive(r):
-		return c, ended("the client was removed, disabled or given a new secret")
+		return c, unauthenticated("the client was removed, disabled or given a new secret")
 	case CallsAPI(g.Scopes) && !c.API && g.Principal.Born != g.clientBorn:
-		return c, ended("the client may no longer call the API")
+		return c, unauthenticated("the client may no longer call the API")
 	case Disabled(r, p):
-		return c, ended("the user is disabled")
+		return c, unauthenticated("the user is disabled")
 	case g.Principal.Born != g.clientBorn && !c.Admits(r, p, now):
-		return c, ended("the user lacks the role that the client requires")
+		return c, unauthenticated("the user lacks the role that the client requires")
 	}
-	if err := actorStands(r, &command.Actor{Principal: p, Born: g.Principal.Born, Epoch: g.epoch, Session: g.loginSession}, now); err != nil {
+	if err := checkActor(r, &command.Actor{Principal: p, Born: g.Principal.Born, Epoch: g.epoch, Session: g.loginSession}, now); err != nil {
 		return c, err
 	}
 	return c, originStands(r, &command.Caller{Principal: p, Origin: g.Origin}, now)
 }
 
-// grantStands is proofStands for an access token that calls the API.
+// grantStands is checkCredential for an access token that calls the API.
 func grantStands(r kv.Reader, caller *command.Caller, now int64) error {
 	if !keyStands(r, caller.Key, now) {
-		return ended("the key that signed the credential is not in use any more")
+		return unauthenticated("the key that signed the credential is not in use any more")
 	}
 	g, _, err := ActiveGrant(r, caller.Session, now)
 	if err == nil && g.Principal.Path != caller.Principal {
-		return ended("the credential names nobody")
+		return unauthenticated("the credential names nobody")
 	}
 	return err
 }

@@ -44,7 +44,7 @@ func (o knownOperator) remember(tx *command.Tx) {
 }
 
 func (o knownOperator) isRevoked(r kv.Reader) bool {
-	return issuedSince(r, &command.Caller{Principal: o.path, Method: command.ByCertificate, Issued: o.issued}) != nil
+	return checkIssueTime(r, &command.Caller{Principal: o.path, Method: command.ByCertificate, Issued: o.issued}) != nil
 }
 
 // remains reports whether the operator can act, and has no end date. A certificate that is older than a

@@ -59,16 +59,16 @@ func originStands(r kv.Reader, caller *command.Caller, now int64) error {
 	}
 	if strings.HasPrefix(caller.Origin, fromPassword) {
 		if record, ok := PasswordOf(r, owner); !ok || record.Origin() != caller.Origin {
-			return ended("the password was changed: log in again")
+			return unauthenticated("the password was changed: log in again")
 		}
 	}
 	if serial, ok := strings.CutPrefix(caller.Origin, fromRenewal); ok && RenewedUntil(r, owner, serial) <= now {
-		return ended("the renewal of the certificate has expired, or its principal is gone")
+		return unauthenticated("the renewal of the certificate has expired, or its principal is gone")
 	}
 	if id, ok := strings.CutPrefix(caller.Origin, fromAccessKey); ok {
 		seed, _ := CurrentSeed(r)
 		if k, ok := accessKeys.Get(r, kv.StringKey(id)); !ok || !k.stands(seed, now) {
-			return ended("the access key that obtained the credential was removed or has expired")
+			return unauthenticated("the access key that obtained the credential was removed or has expired")
 		}
 	}
 	return nil

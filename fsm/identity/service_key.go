@@ -23,11 +23,11 @@ func (k *AccessKey) CheckUse(r kv.Reader, resource *tree.Node) error {
 	case !k.isForService():
 		return nil
 	case resource == nil:
-		return ended("the access key works for one service only, and cannot call the cluster")
+		return unauthenticated("the access key works for one service only, and cannot call the cluster")
 	case resource.Born != k.service.Born:
-		return ended("the access key is for another service")
+		return unauthenticated("the access key is for another service")
 	case k.Project != "" && tree.RefTo(r, k.Project).Born != k.projectBorn:
-		return ended("the project of the access key was removed")
+		return unauthenticated("the project of the access key was removed")
 	}
 	return nil
 }

@@ -8,138 +8,148 @@ import (
 	"acquired/proto/fault"
 )
 
-// StandingFormat is the first format in which certificates end with a rename or removal, and nothing is
-// done in the name of a disabled person.
+// StandingFormat is the first format in which renaming or removing a principal invalidates its
+// certificates, and nothing runs on behalf of a disabled person.
 const StandingFormat = 6
 
-// Standing returns nil when what the caller proved still counts in this state, at
-// the log time. Otherwise it is a fault.Unauthenticated that does not say whether
-// the principal exists.
+// Standing checks that the caller's credential is still valid at the given log time. If not, it returns
+// a fault.Unauthenticated. It verifies no signatures: the node that received the call has done that.
 //
-// It is asked before every command and every query, in the state that they meet:
-// whatever was revoked at an index is refused after it, on every node.
+// The machine calls it before every command and query, on the state that they use. A credential that is
+// revoked at one index is therefore refused from then on, on every node.
 func Standing(r kv.Reader, caller *command.Caller, now int64) error {
 	return StandingFor(r, caller, nil, now)
 }
 
-// StandingFor is Standing for a user of the service with that resource: it also accepts keys for that service.
+// StandingFor is like Standing, but also accepts access keys that are restricted to the given resource's
+// service.
 func StandingFor(r kv.Reader, caller *command.Caller, resource *tree.Node, now int64) error {
 	if caller.Principal == command.System {
 		return nil
 	}
 	if caller.Expires != 0 && caller.Expires <= now {
-		return ended("the credential has expired")
+		return unauthenticated("the credential has expired")
 	}
 	if len(caller.Actors) > MaxActors {
-		return ended("%d principals vouched for one another, at most %d may", len(caller.Actors), MaxActors)
+		return unauthenticated("%d principals vouched for one another, at most %d may", len(caller.Actors), MaxActors)
 	}
-	if err := proofStands(r, caller, resource, now); err != nil {
+	if err := checkCredential(r, caller, resource, now); err != nil {
 		return err
 	}
 	if Disabled(r, caller.Principal) {
-		return ended("%s is disabled", caller.Principal)
+		return unauthenticated("%s is disabled", caller.Principal)
 	}
 	for i := range caller.Actors {
-		if err := actorStands(r, &caller.Actors[i], now); err != nil {
+		actor := &caller.Actors[i]
+		if err := checkActor(r, actor, now); err != nil {
 			return err
 		}
-		if Disabled(r, caller.Actors[i].Principal) {
-			return ended("a principal that vouched for the credential is disabled")
+		if Disabled(r, actor.Principal) {
+			return unauthenticated("a principal that vouched for the credential is disabled")
 		}
-		if a := &caller.Actors[i]; isFormerOperator(r, tree.Ref{Path: a.Principal, Born: a.Born}, caller.Issued) {
-			return ended("an operator that vouched for the credential was renamed or removed")
+		if isFormerOperator(r, tree.Ref{Path: actor.Principal, Born: actor.Born}, caller.Issued) {
+			return unauthenticated("an operator that vouched for the credential was renamed or removed")
 		}
 	}
 	return originStands(r, caller, now)
 }
 
-// MaxActors is how many principals may have vouched for one another.
+// MaxActors is the maximum length of a chain of principals that vouch for one another.
 const MaxActors = 4
 
-func proofStands(r kv.Reader, caller *command.Caller, resource *tree.Node, now int64) error {
+// checkCredential runs the checks that depend on the authentication method.
+func checkCredential(r kv.Reader, caller *command.Caller, resource *tree.Node, now int64) error {
 	switch caller.Method {
 	case command.ByCertificate:
-		if err := issuedSince(r, caller); err != nil || caller.Operator {
+		if err := checkIssueTime(r, caller); err != nil {
 			return err
 		}
-		return principalStands(r, caller.Principal)
+		if caller.Operator {
+			return nil // an operator need not be in the tree
+		}
+		return checkPrincipalExists(r, caller.Principal)
 	case command.ByAccessKey:
 		seed, _ := CurrentSeed(r)
 		k, ok := accessKeys.Get(r, kv.StringKey(caller.Key))
 		if !ok || k.Principal != caller.Principal || !k.stands(seed, now) {
-			return ended("the access key has ended")
+			return unauthenticated("the access key has ended")
 		}
 		if err := k.CheckUse(r, resource); err != nil {
 			return err
 		}
-		return principalStands(r, caller.Principal)
+		return checkPrincipalExists(r, caller.Principal)
 	case command.BySSH, command.ByVouching, command.ByPassword, command.ByApproval, command.BySource:
 		switch {
 		case caller.Method == command.ByPassword && !IsPrincipal(tree.Find(r, caller.Principal)):
-			return ended("%s was renamed or removed: log in again", caller.Principal)
+			return unauthenticated("%s was renamed or removed: log in again", caller.Principal)
 		case caller.Method == command.ByPassword && !loggedInSince(r, caller):
-			return ended("the password was changed: log in again")
+			return unauthenticated("the password was changed: log in again")
 		case !keyStands(r, caller.Key, now):
-			return ended("the key that signed the credential is not in use any more")
+			return unauthenticated("the key that signed the credential is not in use any more")
 		case caller.Session == "":
-			return ended("the credential names nobody")
+			return unauthenticated("the credential names nobody")
 		}
-		return actorStands(r, &command.Actor{
+		return checkActor(r, &command.Actor{
 			Principal: caller.Principal, Born: caller.Born, Epoch: caller.Epoch, Session: caller.Session,
 		}, now)
 	case command.ByOAuth:
 		return grantStands(r, caller, now)
 	case command.ByIssuer:
 		if !issuerStands(r, caller) {
-			return ended("the issuer of the token is not trusted, or not as it was when the token was checked")
+			return unauthenticated("the issuer of the token is not trusted, or not as it was when the token was checked")
 		}
-		if err := issuedSince(r, caller); err != nil {
+		if err := checkIssueTime(r, caller); err != nil {
 			return err
 		}
-		return principalStands(r, caller.Principal)
+		return checkPrincipalExists(r, caller.Principal)
 	case command.ByName:
+		// A bare name only works in demo mode, for a principal that has no other way to log in.
 		if !demo(r) || Disabled(r, caller.Principal) || proves(r, caller.Principal, now) || !IsPrincipal(tree.Find(r, caller.Principal)) {
-			return ended("a name alone proves nothing: show a credential")
+			return unauthenticated("a name alone proves nothing: show a credential")
 		}
 		return nil
 	}
-	return ended("the call proves nothing")
+	return unauthenticated("the call proves nothing")
 }
 
-// issuedSince refuses what names a principal and no epoch of it, and was made
-// before everything of the principal was revoked, or for an earlier holder of its path.
-func issuedSince(r kv.Reader, caller *command.Caller) error {
+// checkIssueTime rejects a certificate or external token that was issued before the principal's
+// credentials were revoked, or to an earlier holder of its path. Such credentials carry no epoch or
+// unique id, so only their time of issue can tell.
+func checkIssueTime(r kv.Reader, caller *command.Caller) error {
 	record := revocationsOf(r, caller.Principal)
 	if record.revokedAt != 0 && caller.Issued <= record.revokedAt {
-		return ended("everything that was issued to the principal until then was revoked")
+		return unauthenticated("everything that was issued to the principal until then was revoked")
 	}
 	if record.wasVacatedSince(issuedAt(caller)) {
-		return ended("the principal of the credential is gone: it was renamed or removed after the credential was issued")
+		return unauthenticated("the principal of the credential is gone: it was renamed or removed after the credential was issued")
 	}
 	return nil
 }
 
-// actorStands says whether somebody is who it was when a credential was made.
-func actorStands(r kv.Reader, a *command.Actor, now int64) error {
+// checkActor checks one principal in a credential, either its holder or one that vouched for it. The
+// principal must still be the same, and its signing key and session must not have been revoked.
+func checkActor(r kv.Reader, a *command.Actor, now int64) error {
 	n := tree.Find(r, a.Principal)
 	switch {
 	case a.Born != 0 && (!IsPrincipal(n) || n.Born != a.Born):
-		return ended("the principal of the credential is gone")
+		return unauthenticated("the principal of the credential is gone")
 	case a.Born == 0 && a.Session != "":
-		return ended("the credential names nobody")
+		return unauthenticated("the credential names nobody")
 	case a.Key != "" && !keyStands(r, a.Key, now):
-		return ended("the key that signed the credential is not in use any more")
+		return unauthenticated("the key that signed the credential is not in use any more")
 	case CredentialEpoch(r, a.Principal, a.Born) != a.Epoch, a.Session != "" && revoked(r, a.Principal, a.Session):
-		return ended("the credential was revoked")
+		return unauthenticated("the credential was revoked")
 	}
 	return nil
 }
 
-func principalStands(r kv.Reader, p path.Path) error {
+func checkPrincipalExists(r kv.Reader, p path.Path) error {
 	if !IsPrincipal(tree.Find(r, p)) {
-		return ended("the principal of the credential is gone")
+		return unauthenticated("the principal of the credential is gone")
 	}
 	return nil
 }
 
-func ended(format string, args ...any) error { return fault.Unauthenticated.New(format, args...) }
+func unauthenticated(format string, args ...any) error {
+	return fault.Unauthenticated.New(format, args...)
+}

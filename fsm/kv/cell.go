@@ -68,9 +68,9 @@ func (c *cell) forget(versions []*version) {
 // forget drops from the cells that the last transaction changed what no view can show. What one
 // shows now goes when the record has changed again.
 func (s *Store) forget() {
-	s.shown = slices.DeleteFunc(s.shown, func(v *version) bool { return v.refs.Load() == 0 })
+	s.published = slices.DeleteFunc(s.published, func(v *version) bool { return v.refs.Load() == 0 })
 	for _, c := range s.rewritten {
-		c.forget(s.shown)
+		c.forget(s.published)
 	}
 	clear(s.rewritten)
 	s.rewritten = s.rewritten[:0]
@@ -101,7 +101,7 @@ func (x *Index[I, V]) Place(r Reader, term I) (Place[V], *V) {
 	if c == nil {
 		return Place[V]{}, nil
 	}
-	return Place[V]{c}, r.in(c).(*V)
+	return Place[V]{c}, r.recordIn(c).(*V)
 }
 
 // PutAt is Put of a record with the key of the one that is there.
@@ -113,27 +113,27 @@ func (t *table) putAt(tx *Tx, at *cell, record any) {
 	tx.mustBeOpen(t)
 	tx.changeRoot(t)
 	held := t.hold(record)
-	tx.note(t, at.key, tx.rewrite(at, held), held)
+	tx.recordChange(t, at.key, tx.rewrite(at, held), held)
 }
 
-// seen gives the record that a table in memory holds, if it holds that in a cell.
-func seen(r Reader, t *table, held any) any {
+// unwrapCell gives the record that a table in memory holds, if it holds that in a cell.
+func unwrapCell(r Reader, t *table, held any) any {
 	if c, ok := held.(*cell); ok && t.cells {
-		return r.in(c)
+		return r.recordIn(c)
 	}
 	return held
 }
 
-func (v *View) in(c *cell) any { return c.at(v.v.number) }
+func (v *View) recordIn(c *cell) any { return c.at(v.v.number) }
 
-func (tx *Tx) in(c *cell) any { return tx.inAt(c, tx.number) }
+func (tx *Tx) recordIn(c *cell) any { return tx.recordInAt(c, tx.number) }
 
-// inAt gives the record as it was in the transaction before the number went on.
-func (tx *Tx) inAt(c *cell, number uint64) any {
+// recordInAt gives the record as it was in the transaction before the number went on.
+func (tx *Tx) recordInAt(c *cell, number uint64) any {
 	if tx.store != nil {
 		return c.at(number)
 	}
-	if own := tx.own[c]; own != nil {
+	if own := tx.overlayCells[c]; own != nil {
 		return own.at(number)
 	}
 	return c.at(tx.base.number)
@@ -141,19 +141,19 @@ func (tx *Tx) inAt(c *cell, number uint64) any {
 
 // rewrite changes a record in its cell, and gives what it was.
 func (tx *Tx) rewrite(c *cell, value any) (before any) {
-	before = tx.in(c)
+	before = tx.recordIn(c)
 	if tx.store != nil {
 		c.set(tx.number, value)
 		tx.store.rewritten = append(tx.store.rewritten, c)
 		return before
 	}
-	own := tx.own[c]
+	own := tx.overlayCells[c]
 	if own == nil {
 		own = newCell(c.key, before)
-		if tx.own == nil {
-			tx.own = make(map[*cell]*cell)
+		if tx.overlayCells == nil {
+			tx.overlayCells = make(map[*cell]*cell)
 		}
-		tx.own[c] = own
+		tx.overlayCells[c] = own
 	}
 	own.set(tx.number, value)
 	return before

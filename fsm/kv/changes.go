@@ -24,7 +24,7 @@ func (t *table) visitChanges(tx *Tx, mark int, yield func(before, after any) boo
 		if c.table != t || c.previous >= mark {
 			continue
 		}
-		before := seen(tx, t, c.before)
+		before := unwrapCell(tx, t, c.before)
 		after := tx.changes[tx.latest[c.key]].value
 		if (before != nil || after != nil) && !yield(before, after) {
 			return

@@ -110,7 +110,7 @@ func (tx *Tx) chargeWrite() {
 		cost += costHashedWrite
 	}
 	if c.table.weight != nil && c.before != nil { // the indexes go through the old record too
-		cost += c.table.weight(seen(tx, c.table, c.before))
+		cost += c.table.weight(unwrapCell(tx, c.table, c.before))
 	}
 	tx.work.Charge(cost + (len(c.key)+int(c.size))/bytesPerWriteUnit)
 }

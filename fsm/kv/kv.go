@@ -27,22 +27,22 @@ import "acquired/fsm/internal/budget"
 
 // A Reader is a View, a Tx or a PastView.
 type Reader interface {
-	// meter counts the work of the reader, or is nil.
+	// meter returns the reader's work meter, or nil if its work is not counted.
 	meter() *budget.Meter
-	// root leads to what is in memory of a table.
+	// root returns the in-memory part of a table.
 	root(t *table) *root
-	// room gives memory to build a key in, which is good until the next is built.
-	room() []byte
-	// in gives the record in a cell of a table in cells.
-	in(c *cell) any
-	// value gives the record at the full key, or nil.
+	// keyBuffer returns an empty buffer for building a key. The next call may reuse it.
+	keyBuffer() []byte
+	// recordIn returns the version of a cell's record that this reader sees: see Table.InCells.
+	recordIn(c *cell) any
+	// value returns the record at a full key, which includes the table's prefix, or nil.
 	value(t *table, key []byte) any
-	// rows gives the records of a table, ordered by key, with from <= key < to.
+	// rows iterates in key order over the records with from <= key < to.
 	rows(t *table, from, to []byte, backward bool) func(yield func(key []byte, value any) bool)
 }
 
-// A Key orders the records of a table. AppendKey appends bytes that sort as the
-// keys do and of which none is the beginning of another's.
+// A Key orders the records of a table. AppendKey must append an encoding that preserves the order, and
+// in which no key is a prefix of another.
 type Key interface {
 	AppendKey(b []byte) []byte
 }
@@ -53,14 +53,13 @@ type Kind uint8
 const (
 	// Resident tables are also held in memory.
 	Resident Kind = 1 << iota
-	// Bookkeeping tables are how a node knows where it is and what it answered.
-	// They are no part of what users keep here: the state hash leaves them out,
-	// so that a refused command leaves the hash as it was.
+	// Bookkeeping tables, such as the log position and the stored responses, are excluded from the state
+	// hash. A refused command can write to them and still leave the hash unchanged.
 	Bookkeeping
 )
 
-// A Schema is the list of the tables of a domain. Tables are added where they
-// are declared, at package level.
+// A Schema lists the tables of a domain. Declare the tables as package-level variables, so that the list
+// is complete before a store is opened.
 type Schema struct {
 	tables   []*table
 	counters []Counter

@@ -26,7 +26,7 @@ func (tx *Tx) AsOf(mark int) *Tx {
 			cells[c.key] = earlier.root(c.table).get(c.table, c.key)
 		}
 		earlier.changes = append(earlier.changes, change{table: c.table, key: c.key, value: c.value, size: c.size, previous: -1})
-		if earlier.links(c.table) {
+		if earlier.isLinked(c.table) {
 			earlier.link(i)
 		}
 	}

@@ -107,9 +107,9 @@ func mustKeepHistory(t *table) {
 
 func (v *PastView) meter() *budget.Meter { return v.past.present.work }
 
-func (v *PastView) room() []byte { return make([]byte, 0, keyRoom) }
+func (v *PastView) keyBuffer() []byte { return make([]byte, 0, keyRoom) }
 
-func (v *PastView) in(*cell) any { panic("state: a table in cells keeps no history") }
+func (v *PastView) recordIn(*cell) any { panic("state: a table in cells keeps no history") }
 
 func (v *PastView) root(t *table) *root {
 	mustKeepHistory(t)

@@ -113,24 +113,24 @@ func withFirstTransfers(about []path.Path, list []*pb.Transfer) []path.Path {
 }
 
 // addDetails completes the note of a list. It returns the accounts that the details name beside those of entries.
-func (l *transfers) addDetails(line *command.Note) (about []path.Path) {
-	allMade := len(l.res.Existing) == 0 && len(l.refused) == 0
+func (batch *transferBatch) addDetails(line *command.Note) (about []path.Path) {
+	allMade := len(batch.res.Existing) == 0 && len(batch.refusals) == 0
 	// A list that a request for approval runs shares its line.
-	if allMade && len(l.list) <= maxStoredTransfers || l.res.Created == 0 || l.tx.Configuring {
-		line.Details = wholeDetails("", l.list)
+	if allMade && len(batch.list) <= maxStoredTransfers || batch.res.Created == 0 || batch.tx.Configuring {
+		line.Details = wholeDetails("", batch.list)
 		if allMade {
 			return nil
 		}
-		return accountsOfTransfers(l.list)
+		return accountsOfTransfers(batch.list)
 	}
-	line.Details = wholeDetails(inJournal, l.movedNothing)
-	if n := len(l.res.Existing); n > 0 {
+	line.Details = wholeDetails(inJournal, batch.movedNothing)
+	if n := len(batch.res.Existing); n > 0 {
 		line.Details += "; made before: " + strconv.Itoa(n)
 	}
-	if len(l.undone) > 0 {
-		line.RefusedPart = wholeDetails("not made are the following", l.undone)
+	if len(batch.undone) > 0 {
+		line.RefusedPart = wholeDetails("not made are the following", batch.undone)
 	}
-	return accountsOfTransfers(l.undone)
+	return accountsOfTransfers(batch.undone)
 }
 
 // maxListedBytes is how long the entries may be that a query puts into a line. It is 500 bytes for each

@@ -13,147 +13,152 @@ import (
 	"acquired/proto/fault"
 )
 
-// book holds the accounts and assets that a command works on. What it changes of
-// them reaches the state in close.
+// book is a command's working copy of the accounts and assets that it uses. Balances change in memory,
+// and close stores them, so an account is written once however many transfers touch it. Journal entries
+// are written immediately.
 type book struct {
 	tx       *command.Tx
-	byPath   map[string]*page
-	accounts []*page // in the order in which they were met
-	// transients are those that must be left empty.
-	transients []*page
-	assets     []*section
-	// allowed are the needs that the caller was found to have.
+	byPath   map[string]*bookAccount
+	accounts []*bookAccount // in the order of loading, because map order is not deterministic
+	// transients are the loaded accounts that must be empty when the command ends.
+	transients []*bookAccount
+	assets     []*bookAsset
+	// allowed caches the permission checks that have passed.
 	allowed map[command.Need]struct{}
-	// trusted: a domain checked the rights of its caller.
+	// trusted skips permission checks, because the calling domain has done its own.
 	trusted bool
-	// now is what the entries that are being made belong to.
-	now origin
-	// made counts the entries that were made, written are their records.
-	made    uint32
-	written []byte
-	// undo are pages as they were before each entry of the chain; nil outside of chains.
-	undo []saved
+	// current describes the step being applied.
+	current stepContext
+	// entryCount is the number of new journal entries, and written is their encoding, for the audit
+	// line.
+	entryCount uint32
+	written    []byte
+	// undo is the rollback log of atomically, and nil outside it.
+	undo []undoRecord
 }
 
-// origin is what the entries of a step have in common.
-type origin struct {
+// stepContext holds the fields that all journal entries of one step share.
+type stepContext struct {
 	name        string
 	entries     uint32
 	first       command.ID
 	effective   int64
 	description string
-	// What they belong to.
+	// The ids of the hold, the document and the earlier step that the entries refer to, if any.
 	hold, document, of string
 }
 
-// page is an account of the book, as it was and as it is.
-type page struct {
+// bookAccount is the working copy of an account.
+type bookAccount struct {
 	account
-	before  *account // which is never changed
-	place   kv.Place[account]
-	section *section
-	// viewed: the caller was found to be able to View it.
+	before    *account // as loaded; read-only
+	place     kv.Place[account]
+	bookAsset *bookAsset
+	// viewed is set once the caller's View permission has been checked.
 	viewed bool
-	// gone: the state names it, and it is there no more.
+	// gone marks a removed account that a record still refers to.
 	gone bool
 }
 
-// section is an asset of the book.
-type section struct {
+// bookAsset is the working copy of an asset.
+type bookAsset struct {
 	asset
-	before *asset // which is never changed
-	// sums are what the totals will be.
-	sums counters
+	before *asset // as loaded; read-only
+	// entryTotals are the asset's totals according to the journal entries. updateTotals checks them
+	// against the accounts.
+	entryTotals counters
 }
 
-// entryBytes is enough for the record of most entries.
+// entryBytes is a buffer size that fits most encoded journal entries.
 const entryBytes = 176
 
-// openBook gives an empty book with room for about so many entries.
+// openBook returns an empty book, sized for the expected number of journal entries.
 func openBook(tx *command.Tx, entries int) *book {
 	return &book{
-		tx: tx, byPath: make(map[string]*page, entries), accounts: make([]*page, 0, entries+1),
+		tx: tx, byPath: make(map[string]*bookAccount, entries), accounts: make([]*bookAccount, 0, entries+1),
 		written: make([]byte, 0, entries*entryBytes),
 	}
 }
 
-// page gives the account that s names, which the caller must be able to View.
-func (b *book) page(s string) (*page, error) {
-	p := b.byPath[s]
-	if p != nil && p.viewed {
-		return p, nil
+// visibleAccount returns the account at a path from a request. It requires View on the account.
+func (b *book) visibleAccount(s string) (*bookAccount, error) {
+	acct := b.byPath[s]
+	if acct != nil && acct.viewed {
+		return acct, nil
 	}
 	parsed, err := accountPath(s)
 	if err != nil {
 		return nil, err
 	}
 	if string(parsed) != s {
-		return b.page(string(parsed))
+		return b.visibleAccount(string(parsed))
 	}
-	if err := b.ask(command.Need{Operation: command.View, Path: parsed}); err != nil {
+	if err := b.checkPermission(command.Need{Operation: command.View, Path: parsed}); err != nil {
 		return nil, err
 	}
-	if p == nil {
-		if p, err = b.load(parsed); err != nil {
+	if acct == nil {
+		acct, err = b.loadAccount(parsed)
+		if err != nil {
 			return nil, err
 		}
 	}
-	p.viewed = true
-	return p, nil
+	acct.viewed = true
+	return acct, nil
 }
 
-// pageOf gives an account that the state names, which the caller need not View. One that
-// has gone takes part in nothing: mustBeOpen refuses it.
-func (b *book) pageOf(id command.ID) *page {
+// accountByID returns an account that a stored record refers to, without checking permissions. For a
+// removed account it returns a placeholder, which mustBeOpen rejects.
+func (b *book) accountByID(id command.ID) *bookAccount {
 	a, ok := accounts.Get(b.tx, id)
 	if !ok {
 		a = accountOf(b.tx, id)
-		return &page{account: a, before: &a, section: b.section(a.asset), gone: true}
+		return &bookAccount{account: a, before: &a, bookAsset: b.loadAsset(a.asset), gone: true}
 	}
-	if p, ok := b.byPath[string(a.path)]; ok {
-		return p
+	if acct, ok := b.byPath[string(a.path)]; ok {
+		return acct
 	}
-	p, err := b.load(a.path)
+	acct, err := b.loadAccount(a.path)
 	if err != nil {
 		panic("ledger: an account that is there is not found")
 	}
-	return p
+	return acct
 }
 
-func (b *book) load(at path.Path) (*page, error) {
+func (b *book) loadAccount(at path.Path) (*bookAccount, error) {
 	place, a := accountsByPath.Place(b.tx, at)
 	if a == nil {
 		return nil, command.NotFound(at)
 	}
 	a = a.on(b.tx.Time)
-	p := &page{account: *a, before: a, place: place, section: b.section(a.asset)}
-	b.accounts = append(b.accounts, p)
-	b.byPath[string(at)] = p
-	if p.kind == transient {
-		b.transients = append(b.transients, p)
+	acct := &bookAccount{account: *a, before: a, place: place, bookAsset: b.loadAsset(a.asset)}
+	b.accounts = append(b.accounts, acct)
+	b.byPath[string(at)] = acct
+	if acct.kind == transient {
+		b.transients = append(b.transients, acct)
 	}
-	return p, nil
+	return acct, nil
 }
 
-func (b *book) section(code string) *section {
+func (b *book) loadAsset(code string) *bookAsset {
 	for _, s := range b.assets {
 		if s.code == code {
 			return s
 		}
 	}
-	of := mustAsset(b.tx, code)
-	s := &section{asset: *of, before: of, sums: of.totals}
+	stored := mustAsset(b.tx, code)
+	s := &bookAsset{asset: *stored, before: stored, entryTotals: stored.totals}
 	b.assets = append(b.assets, s)
 	return s
 }
 
-// may returns nil when the caller may do the operation on the path.
+// may returns a fault unless the caller may perform the operation on the path. It caches successful
+// checks.
 func (b *book) may(operation command.Operation, at path.Path) error {
 	need := command.Need{Operation: operation, Path: at}
 	if _, ok := b.allowed[need]; ok {
 		return nil
 	}
-	if err := b.ask(need); err != nil {
+	if err := b.checkPermission(need); err != nil {
 		return err
 	}
 	if b.allowed == nil {
@@ -163,15 +168,15 @@ func (b *book) may(operation command.Operation, at path.Path) error {
 	return nil
 }
 
-// ask is may that remembers nothing.
-func (b *book) ask(need command.Need) error {
+// checkPermission is like may, without the cache.
+func (b *book) checkPermission(need command.Need) error {
 	if b.trusted {
 		return nil
 	}
 	return acl.Allow(b.tx, &b.tx.Caller, b.tx.Time, []command.Need{need})
 }
 
-// maySpend is may for the accounts that pay, as they are named.
+// maySpend requires Spend on each of the given account paths.
 func (b *book) maySpend(all ...string) error {
 	for _, s := range all {
 		p, err := accountPath(s)
@@ -185,111 +190,115 @@ func (b *book) maySpend(all ...string) error {
 	return nil
 }
 
-// mustBeOpen refuses accounts that take part in nothing.
-func mustBeOpen(all ...*page) error {
-	for _, p := range all {
-		if p.gone {
-			return fault.Conflict.New("account %s is gone", p.path).With("path", string(p.path))
+// mustBeOpen returns a fault if any of the accounts is removed or not open.
+func mustBeOpen(all ...*bookAccount) error {
+	for _, acct := range all {
+		if acct.gone {
+			return fault.Conflict.New("account %s is gone", acct.path).With("path", string(acct.path))
 		}
-		if p.state != open {
-			return fault.Conflict.New("account %s is %s", p.path, accountStates[p.state]).With("path", string(p.path))
+		if acct.state != open {
+			return fault.Conflict.New("account %s is %s", acct.path, accountStates[acct.state]).With("path", string(acct.path))
 		}
 	}
 	return nil
 }
 
-// canPay refuses a payment for want of funds: the account has less available than the
-// amount, or its daily limit leaves less. The limit does not count for refunds.
-func canPay(kind entryKind, p *page, amount money.Amount) error {
-	available, bounded := p.spendable()
+// canPay returns fault.Insufficient if the amount exceeds the account's available funds or the rest of
+// its daily limit. Refunds are exempt from the daily limit.
+func canPay(kind entryKind, acct *bookAccount, amount money.Amount) error {
+	available, bounded := acct.spendable()
 	if kind == refunded {
-		available, bounded = p.available()
+		available, bounded = acct.available()
 	}
 	if !bounded || amount.Cmp(available) <= 0 {
 		return nil
 	}
-	return short(p, available, amount)
+	return insufficientFunds(acct, available, amount)
 }
 
-// short is the refusal for want of funds.
-func short(p *page, available, amount money.Amount) error {
-	scale := p.section.scale
-	if left, limited := p.leftToday(); limited && left == available {
+// insufficientFunds returns the fault for an account that cannot pay. It names the daily limit if that
+// is the cause.
+func insufficientFunds(acct *bookAccount, available, amount money.Amount) error {
+	scale := acct.bookAsset.scale
+	if left, limited := acct.leftToday(); limited && left == available {
 		return fault.Insufficient.New("account %s may spend %s %s more today, of %s a day, %s is asked for",
-			p.path, left.Format(scale), p.asset, p.dailyLimit.Format(scale), amount.Format(scale)).With("path", string(p.path))
+			acct.path, left.Format(scale), acct.asset, acct.dailyLimit.Format(scale), amount.Format(scale)).With("path", string(acct.path))
 	}
 	return fault.Insufficient.New("account %s has %s %s available, %s is asked for",
-		p.path, available.Format(scale), p.asset, amount.Format(scale)).With("path", string(p.path))
+		acct.path, available.Format(scale), acct.asset, amount.Format(scale)).With("path", string(acct.path))
 }
 
-// canTake refuses an amount that would lift the account over its ceiling. How much
-// room there is, is for those who may Read the account.
-func (b *book) canTake(p *page, amount money.Amount) error {
-	room, bounded := p.room()
+// canReceive returns fault.Insufficient if the amount would take the account above its ceiling. The
+// remaining room reveals the balance, so the message only includes it if the caller may Read the
+// account.
+func (b *book) canReceive(acct *bookAccount, amount money.Amount) error {
+	room, bounded := acct.room()
 	if !bounded || amount.Cmp(room) <= 0 {
 		return nil
 	}
-	scale := p.section.scale
-	if b.may(command.Read, p.path) != nil {
-		return fault.Insufficient.New("account %s has no room for %s %s below its ceiling", p.path, amount.Format(scale), p.asset).
-			With("path", string(p.path))
+	scale := acct.bookAsset.scale
+	if b.may(command.Read, acct.path) != nil {
+		return fault.Insufficient.New("account %s has no room for %s %s below its ceiling", acct.path, amount.Format(scale), acct.asset).
+			With("path", string(acct.path))
 	}
 	return fault.Insufficient.New("account %s has room for %s %s below its ceiling, %s is asked for",
-		p.path, room.Format(scale), p.asset, amount.Format(scale)).With("path", string(p.path))
+		acct.path, room.Format(scale), acct.asset, amount.Format(scale)).With("path", string(acct.path))
 }
 
-// pay posts an amount that nothing was reserved for.
-func (b *book) pay(kind entryKind, debit, credit *page, amount money.Amount) error {
+// pay checks the limits of both accounts, and posts a payment that has no hold.
+func (b *book) pay(kind entryKind, debit, credit *bookAccount, amount money.Amount) error {
 	if err := canPay(kind, debit, amount); err != nil {
 		return err
 	}
-	if err := b.canTake(credit, amount); err != nil {
+	if err := b.canReceive(credit, amount); err != nil {
 		return err
 	}
-	return b.enter(kind, debit, credit, amount)
+	return b.addEntry(kind, debit, credit, amount)
 }
 
-// enter makes an entry. Whether the accounts can bear it was looked at.
-func (b *book) enter(kind entryKind, debit, credit *page, amount money.Amount) error {
+// addEntry writes a journal entry, and updates the counters of both accounts. It only checks for
+// overflow: the caller must have checked funds and ceilings.
+func (b *book) addEntry(kind entryKind, debit, credit *bookAccount, amount money.Amount) error {
 	if debit.gone || credit.gone {
 		panic("ledger: an entry of an account that is gone")
 	}
-	b.save(debit)
-	b.save(credit)
+	b.saveForUndo(debit)
+	b.saveForUndo(credit)
 	if !kind.change(&debit.counters, amount, true, money.Max) {
-		return full(debit)
+		return counterOverflow(debit)
 	}
 	if !kind.change(&credit.counters, amount, false, money.Max) {
-		return full(credit)
+		return counterOverflow(credit)
 	}
-	if s := debit.section; !kind.change(&s.sums, amount, true, maxTotal) || !kind.change(&s.sums, amount, false, maxTotal) {
+	s := debit.bookAsset
+	if !kind.change(&s.entryTotals, amount, true, maxTotal) || !kind.change(&s.entryTotals, amount, false, maxTotal) {
 		return fault.Exhausted.New("the totals of asset %s go to %s: overflow", s.code, maxTotal.Format(s.scale))
 	}
 	debit.spend(kind, amount)
 	e := entry{
-		id: b.tx.NewID(), name: b.now.name, part: b.now.entries, kind: kind,
+		id: b.tx.NewID(), name: b.current.name, part: b.current.entries, kind: kind,
 		debit: debit.id, credit: credit.id, amount: amount, time: b.tx.Time,
 		debitAfter: debit.counters, creditAfter: credit.counters,
-		hold: b.now.hold, document: b.now.document, of: b.now.of, description: b.now.description,
+		hold: b.current.hold, document: b.current.document, of: b.current.of, description: b.current.description,
 	}
 	if kind.posts() {
-		debit.section.transfers++
-		if b.now.effective != b.tx.Time {
-			e.effective = b.now.effective
+		debit.bookAsset.transfers++
+		if b.current.effective != b.tx.Time {
+			e.effective = b.current.effective
 		}
 	}
-	if b.now.entries == 0 {
-		b.now.first = e.id
+	if b.current.entries == 0 {
+		b.current.first = e.id
 	}
-	b.now.entries++
-	b.made++
+	b.current.entries++
+	b.entryCount++
 	isSalted := b.tx.Format >= audit.SaltedFormat
 	if isSalted && e.description != "" {
 		e.salt = salt.New(b.tx, e.id)
 	}
 	b.written = e.appendPermanent(b.written)
 	if isSalted {
-		b.written = entryLabels{debit.path, credit.path, debit.asset, debit.section.scale}.appendTo(b.written)
+		b.written = entryLabels{debit.path, credit.path, debit.asset, debit.bookAsset.scale}.appendTo(b.written)
 	}
 	entries.Insert(b.tx.Tx, e)
 	if e.effective != 0 {
@@ -298,21 +307,21 @@ func (b *book) enter(kind entryKind, debit, credit *page, amount money.Amount) e
 	return nil
 }
 
-func full(p *page) error {
-	return fault.Exhausted.New("the counters of account %s go to %s %s: overflow", p.path, money.Max.Format(p.section.scale), p.asset).
-		With("path", string(p.path))
+func counterOverflow(acct *bookAccount) error {
+	return fault.Exhausted.New("the counters of account %s go to %s %s: overflow", acct.path, money.Max.Format(acct.bookAsset.scale), acct.asset).
+		With("path", string(acct.path))
 }
 
-// close writes what was changed. The totals of the assets are made from what
-// happened to the accounts, not from the entries, and must come out even.
+// close stores the changed accounts and assets. It panics if an asset's debits and credits differ,
+// because a node must stop rather than store unbalanced books.
 func (b *book) close() error {
 	if err := b.mustLeaveEmpty(); err != nil {
 		return err
 	}
-	b.total()
-	for _, p := range b.accounts {
-		if p.account != *p.before {
-			b.keep(p)
+	b.updateTotals()
+	for _, acct := range b.accounts {
+		if acct.account != *acct.before {
+			b.storeAccount(acct)
 		}
 	}
 	for _, s := range b.assets {
@@ -324,69 +333,71 @@ func (b *book) close() error {
 	return nil
 }
 
-// total makes the totals. What the accounts had is taken off before what they have
-// is added: on the way a sum could be larger than it ever is.
-func (b *book) total() {
-	for _, p := range b.accounts {
-		if !p.section.totals.adjust(p.before.counters, counters{}) {
-			panic("ledger: an account of asset " + p.asset + " has more than all of them")
+// updateTotals derives each asset's totals from the changes to its accounts, and panics if they disagree
+// with the journal entries. It subtracts all old counters before it adds the new ones, so that no
+// intermediate sum overflows.
+func (b *book) updateTotals() {
+	for _, acct := range b.accounts {
+		if !acct.bookAsset.totals.adjust(acct.before.counters, counters{}) {
+			panic("ledger: an account of asset " + acct.asset + " has more than all of them")
 		}
 	}
-	for _, p := range b.accounts {
-		if !p.section.totals.adjust(counters{}, p.counters) {
-			panic("ledger: the totals of asset " + p.asset + " overflow")
+	for _, acct := range b.accounts {
+		if !acct.bookAsset.totals.adjust(counters{}, acct.counters) {
+			panic("ledger: the totals of asset " + acct.asset + " overflow")
 		}
 	}
 	for _, s := range b.assets {
-		if s.totals != s.sums {
+		if s.totals != s.entryTotals {
 			panic("ledger: the totals of asset " + s.code + " are not the sums of its entries")
 		}
 	}
 }
 
-// mustLeaveEmpty refuses to leave something in transient accounts.
+// mustLeaveEmpty returns a fault if a transient account is not empty.
 func (b *book) mustLeaveEmpty() error {
-	for _, p := range b.transients {
-		if !p.empty() {
-			return fault.Conflict.New("account %s is transient and must be left empty: it has %s", p.path, p.holdings(p.section.scale)).
-				With("path", string(p.path))
+	for _, acct := range b.transients {
+		if !acct.empty() {
+			return fault.Conflict.New("account %s is transient and must be left empty: it has %s", acct.path, acct.holdings(acct.bookAsset.scale)).
+				With("path", string(acct.path))
 		}
 	}
 	return nil
 }
 
-// keep writes an account that was changed.
-func (b *book) keep(p *page) {
-	p.version++
-	if p.kind == ephemeral && p.empty() && p.counters != p.before.counters {
-		leave(b.tx, p.account)
-		p.section.accounts--
+// storeAccount writes a changed account, or removes it if it is ephemeral and has just been emptied.
+func (b *book) storeAccount(acct *bookAccount) {
+	acct.version++
+	if acct.kind == ephemeral && acct.empty() && acct.counters != acct.before.counters {
+		leave(b.tx, acct.account)
+		acct.bookAsset.accounts--
 		return
 	}
-	accounts.PutAt(b.tx.Tx, p.place, p.account)
+	accounts.PutAt(b.tx.Tx, acct.place, acct.account)
 }
 
-// adjust adds what an account's counters became and takes off what they were.
+// adjust adds after to the totals and subtracts before. It returns false if a total goes out of range.
 func (c *counters) adjust(before, after counters) bool {
-	return move(&c.debitsPosted, before.debitsPosted, after.debitsPosted) &&
-		move(&c.creditsPosted, before.creditsPosted, after.creditsPosted) &&
-		move(&c.debitsPending, before.debitsPending, after.debitsPending) &&
-		move(&c.creditsPending, before.creditsPending, after.creditsPending)
+	return adjustTotal(&c.debitsPosted, before.debitsPosted, after.debitsPosted) &&
+		adjustTotal(&c.creditsPosted, before.creditsPosted, after.creditsPosted) &&
+		adjustTotal(&c.debitsPending, before.debitsPending, after.debitsPending) &&
+		adjustTotal(&c.creditsPending, before.creditsPending, after.creditsPending)
 }
 
-func move(total *money.Amount, before, after money.Amount) bool {
+func adjustTotal(total *money.Amount, before, after money.Amount) bool {
 	sum, ok := total.Add(after)
 	if !ok {
 		return false
 	}
-	if sum, ok = sum.Sub(before); !ok || sum.Cmp(maxTotal) > 0 {
+	sum, ok = sum.Sub(before)
+	if !ok || sum.Cmp(maxTotal) > 0 {
 		return false
 	}
 	*total = sum
 	return true
 }
 
-// mustBalance stops a node whose books do not balance.
+// mustBalance panics unless the asset's debits equal its credits.
 func (a *asset) mustBalance() {
 	if a.totals.debitsPosted != a.totals.creditsPosted || a.totals.debitsPending != a.totals.creditsPending {
 		panic(fmt.Sprintf("ledger: asset %s does not balance: debits %s posted %s pending, credits %s posted %s pending", a.code,
@@ -395,31 +406,35 @@ func (a *asset) mustBalance() {
 	}
 }
 
-// saved is a page as it was before an entry of a chain.
-type saved struct {
-	page      *page
-	account   account
-	transfers uint64
-	sums      counters
+// undoRecord holds an account and its asset's counters as they were before a journal entry.
+type undoRecord struct {
+	target      *bookAccount
+	account     account
+	transfers   uint64
+	entryTotals counters
 }
 
-func (b *book) save(p *page) {
+func (b *book) saveForUndo(acct *bookAccount) {
 	if b.undo != nil {
-		b.undo = append(b.undo, saved{p, p.account, p.section.transfers, p.section.sums})
+		b.undo = append(b.undo, undoRecord{acct, acct.account, acct.bookAsset.transfers, acct.bookAsset.entryTotals})
 	}
 }
 
-// attempt makes a chain. What it changed is taken back when it is refused.
-func (b *book) attempt(do func() error) error {
-	made, written := b.made, len(b.written)
-	b.undo = make([]saved, 0, 8)
+// atomically runs do. If do fails, it rolls back both the transaction's writes and the book's working
+// copies.
+func (b *book) atomically(do func() error) error {
+	made, written := b.entryCount, len(b.written)
+	b.undo = make([]undoRecord, 0, 8)
 	err := b.tx.Step(do)
 	if err != nil {
 		for i := len(b.undo) - 1; i >= 0; i-- {
 			u := b.undo[i]
-			u.page.account, u.page.section.transfers, u.page.section.sums = u.account, u.transfers, u.sums
+			u.target.account = u.account
+			u.target.bookAsset.transfers = u.transfers
+			u.target.bookAsset.entryTotals = u.entryTotals
 		}
-		b.made, b.written = made, b.written[:written]
+		b.entryCount = made
+		b.written = b.written[:written]
 	}
 	b.undo = nil
 	return err

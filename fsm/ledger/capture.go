@@ -47,68 +47,68 @@ func checkExtend(s *pb.ExtendHold) error {
 }
 
 // captureHold moves of what is held to the payee, or to those that the shares name.
-func (o *operation) captureHold(s *pb.CaptureHold) (result, error) {
+func (o *operation) captureHold(s *pb.CaptureHold) (stepResult, error) {
 	h, err := o.holdForPayee(s.Hold)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
-	debit, credit := o.pageOf(h.debit), o.pageOf(h.credit)
+	debit, credit := o.accountByID(h.debit), o.accountByID(h.credit)
 	paid, err := o.capturedFor(s, debit, credit)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	amount, err := partOf(&h, debit, s.Amount)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
-	if _, err := paid.part(amount); err != nil {
-		return result{}, err
+	if _, err := paid.split(amount); err != nil {
+		return stepResult{}, err
 	}
 	if err := mustBeOpenHold(&h); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
-	if err := o.mustBeOpenToCapture(debit, append([]*page{credit}, paid.pages...)...); err != nil {
-		return result{}, err
+	if err := o.mustBeOpenToCapture(debit, append([]*bookAccount{credit}, paid.accounts...)...); err != nil {
+		return stepResult{}, err
 	}
-	if err := o.effectiveAt(s.EffectiveUnixNanos); err != nil {
-		return result{}, err
+	if err := o.setEffectiveTime(s.EffectiveUnixNanos); err != nil {
+		return stepResult{}, err
 	}
 	if err := mustRemain(&h, debit, amount); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	was := h
-	o.now.hold, o.now.document, o.now.description = h.name, h.document, s.Description
+	o.current.hold, o.current.document, o.current.description = h.name, h.document, s.Description
 	if err := o.capture(debit, credit, paid, amount); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	o.inheritPurpose(h.name, debit, amount, false, o.tx.Time)
 	h.take(amount, &h.captured, holdCaptured)
 	if s.Final {
 		if err := o.releaseRest(&h, debit, credit); err != nil {
-			return result{}, err
+			return stepResult{}, err
 		}
 	}
 	o.writeHold(&was, &h)
-	return result{amount: amount.Format(debit.section.scale)}, nil
+	return stepResult{amount: amount.Format(debit.bookAsset.scale)}, nil
 }
 
 // belongTo marks the entries of a step that has no description as part of a hold. Those that a
 // domain makes repeat the hold's description, which is empty before format 3.
 func (o *operation) belongTo(h *hold) {
-	o.now.hold, o.now.document = h.name, h.document
+	o.current.hold, o.current.document = h.name, h.document
 	if o.trusted {
-		o.now.description = h.description
+		o.current.description = h.description
 	}
 }
 
 // releaseRest gives back what a final capture leaves. The hold ends as captured, if
 // anything was.
-func (o *operation) releaseRest(h *hold, debit, credit *page) error {
+func (o *operation) releaseRest(h *hold, debit, credit *bookAccount) error {
 	rest := h.remaining()
 	if rest.IsZero() {
 		return nil
 	}
-	if err := o.enter(released, debit, credit, rest); err != nil {
+	if err := o.addEntry(released, debit, credit, rest); err != nil {
 		return err
 	}
 	last := holdCaptured
@@ -121,9 +121,9 @@ func (o *operation) releaseRest(h *hold, debit, credit *page) error {
 
 // capturedFor gives who is paid by a capture. A delegate pays the payee; who pays
 // others spends what is the payee's.
-func (o *operation) capturedFor(s *pb.CaptureHold, debit, credit *page) (payees, error) {
+func (o *operation) capturedFor(s *pb.CaptureHold, debit, credit *bookAccount) (payees, error) {
 	if len(s.Shares) == 0 {
-		return payees{pages: []*page{credit}}, nil
+		return payees{accounts: []*bookAccount{credit}}, nil
 	}
 	if !credit.gone {
 		if err := o.may(command.Spend, credit.path); err != nil {
@@ -134,20 +134,20 @@ func (o *operation) capturedFor(s *pb.CaptureHold, debit, credit *page) (payees,
 	if err != nil {
 		return payees{}, err
 	}
-	return paid, sameAsset("", []*page{debit}, paid.pages)
+	return paid, checkParties("", []*bookAccount{debit}, paid.accounts)
 }
 
 // partOf reads an amount of a hold; empty is all that remains.
-func partOf(h *hold, debit *page, s string) (money.Amount, error) {
+func partOf(h *hold, debit *bookAccount, s string) (money.Amount, error) {
 	if s == "" {
 		return h.remaining(), nil
 	}
 	return parseFor(debit, "amount", s)
 }
 
-func mustRemain(h *hold, debit *page, amount money.Amount) error {
+func mustRemain(h *hold, debit *bookAccount, amount money.Amount) error {
 	if rest := h.remaining(); amount.Cmp(rest) > 0 {
-		scale := debit.section.scale
+		scale := debit.bookAsset.scale
 		return fault.Insufficient.New("of hold %s %s %s remain, %s is asked for", h.name, rest.Format(scale), h.asset, amount.Format(scale)).
 			With("hold", h.name)
 	}
@@ -156,24 +156,24 @@ func mustRemain(h *hold, debit *page, amount money.Amount) error {
 
 // capture makes the entries of a capture: one for the payee of the hold, and two
 // for each other, as what is pending is pending for the payee.
-func (b *book) capture(debit, credit *page, paid payees, amount money.Amount) error {
-	parts, err := paid.part(amount)
+func (b *book) capture(debit, credit *bookAccount, paid payees, amount money.Amount) error {
+	parts, err := paid.split(amount)
 	if err != nil || amount.IsZero() {
 		return err
 	}
-	for i, to := range paid.pages {
+	for i, to := range paid.accounts {
 		if to == credit { // which has the room reserved
 			continue
 		}
-		if err := b.canTake(to, parts[i]); err != nil {
+		if err := b.canReceive(to, parts[i]); err != nil {
 			return err
 		}
 	}
-	for i, to := range paid.pages {
+	for i, to := range paid.accounts {
 		switch {
 		case parts[i].IsZero():
 		case to == credit:
-			err = b.enter(captured, debit, credit, parts[i])
+			err = b.addEntry(captured, debit, credit, parts[i])
 		default:
 			err = b.divert(debit, credit, to, parts[i])
 		}
@@ -184,80 +184,80 @@ func (b *book) capture(debit, credit *page, paid payees, amount money.Amount) er
 	return nil
 }
 
-func (b *book) divert(debit, credit, to *page, amount money.Amount) error {
-	if err := b.enter(diverted, debit, credit, amount); err != nil {
+func (b *book) divert(debit, credit, to *bookAccount, amount money.Amount) error {
+	if err := b.addEntry(diverted, debit, credit, amount); err != nil {
 		return err
 	}
-	return b.enter(paidOut, debit, to, amount)
+	return b.addEntry(paidOut, debit, to, amount)
 }
 
 // releaseHold gives back of what is held.
-func (o *operation) releaseHold(s *pb.ReleaseHold) (result, error) {
+func (o *operation) releaseHold(s *pb.ReleaseHold) (stepResult, error) {
 	h, err := o.holdForPayee(s.Hold)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
-	debit, credit := o.pageOf(h.debit), o.pageOf(h.credit)
+	debit, credit := o.accountByID(h.debit), o.accountByID(h.credit)
 	amount, err := partOf(&h, debit, s.Amount)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	if err := mustBeOpenHold(&h); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	if err := mustRemain(&h, debit, amount); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	was := h
 	o.belongTo(&h)
 	if !amount.IsZero() {
-		if err := o.enter(released, debit, credit, amount); err != nil {
-			return result{}, err
+		if err := o.addEntry(released, debit, credit, amount); err != nil {
+			return stepResult{}, err
 		}
 	}
 	h.take(amount, &h.released, holdReleased)
 	o.writeHold(&was, &h)
-	return result{amount: amount.Format(debit.section.scale)}, nil
+	return stepResult{amount: amount.Format(debit.bookAsset.scale)}, nil
 }
 
 // extendHold reserves more, or for longer.
-func (o *operation) extendHold(s *pb.ExtendHold) (result, error) {
+func (o *operation) extendHold(s *pb.ExtendHold) (stepResult, error) {
 	h, ok := findHold(o.tx, s.Hold)
 	if !ok {
-		return result{}, noHold(s.Hold)
+		return stepResult{}, noHold(s.Hold)
 	}
 	payer := accountOf(o.tx, h.debit).path
 	if err := o.may(command.Spend, payer); err != nil {
-		return result{}, o.hide(&h, err)
+		return stepResult{}, o.hide(&h, err)
 	}
-	debit, credit := o.pageOf(h.debit), o.pageOf(h.credit)
+	debit, credit := o.accountByID(h.debit), o.accountByID(h.credit)
 	was, more := h, money.Amount{}
 	if s.Amount != "" {
 		var err error
 		if more, err = parseFor(debit, "amount", s.Amount); err != nil {
-			return result{}, err
+			return stepResult{}, err
 		}
 	}
 	if err := mustBeOpenHold(&h); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	if err := mustBeOpen(debit, credit); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	if h.document != "" {
-		return result{}, fault.Conflict.New("hold %s came of document %s: it is of what was cashed, and ends with it", h.name, h.document).With("hold", h.name)
+		return stepResult{}, fault.Conflict.New("hold %s came of document %s: it is of what was cashed, and ends with it", h.name, h.document).With("hold", h.name)
 	}
 	if err := o.prolong(&h, s.ExpiresUnixNanos); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	o.belongTo(&h)
 	if !more.IsZero() {
 		if err := o.reserve(&h, debit, credit, more); err != nil {
-			return result{}, err
+			return stepResult{}, err
 		}
 	}
 	o.writeHold(&was, &h)
-	return result{amount: more.Format(debit.section.scale)}, nil
+	return stepResult{amount: more.Format(debit.bookAsset.scale)}, nil
 }
 
 // prolong gives the hold a later expiry.

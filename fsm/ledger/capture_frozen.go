@@ -31,7 +31,7 @@ func captureDelivered(tx *command.Tx, body *pb.CaptureHold, amount money.Amount)
 }
 
 // mustBeOpenToCapture exempts the frozen payer of CaptureDelivered.
-func (o *operation) mustBeOpenToCapture(debit *page, payees ...*page) error {
+func (o *operation) mustBeOpenToCapture(debit *bookAccount, payees ...*bookAccount) error {
 	if o.delivered && !debit.gone && debit.state == frozen {
 		return mustBeOpen(payees...)
 	}

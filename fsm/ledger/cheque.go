@@ -117,32 +117,32 @@ func checkWriteCheque(s *pb.WriteCheque) error {
 }
 
 // writeCheque promises to pay.
-func (o *operation) writeCheque(s *pb.WriteCheque) (result, error) {
+func (o *operation) writeCheque(s *pb.WriteCheque) (stepResult, error) {
 	writer, err := o.mayPromise(s.Account)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
-	p, err := o.page(s.Account)
+	acct, err := o.visibleAccount(s.Account)
 	if err != nil {
-		return result{}, fault.In("account", err)
+		return stepResult{}, fault.In("account", err)
 	}
 	recipient, err := o.entrust(s.Recipient)
 	if err != nil {
-		return result{}, fault.In("recipient", err)
+		return stepResult{}, fault.In("recipient", err)
 	}
-	ceiling, err := parseFor(p, "ceiling", s.Ceiling)
+	ceiling, err := parseFor(acct, "ceiling", s.Ceiling)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
-	if err := mustBeOpen(p); err != nil {
-		return result{}, err
+	if err := mustBeOpen(acct); err != nil {
+		return stepResult{}, err
 	}
 	expires, err := expiry(o.tx.Time, s.ExpiresUnixNanos, s.LifetimeSeconds)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	c := cheque{
-		name: s.Id, account: p.id, asset: p.asset, writer: writer, recipient: recipient, resource: s.Resource,
+		name: s.Id, account: acct.id, asset: acct.asset, writer: writer, recipient: recipient, resource: s.Resource,
 		ceiling: ceiling, uses: max(s.Uses, 1), expires: expires, version: 1,
 	}
 	if o.tx.Format >= identity.StandingFormat {
@@ -151,7 +151,7 @@ func (o *operation) writeCheque(s *pb.WriteCheque) (result, error) {
 	cheques.Insert(o.tx.Tx, c)
 	at, ok := c.deadline()
 	keepDeadline(o.tx, at, ok)
-	return result{hash: o.file(o.chequeTerms(&c, p, s.Description))}, nil
+	return stepResult{hash: o.file(o.chequeTerms(&c, acct, s.Description))}, nil
 }
 
 // mayPromise asks whether the caller may Spend from the account now, and also without

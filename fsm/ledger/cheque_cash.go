@@ -39,39 +39,39 @@ func checkCashCheque(s *pb.CashCheque) error {
 
 // cashCheque pays of a cheque, or reserves. That it can be cashed is looked at
 // before anything moves.
-func (o *operation) cashCheque(s *pb.CashCheque) (result, error) {
+func (o *operation) cashCheque(s *pb.CashCheque) (stepResult, error) {
 	d, err := o.visible(s.Cheque)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	if err := d.ofKind(chequeDocument); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	c := mustCheque(o.tx, d.name)
 	if err := c.mustBeFor(o.tx); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
-	credit, err := o.page(s.Credit)
+	credit, err := o.visibleAccount(s.Credit)
 	if err != nil {
-		return result{}, fault.In("credit", err)
+		return stepResult{}, fault.In("credit", err)
 	}
-	debit := o.pageOf(c.account)
-	if err := sameAsset("", []*page{debit}, []*page{credit}); err != nil {
-		return result{}, err
+	debit := o.accountByID(c.account)
+	if err := checkParties("", []*bookAccount{debit}, []*bookAccount{credit}); err != nil {
+		return stepResult{}, err
 	}
 	amount, err := parseFor(debit, "amount", s.Amount)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	if err := mustBeOpen(debit, credit); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	if err := o.mustBeCashable(&d, &c, s, amount); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	made, err := o.cash(&c, s, debit, credit, amount)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	c.used++
 	c.cashed, _ = c.cashed.Add(amount)
@@ -115,21 +115,21 @@ func (o *operation) mustBeCashable(d *document, c *cheque, s *pb.CashCheque, amo
 
 // cash moves the amount, or reserves it until the cheque ends at the latest. The
 // recipient could have it at once, and so may capture what is reserved.
-func (o *operation) cash(c *cheque, s *pb.CashCheque, debit, credit *page, amount money.Amount) (made result, err error) {
+func (o *operation) cash(c *cheque, s *pb.CashCheque, debit, credit *bookAccount, amount money.Amount) (made stepResult, err error) {
 	if s.Hold {
 		made, err = o.place(&placing{
 			name: s.Id, debit: debit, credit: credit, amount: s.Amount, lifetime: s.LifetimeSeconds,
 			latest: c.expires, delegate: c.recipient, document: c.name, description: s.Description,
 		})
 	} else {
-		o.now.document, o.now.description = c.name, s.Description
-		made.amount = amount.Format(debit.section.scale)
+		o.current.document, o.current.description = c.name, s.Description
+		made.amount = amount.Format(debit.bookAsset.scale)
 		err = o.pay(transferred, debit, credit, amount)
 	}
 	f, ok := errors.AsType[*fault.Fault](err)
 	if ok && f.Kind == fault.Insufficient && f.Details["path"] == string(debit.path) {
 		// How much there is, is none of the recipient's business.
-		err = fault.Insufficient.New("cheque %s bounces: account %s has not %s %s available", c.name, debit.path, amount.Format(debit.section.scale), c.asset).
+		err = fault.Insufficient.New("cheque %s bounces: account %s has not %s %s available", c.name, debit.path, amount.Format(debit.bookAsset.scale), c.asset).
 			With("document", c.name)
 	}
 	return made, err
@@ -143,26 +143,26 @@ func checkCancelCheque(s *pb.CancelCheque) error {
 }
 
 // cancelCheque ends a cheque. What was reserved by it stays.
-func (o *operation) cancelCheque(s *pb.CancelCheque) (result, error) {
+func (o *operation) cancelCheque(s *pb.CancelCheque) (stepResult, error) {
 	d, err := o.visible(s.Cheque)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	if err := d.ofKind(chequeDocument); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	c := mustCheque(o.tx, d.name)
 	if !c.writer.is(o.tx, &o.tx.Caller) {
 		if err := o.mayFor(&d, command.Spend, accountOf(o.tx, c.account).path); err != nil {
-			return result{}, err
+			return stepResult{}, err
 		}
 	}
 	if err := d.mustBe(c.state(o.tx.Time), openState); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	c.cancelled = true
 	o.keepCheque(&c)
-	return result{}, nil
+	return stepResult{}, nil
 }
 
 // keepCheque writes a cheque that was changed.

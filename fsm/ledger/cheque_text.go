@@ -7,13 +7,13 @@ import (
 )
 
 // chequeTerms writes a cheque as document.go says.
-func (o *operation) chequeTerms(c *cheque, p *page, description string) *terms {
+func (o *operation) chequeTerms(c *cheque, acct *bookAccount, description string) *terms {
 	t := o.begin(chequeDocument)
-	t.account("account", &p.account)
+	t.account("account", &acct.account)
 	t.line("asset", c.asset)
 	t.party("recipient", c.recipient)
 	t.line("resource", strconv.QuoteToASCII(c.resource))
-	t.line("ceiling", c.ceiling.Format(p.section.scale))
+	t.line("ceiling", c.ceiling.Format(acct.bookAsset.scale))
 	t.line("uses", strconv.FormatUint(uint64(c.uses), 10))
 	t.line("expires", calendar.Format(c.expires))
 	t.description(description)

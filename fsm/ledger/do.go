@@ -27,7 +27,7 @@ func do(tx *command.Tx, all []*pb.Step, about func(int, *pb.Step, error) error) 
 	if err := checkSteps(all, about); err != nil {
 		return nil, err
 	}
-	res, err := makeSteps(tx, all, about)
+	res, err := applySteps(tx, all, about)
 	if err != nil {
 		return nil, err
 	}

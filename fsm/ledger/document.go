@@ -188,10 +188,10 @@ func newTerms(kind documentKind, name string, time int64) *terms {
 
 // begin starts the document of the current step.
 func (o *operation) begin(kind documentKind) *terms {
-	t := newTerms(kind, o.now.name, o.tx.Time)
+	t := newTerms(kind, o.current.name, o.tx.Time)
 	t.party("by", partyOf(o.tx, o.tx.Caller.Principal))
-	if o.now.effective != o.tx.Time {
-		t.line("effective", calendar.Format(o.now.effective))
+	if o.current.effective != o.tx.Time {
+		t.line("effective", calendar.Format(o.current.effective))
 	}
 	return t
 }

@@ -180,7 +180,7 @@ func escrowAs(tx *command.Tx, body identified, paidFor string, delivered bool) e
 	o := &operation{book: openBook(tx, 1), steps: []*pb.Step{s}, bodies: []string{canonical(body.ProtoReflect())}}
 	o.trusted, o.paidFor, o.delivered = true, paidFor, delivered
 	err := tx.Step(func() error {
-		if _, err := o.make(0, s); err != nil {
+		if _, err := o.applyStep(0, s); err != nil {
 			return err
 		}
 		return o.close()

@@ -26,35 +26,35 @@ func checkExchange(s *pb.Exchange) error {
 }
 
 // exchange gives an amount for its equivalent in another asset.
-func (o *operation) exchange(s *pb.Exchange) (result, error) {
+func (o *operation) exchange(s *pb.Exchange) (stepResult, error) {
 	if err := o.maySpend(s.Debit); err != nil {
-		return result{}, fault.In("debit", err)
+		return stepResult{}, fault.In("debit", err)
 	}
 	if err := o.maySpend(s.BrokerDebit); err != nil {
-		return result{}, fault.In("broker_debit", err)
+		return stepResult{}, fault.In("broker_debit", err)
 	}
 	d, err := o.dealOf(s)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	if err := mustBeOpen(d.debit, d.brokerCredit, d.brokerDebit, d.credit); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
-	if err := o.effectiveAt(s.EffectiveUnixNanos); err != nil {
-		return result{}, err
+	if err := o.setEffectiveTime(s.EffectiveUnixNanos); err != nil {
+		return stepResult{}, err
 	}
-	o.now.document, o.now.description = s.Id, s.Description
+	o.current.document, o.current.description = s.Id, s.Description
 	if err := o.settle(&d); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
-	return result{amount: d.got.Format(d.credit.section.scale), hash: o.file(o.exchangeTerms(&d, s))}, nil
+	return stepResult{amount: d.got.Format(d.credit.bookAsset.scale), hash: o.file(o.exchangeTerms(&d, s))}, nil
 }
 
 // deal is an exchange with its accounts and amounts.
 type deal struct {
-	debit, brokerCredit *page
+	debit, brokerCredit *bookAccount
 	given               money.Amount
-	brokerDebit, credit *page
+	brokerDebit, credit *bookAccount
 	got                 money.Amount
 	// remainder is what was rounded off, in minor units of what is got.
 	remainder *big.Rat
@@ -63,19 +63,19 @@ type deal struct {
 func (o *operation) dealOf(s *pb.Exchange) (d deal, err error) {
 	for _, account := range [...]struct {
 		field, path string
-		page        **page
+		page        **bookAccount
 	}{
 		{"debit", s.Debit, &d.debit}, {"broker_credit", s.BrokerCredit, &d.brokerCredit},
 		{"broker_debit", s.BrokerDebit, &d.brokerDebit}, {"credit", s.Credit, &d.credit},
 	} {
-		if *account.page, err = o.page(account.path); err != nil {
+		if *account.page, err = o.visibleAccount(account.path); err != nil {
 			return d, fault.In(account.field, err)
 		}
 	}
-	if err := sameAsset("", []*page{d.debit}, []*page{d.brokerCredit}); err != nil {
+	if err := checkParties("", []*bookAccount{d.debit}, []*bookAccount{d.brokerCredit}); err != nil {
 		return d, err
 	}
-	if err := sameAsset("", []*page{d.brokerDebit}, []*page{d.credit}); err != nil {
+	if err := checkParties("", []*bookAccount{d.brokerDebit}, []*bookAccount{d.credit}); err != nil {
 		return d, err
 	}
 	if d.debit.asset == d.credit.asset {
@@ -90,20 +90,20 @@ func (o *operation) dealOf(s *pb.Exchange) (d deal, err error) {
 // convert works out what is got: what is given times the rate, rounded down to the
 // minor unit. The rate is between units of the assets, not minor ones.
 func (d *deal) convert(numerator, denominator uint64) error {
-	scale := d.credit.section.scale
+	scale := d.credit.bookAsset.scale
 	product := d.given.Big()
 	product.Mul(product, new(big.Int).SetUint64(numerator))
 	product.Mul(product, power(scale))
 	divisor := new(big.Int).SetUint64(denominator)
-	divisor.Mul(divisor, power(d.debit.section.scale))
+	divisor.Mul(divisor, power(d.debit.bookAsset.scale))
 
 	quotient, remainder := new(big.Int).QuoRem(product, divisor, new(big.Int))
 	switch {
 	case quotient.Sign() == 0:
 		return fault.Invalid.New("%s %s at the rate %d/%d are less than the least amount of %s",
-			d.given.Format(d.debit.section.scale), d.debit.asset, numerator, denominator, d.credit.asset)
+			d.given.Format(d.debit.bookAsset.scale), d.debit.asset, numerator, denominator, d.credit.asset)
 	case quotient.Cmp(money.Max.Big()) > 0:
-		return fault.Invalid.New("%s %s at the rate %d/%d overflow, at most %s %s is allowed", d.given.Format(d.debit.section.scale),
+		return fault.Invalid.New("%s %s at the rate %d/%d overflow, at most %s %s is allowed", d.given.Format(d.debit.bookAsset.scale),
 			d.debit.asset, numerator, denominator, money.Max.Format(scale), d.credit.asset)
 	}
 	d.got, d.remainder = money.FromBig(quotient), new(big.Rat).SetFrac(remainder, divisor)
@@ -123,14 +123,14 @@ func (o *operation) settle(d *deal) error {
 	if err := canPay(exchanged, d.brokerDebit, d.got); err != nil {
 		return err
 	}
-	if err := o.canTake(d.brokerCredit, d.given); err != nil {
+	if err := o.canReceive(d.brokerCredit, d.given); err != nil {
 		return err
 	}
-	if err := o.canTake(d.credit, d.got); err != nil {
+	if err := o.canReceive(d.credit, d.got); err != nil {
 		return err
 	}
-	if err := o.enter(exchanged, d.debit, d.brokerCredit, d.given); err != nil {
+	if err := o.addEntry(exchanged, d.debit, d.brokerCredit, d.given); err != nil {
 		return err
 	}
-	return o.enter(exchanged, d.brokerDebit, d.credit, d.got)
+	return o.addEntry(exchanged, d.brokerDebit, d.credit, d.got)
 }

@@ -219,10 +219,10 @@ func payingStep(step *pb.Step) (id string, description *string) {
 
 // inheritPurpose records the current step as an expense if the step that it captures or refunds has
 // a purpose.
-func (o *operation) inheritPurpose(from string, payer *page, amount money.Amount, refund bool, paidAt int64) {
+func (o *operation) inheritPurpose(from string, payer *bookAccount, amount money.Amount, refund bool, paidAt int64) {
 	if s, ok := stepPurposes.Get(o.tx, kv.StringKey(from)); ok {
-		stepPurposes.Put(o.tx.Tx, stepPurpose{o.now.name, s.Purpose})
+		stepPurposes.Put(o.tx.Tx, stepPurpose{o.current.name, s.Purpose})
 		e := Expense{Purpose: s.Purpose, Account: payer.path, Asset: payer.asset, Refund: refund, Amount: amount}
-		e.recordForClaim(o.tx, o.now.name, payer.id, paidAt)
+		e.recordForClaim(o.tx, o.current.name, payer.id, paidAt)
 	}
 }

@@ -56,8 +56,8 @@ func (b *book) expire(name string) {
 		panic("ledger: a hold that is not open expires: " + name)
 	}
 	was, rest := h, h.remaining()
-	b.now = origin{name: name, hold: name, document: h.document}
-	if err := b.enter(lapsed, b.pageOf(h.debit), b.pageOf(h.credit), rest); err != nil {
+	b.current = stepContext{name: name, hold: name, document: h.document}
+	if err := b.addEntry(lapsed, b.accountByID(h.debit), b.accountByID(h.credit), rest); err != nil {
 		panic("ledger: a hold that expired cannot be released: " + err.Error())
 	}
 	h.take(rest, &h.expired, holdExpired)

@@ -12,38 +12,42 @@ import (
 	"acquired/proto/fault"
 )
 
-// identified is a step, or a transfer, that has an id.
+// identified is the request message of a step or transfer, which has an id chosen by the caller.
 type identified interface {
 	proto.Message
 	GetId() string
 }
 
-// mustBeSame refuses an id that was used for another step than this one: of another
-// kind, or with another body.
-func mustBeSame(is identified, wasKind, isKind, was, body string) error {
-	if wasKind != isKind {
+// mustBeSame returns a conflict unless a retry has the same kind and body as the step stored under its
+// id.
+func mustBeSame(retry identified, storedKind, kind, storedBody, body string) error {
+	if storedKind != kind {
 		return used("kind")
 	}
-	if field := differing(is.ProtoReflect().Descriptor(), was, body); field != "" {
+	if field := differing(retry.ProtoReflect().Descriptor(), storedBody, body); field != "" {
 		return used(field)
 	}
 	return nil
 }
 
-// failedBefore refuses a step whose refusal is kept, as it was refused then. The body is
-// made only if there is one.
-func failedBefore(tx *command.Tx, kind string, is identified, body func() string) error {
-	was, ok := failures.Get(tx, kv.StringKey(is.GetId()))
+// failedBefore returns the stored refusal of a step, or nil if there is none. A refused id stays
+// refused, so that a delayed retry cannot move money after the caller was told that it failed. To try
+// again, for example after a top-up, the caller must use a new id.
+//
+// body is a function because the encoding is only needed if a refusal is found.
+func failedBefore(tx *command.Tx, kind string, retry identified, body func() string) error {
+	stored, ok := failures.Get(tx, kv.StringKey(retry.GetId()))
 	if !ok {
 		return nil
 	}
-	if err := mustBeSame(is, was.kind, kind, was.body, body()); err != nil {
+	if err := mustBeSame(retry, stored.kind, kind, stored.body, body()); err != nil {
 		return err
 	}
-	return keptAs(was.name, was.refusalFor(tx)).With("failed_index", strconv.FormatUint(was.id.Index, 10))
+	return withStoredID(stored.name, stored.refusalFor(tx)).With("failed_index", strconv.FormatUint(stored.id.Index, 10))
 }
 
-// refusalFor is the refusal in words that the caller may know.
+// refusalFor returns the stored refusal. Its message can reveal a balance, so only the original caller
+// and operators get that.
 func (f *failure) refusalFor(tx *command.Tx) *fault.Fault {
 	if tx.Caller.Operator || f.by.is(tx, &tx.Caller) {
 		return f.refusal
@@ -51,25 +55,26 @@ func (f *failure) refusalFor(tx *command.Tx) *fault.Fault {
 	return &fault.Fault{Kind: f.refusal.Kind, Message: "it was refused when another asked for it", Details: f.refusal.Details}
 }
 
-// keepFailure keeps the refusal of a step that depended on the state, and gives it
-// with the id under which it is kept.
-func keepFailure(tx *command.Tx, refusal *fault.Fault, kind, name, body string) *fault.Fault {
+// storeFailure stores a refusal under the step's id, and returns it with that id as a detail. It only
+// stores refusals that depend on the state, such as insufficient funds (see isKept), and never replaces
+// one.
+func storeFailure(tx *command.Tx, refusal *fault.Fault, kind, name, body string) *fault.Fault {
 	if !isKept(refusal) {
 		return refusal
 	}
 	if _, kept := failures.Get(tx, kv.StringKey(name)); kept {
 		return refusal
 	}
-	failures.Put(tx.Tx, failure{name: name, kind: kind, body: body, id: tx.NewID(), refusal: bare(refusal), by: partyOf(tx, tx.Caller.Principal)})
-	return keptAs(name, refusal)
+	failures.Put(tx.Tx, failure{name: name, kind: kind, body: body, id: tx.NewID(), refusal: withoutPosition(refusal), by: partyOf(tx, tx.Caller.Principal)})
+	return withStoredID(name, refusal)
 }
 
-// keptAs says under which id a refusal is kept.
-func keptAs(id string, refusal *fault.Fault) *fault.Fault { return refusal.With("kept_as", id) }
+// withStoredID adds the id under which a refusal is stored to its details.
+func withStoredID(id string, refusal *fault.Fault) *fault.Fault { return refusal.With("kept_as", id) }
 
-// bare is the refusal without the place in the list where it happened: sent again,
-// the step may be at another.
-func bare(refusal *fault.Fault) *fault.Fault {
+// withoutPosition strips the step's position in the request from a refusal, because a retry may send the
+// step at another position.
+func withoutPosition(refusal *fault.Fault) *fault.Fault {
 	f := &fault.Fault{Kind: refusal.Kind, Message: refusal.Message}
 	for _, key := range refusal.DetailKeys() {
 		if key == "position" {
@@ -81,15 +86,21 @@ func bare(refusal *fault.Fault) *fault.Fault {
 	return f
 }
 
+// transferRefused runs after a list of transfers was refused and rolled back. It stores the failure, and
+// adds the audit note.
 func transferRefused(tx *command.Tx, req *pb.TransferRequest, refusal *fault.Fault) *fault.Fault {
-	refusal = inPayer(req.Transfers, refusal)
+	refusal = withPayerPosition(req.Transfers, refusal)
 	if at, ok := positionOf(refusal, len(req.Transfers)); ok {
 		t := req.Transfers[at]
-		refusal = keepFailure(tx, refusal, transferKind, t.Id, bodyOf(t))
+		refusal = storeFailure(tx, refusal, transferKind, t.Id, bodyOf(t))
 	}
-	line := &command.Note{What: describeTransfers(req.Transfers), Accounts: accountsOfRefused(foremost(req.Transfers, req.Transfers, refusal), refusal)}
-	if tx.Format >= 4 {
-		line.Details, line.Accounts = wholeDetails("", req.Transfers), atMostRefused(line.Accounts, accountsOfTransfers(req.Transfers))
+	line := &command.Note{
+		What:     describeTransfers(req.Transfers),
+		Accounts: accountsOfRefused(foremost(req.Transfers, req.Transfers, refusal), refusal),
+	}
+	if tx.Format >= fullAuditFormat {
+		line.Details = wholeDetails("", req.Transfers)
+		line.Accounts = atMostRefused(line.Accounts, accountsOfTransfers(req.Transfers))
 	} else {
 		line.Details = detailsOfTransfers(req.Transfers)
 	}
@@ -97,9 +108,9 @@ func transferRefused(tx *command.Tx, req *pb.TransferRequest, refusal *fault.Fau
 	return refusal
 }
 
-// inPayer says which transfer a refusal is about that the rule gave for an account that
-// pays.
-func inPayer(all []*pb.Transfer, refusal *fault.Fault) *fault.Fault {
+// withPayerPosition completes a refusal that only names an account, as those of the permission check do.
+// It adds the position of the first transfer that pays from that account.
+func withPayerPosition(all []*pb.Transfer, refusal *fault.Fault) *fault.Fault {
 	at, named := refusal.Details["path"]
 	if _, ok := refusal.Details["position"]; ok || !named {
 		return refusal
@@ -114,7 +125,7 @@ func inPayer(all []*pb.Transfer, refusal *fault.Fault) *fault.Fault {
 	return refusal
 }
 
-// positionOf gives the position in a list that a refusal is about.
+// positionOf returns the position of the refused item in a list of count items, if the refusal has one.
 func positionOf(refusal *fault.Fault, count int) (int, bool) {
 	at, err := strconv.Atoi(refusal.Details["position"])
 	return at, err == nil && at < count

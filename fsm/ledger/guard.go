@@ -67,7 +67,7 @@ func (o *operation) guard(g *pb.Guard) error {
 }
 
 // readable gives an account that the caller may Read.
-func (o *operation) readable(s string) (*page, error) {
+func (o *operation) readable(s string) (*bookAccount, error) {
 	at, err := accountPath(s)
 	if err != nil {
 		return nil, err
@@ -75,33 +75,33 @@ func (o *operation) readable(s string) (*page, error) {
 	if err := o.may(command.Read, at); err != nil {
 		return nil, err
 	}
-	return o.page(s)
+	return o.visibleAccount(s)
 }
 
 func (o *operation) guardBalance(g *pb.BalanceGuard) error {
-	p, err := o.readable(g.Account)
+	acct, err := o.readable(g.Account)
 	if err != nil {
 		return err
 	}
 	digits, negative := strings.CutPrefix(g.AtLeast, "-")
-	amount, err := parseFor(p, "at_least", digits)
+	amount, err := parseFor(acct, "at_least", digits)
 	if err != nil {
 		return err
 	}
-	if least := (money.Signed{Negative: negative, Amount: amount}); p.balance().Cmp(least) < 0 {
+	if least := (money.Signed{Negative: negative, Amount: amount}); acct.balance().Cmp(least) < 0 {
 		return fault.Conflict.New("account %s has a balance of %s %s, not at least %s",
-			p.path, p.balance().Format(p.section.scale), p.asset, least.Format(p.section.scale)).With("path", string(p.path))
+			acct.path, acct.balance().Format(acct.bookAsset.scale), acct.asset, least.Format(acct.bookAsset.scale)).With("path", string(acct.path))
 	}
 	return nil
 }
 
 func (o *operation) guardVersion(g *pb.VersionGuard) error {
-	p, err := o.readable(g.Account)
+	acct, err := o.readable(g.Account)
 	if err != nil {
 		return err
 	}
-	if p.before.version != g.Version {
-		return fault.Conflict.New("account %s has version %d, not %d", p.path, p.before.version, g.Version).With("path", string(p.path))
+	if acct.before.version != g.Version {
+		return fault.Conflict.New("account %s has version %d, not %d", acct.path, acct.before.version, g.Version).With("path", string(acct.path))
 	}
 	return nil
 }

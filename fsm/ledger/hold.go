@@ -125,7 +125,7 @@ func (b *book) writeHold(was, is *hold) {
 	if is.state == holdOpen && was.expires != is.expires {
 		lapses.Put(b.tx.Tx, lapse{is.expires, is.name})
 	}
-	payer := b.pageOf(is.debit)
+	payer := b.accountByID(is.debit)
 	switch {
 	case was.expires == 0:
 		payer.openHolds++
@@ -180,9 +180,9 @@ func expiry(now, expires int64, seconds uint64) (int64, error) {
 }
 
 // placeHold reserves an amount.
-func (o *operation) placeHold(s *pb.PlaceHold) (result, error) {
+func (o *operation) placeHold(s *pb.PlaceHold) (stepResult, error) {
 	if err := o.maySpend(s.Debit); err != nil {
-		return result{}, fault.In("debit", err)
+		return stepResult{}, fault.In("debit", err)
 	}
 	h := &placing{
 		name: s.Id, amount: s.Amount, expires: s.ExpiresUnixNanos, lifetime: s.LifetimeSeconds, description: s.Description,
@@ -190,11 +190,11 @@ func (o *operation) placeHold(s *pb.PlaceHold) (result, error) {
 	var err error
 	if s.Delegate != "" {
 		if h.delegate, err = o.entrust(s.Delegate); err != nil {
-			return result{}, fault.In("delegate", err)
+			return stepResult{}, fault.In("delegate", err)
 		}
 	}
 	if h.debit, h.credit, err = o.pair(s.Debit, s.Credit, ""); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	return o.place(h)
 }
@@ -202,7 +202,7 @@ func (o *operation) placeHold(s *pb.PlaceHold) (result, error) {
 // placing is a hold that is to be placed.
 type placing struct {
 	name, amount  string
-	debit, credit *page // of one asset
+	debit, credit *bookAccount // of one asset
 	expires       int64
 	lifetime      uint64
 	// latest is an expiry that it does not outlive; 0 is none.
@@ -212,18 +212,18 @@ type placing struct {
 	description string
 }
 
-func (b *book) place(s *placing) (result, error) {
+func (b *book) place(s *placing) (stepResult, error) {
 	debit, credit := s.debit, s.credit
 	amount, err := parseFor(debit, "amount", s.amount)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	if err := mustBeOpen(debit, credit); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	expires, err := expiry(b.tx.Time, s.expires, s.lifetime)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	if s.latest != 0 {
 		expires = min(expires, s.latest)
@@ -232,32 +232,32 @@ func (b *book) place(s *placing) (result, error) {
 		name: s.name, debit: debit.id, credit: credit.id, asset: debit.asset, placed: b.tx.Time, expires: expires,
 		overdraft: debit.holdOverdraft, delegate: s.delegate, document: s.document, description: s.description,
 	}
-	b.now.hold, b.now.document, b.now.description = h.name, s.document, s.description
+	b.current.hold, b.current.document, b.current.description = h.name, s.document, s.description
 	if err := b.reserve(&h, debit, credit, amount); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
-	h.id = b.now.first
+	h.id = b.current.first
 	b.writeHold(&hold{}, &h)
-	return result{amount: amount.Format(debit.section.scale)}, nil
+	return stepResult{amount: amount.Format(debit.bookAsset.scale)}, nil
 }
 
 // pair gives two accounts of one asset; if asset is not empty, of that.
-func (b *book) pair(debitPath, creditPath, asset string) (debit, credit *page, err error) {
-	if debit, err = b.page(debitPath); err != nil {
+func (b *book) pair(debitPath, creditPath, asset string) (debit, credit *bookAccount, err error) {
+	if debit, err = b.visibleAccount(debitPath); err != nil {
 		return nil, nil, fault.In("debit", err)
 	}
-	if credit, err = b.page(creditPath); err != nil {
+	if credit, err = b.visibleAccount(creditPath); err != nil {
 		return nil, nil, fault.In("credit", err)
 	}
-	return debit, credit, sameAsset(asset, []*page{debit}, []*page{credit})
+	return debit, credit, checkParties(asset, []*bookAccount{debit}, []*bookAccount{credit})
 }
 
 // reserve makes an amount pending for the hold.
-func (b *book) reserve(h *hold, debit, credit *page, amount money.Amount) error {
+func (b *book) reserve(h *hold, debit, credit *bookAccount, amount money.Amount) error {
 	if available, bounded := debit.spendableByHold(h.overdraft); bounded && amount.Cmp(available) > 0 {
 		return shortForHold(debit, h.overdraft, available, amount)
 	}
-	if err := b.canTake(credit, amount); err != nil {
+	if err := b.canReceive(credit, amount); err != nil {
 		return err
 	}
 	if debit.openHolds >= MaxOpenHolds && h.held.IsZero() {
@@ -265,20 +265,20 @@ func (b *book) reserve(h *hold, debit, credit *page, amount money.Amount) error 
 			With("path", string(debit.path))
 	}
 	if !grow(&h.held, amount) {
-		return fault.Exhausted.New("a hold is of at most %s %s: overflow", money.Max.Format(debit.section.scale), debit.asset)
+		return fault.Exhausted.New("a hold is of at most %s %s: overflow", money.Max.Format(debit.bookAsset.scale), debit.asset)
 	}
-	return b.enter(reserved, debit, credit, amount)
+	return b.addEntry(reserved, debit, credit, amount)
 }
 
-// shortForHold is short for what cannot be reserved. That the overdraft does not count
+// shortForHold is insufficientFunds for what cannot be reserved. That the overdraft does not count
 // is said, as a balance counts it.
-func shortForHold(p *page, overdraft bool, available, amount money.Amount) error {
-	if left, limited := p.leftToday(); overdraft || !p.unlimited && p.overdraft.IsZero() || limited && left == available {
-		return short(p, available, amount)
+func shortForHold(acct *bookAccount, overdraft bool, available, amount money.Amount) error {
+	if left, limited := acct.leftToday(); overdraft || !acct.unlimited && acct.overdraft.IsZero() || limited && left == available {
+		return insufficientFunds(acct, available, amount)
 	}
-	scale := p.section.scale
+	scale := acct.bookAsset.scale
 	return fault.Insufficient.New("account %s has %s %s available without its overdraft, of which holds may use none, %s is asked for",
-		p.path, available.Format(scale), p.asset, amount.Format(scale)).With("path", string(p.path))
+		acct.path, available.Format(scale), acct.asset, amount.Format(scale)).With("path", string(acct.path))
 }
 
 // holdForPayee gives a hold for whose payee the caller acts: it may Spend from that

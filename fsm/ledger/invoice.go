@@ -153,34 +153,34 @@ func checkPayer(s string) error {
 func inLine(at int) string { return "line " + strconv.Itoa(at) }
 
 // issueInvoice demands payment.
-func (o *operation) issueInvoice(s *pb.IssueInvoice) (result, error) {
+func (o *operation) issueInvoice(s *pb.IssueInvoice) (stepResult, error) {
 	if err := o.maySpend(s.Receivable); err != nil {
-		return result{}, fault.In("receivable", err)
+		return stepResult{}, fault.In("receivable", err)
 	}
-	receivable, err := o.page(s.Receivable)
+	receivable, err := o.visibleAccount(s.Receivable)
 	if err != nil {
-		return result{}, fault.In("receivable", err)
+		return stepResult{}, fault.In("receivable", err)
 	}
-	revenue, err := o.page(s.Revenue)
+	revenue, err := o.visibleAccount(s.Revenue)
 	if err != nil {
-		return result{}, fault.In("revenue", err)
+		return stepResult{}, fault.In("revenue", err)
 	}
-	if err := sameAsset("", []*page{receivable}, []*page{revenue}); err != nil {
-		return result{}, err
+	if err := checkParties("", []*bookAccount{receivable}, []*bookAccount{revenue}); err != nil {
+		return stepResult{}, err
 	}
 	parts, total, err := sumOf(receivable, s.Lines)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	if err := mustBeOpen(receivable, revenue); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
-	if err := o.effectiveAt(s.EffectiveUnixNanos); err != nil {
-		return result{}, err
+	if err := o.setEffectiveTime(s.EffectiveUnixNanos); err != nil {
+		return stepResult{}, err
 	}
-	o.now.document, o.now.description = s.Id, s.Description
+	o.current.document, o.current.description = s.Id, s.Description
 	if err := o.pay(transferred, receivable, revenue, total); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	i := invoice{
 		name: s.Id, receivable: receivable.id, revenue: revenue.id, asset: receivable.asset,
@@ -190,19 +190,19 @@ func (o *operation) issueInvoice(s *pb.IssueInvoice) (result, error) {
 	at, ok := i.deadline()
 	keepDeadline(o.tx, at, ok)
 	hash := o.file(o.invoiceTerms(&i, s, receivable, revenue, parts))
-	return result{amount: total.Format(receivable.section.scale), hash: hash}, nil
+	return stepResult{amount: total.Format(receivable.bookAsset.scale), hash: hash}, nil
 }
 
 // sumOf reads the amounts of the lines, and gives their sum too, which is more than
 // nothing.
-func sumOf(p *page, all []*pb.InvoiceLine) (parts []money.Amount, total money.Amount, err error) {
+func sumOf(acct *bookAccount, all []*pb.InvoiceLine) (parts []money.Amount, total money.Amount, err error) {
 	for at, line := range all {
-		amount, err := parseFor(p, "amount", line.Amount)
+		amount, err := parseFor(acct, "amount", line.Amount)
 		if err != nil {
 			return nil, total, fault.In(inLine(at), err)
 		}
 		if !grow(&total, amount) {
-			return nil, total, fault.Invalid.New("the lines overflow: together they are at most %s %s", money.Max.Format(p.section.scale), p.asset)
+			return nil, total, fault.Invalid.New("the lines overflow: together they are at most %s %s", money.Max.Format(acct.bookAsset.scale), acct.asset)
 		}
 		parts = append(parts, amount)
 	}

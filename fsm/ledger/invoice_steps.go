@@ -26,31 +26,31 @@ func checkPayInvoice(s *pb.PayInvoice) error {
 
 // payInvoice pays of an invoice. Who knows its hash has seen it, and may pay
 // without any other part in it.
-func (o *operation) payInvoice(s *pb.PayInvoice) (result, error) {
+func (o *operation) payInvoice(s *pb.PayInvoice) (stepResult, error) {
 	d, ok := o.findDocument(s.Invoice)
 	if !ok || d.hash != s.Hash && !o.related().toDocument(&d) {
-		return result{}, noDocument(s.Invoice)
+		return stepResult{}, noDocument(s.Invoice)
 	}
 	if err := o.maySpend(s.Debit); err != nil {
-		return result{}, fault.In("debit", err)
+		return stepResult{}, fault.In("debit", err)
 	}
 	if err := d.ofKind(invoiceDocument); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	i := mustInvoice(o.tx, d.name)
-	debit, err := o.page(s.Debit)
+	debit, err := o.visibleAccount(s.Debit)
 	if err != nil {
-		return result{}, fault.In("debit", err)
+		return stepResult{}, fault.In("debit", err)
 	}
 	m := invoiceMove{
-		document: &d, debit: debit, credit: o.pageOf(i.receivable), asked: s.Amount, most: i.open(), effective: s.EffectiveUnixNanos, hash: s.Hash,
+		document: &d, debit: debit, credit: o.accountByID(i.receivable), asked: s.Amount, most: i.open(), effective: s.EffectiveUnixNanos, hash: s.Hash,
 	}
 	if o.isRedactedHash(&d, s.Hash) {
 		m.hash = d.hash
 	}
 	amount, err := o.moveOf(&i, &m, s.Description)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	i.paid, _ = i.paid.Add(amount)
 	return o.keepInvoice(&i, amount)
@@ -85,20 +85,20 @@ func checkCreditInvoice(s *pb.CreditInvoice) error {
 
 // creditInvoice takes back of what is demanded. Since format 2 it may have been paid, and
 // is then overpaid.
-func (o *operation) creditInvoice(s *pb.CreditInvoice) (result, error) {
+func (o *operation) creditInvoice(s *pb.CreditInvoice) (stepResult, error) {
 	d, i, err := o.ownInvoice(s.Invoice)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	m := invoiceMove{
-		document: &d, debit: o.pageOf(i.revenue), credit: o.pageOf(i.receivable), asked: s.Amount, most: i.open(), effective: s.EffectiveUnixNanos,
+		document: &d, debit: o.accountByID(i.revenue), credit: o.accountByID(i.receivable), asked: s.Amount, most: i.open(), effective: s.EffectiveUnixNanos,
 	}
 	if o.tx.Format >= 2 {
 		m.most, m.paidToo = i.demanded(), true
 	}
 	amount, err := o.moveOf(&i, &m, s.Description)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	i.credited, _ = i.credited.Add(amount)
 	return o.keepInvoice(&i, amount)
@@ -112,15 +112,15 @@ func checkVoidInvoice(s *pb.VoidInvoice) error {
 }
 
 // voidInvoice takes back an invoice as a whole: all of it counts as credited.
-func (o *operation) voidInvoice(s *pb.VoidInvoice) (result, error) {
+func (o *operation) voidInvoice(s *pb.VoidInvoice) (stepResult, error) {
 	d, i, err := o.ownInvoice(s.Invoice)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
-	m := invoiceMove{document: &d, debit: o.pageOf(i.revenue), credit: o.pageOf(i.receivable), most: i.open(), effective: s.EffectiveUnixNanos, whole: true}
+	m := invoiceMove{document: &d, debit: o.accountByID(i.revenue), credit: o.accountByID(i.receivable), most: i.open(), effective: s.EffectiveUnixNanos, whole: true}
 	amount, err := o.moveOf(&i, &m, s.Description)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	i.credited, i.void = amount, true
 	return o.keepInvoice(&i, amount)
@@ -141,7 +141,7 @@ func (o *operation) ownInvoice(name string) (d document, i invoice, err error) {
 // invoiceMove is what pays or takes back of an invoice.
 type invoiceMove struct {
 	document      *document
-	debit, credit *page
+	debit, credit *bookAccount
 	// asked is how much; empty is most, which is as much as it can be.
 	asked     string
 	most      money.Amount
@@ -156,7 +156,7 @@ type invoiceMove struct {
 
 // moveOf makes the entry and gives its amount.
 func (o *operation) moveOf(i *invoice, m *invoiceMove, description string) (money.Amount, error) {
-	if err := sameAsset("", []*page{m.debit}, []*page{m.credit}); err != nil {
+	if err := checkParties("", []*bookAccount{m.debit}, []*bookAccount{m.credit}); err != nil {
 		return money.Amount{}, err
 	}
 	amount := m.most
@@ -172,18 +172,18 @@ func (o *operation) moveOf(i *invoice, m *invoiceMove, description string) (mone
 	if err := o.mustBePayable(i, m); err != nil {
 		return money.Amount{}, err
 	}
-	if err := o.effectiveAt(m.effective); err != nil {
+	if err := o.setEffectiveTime(m.effective); err != nil {
 		return money.Amount{}, err
 	}
 	if amount.Cmp(m.most) > 0 {
-		scale, are := m.debit.section.scale, "are open"
+		scale, are := m.debit.bookAsset.scale, "are open"
 		if m.paidToo {
 			are = "can still be credited"
 		}
 		return money.Amount{}, fault.Insufficient.New("of invoice %s %s %s %s, %s is asked for", i.name, m.most.Format(scale), i.asset, are, amount.Format(scale)).
 			With("document", i.name)
 	}
-	o.now.document, o.now.description = i.name, description
+	o.current.document, o.current.description = i.name, description
 	return amount, o.pay(transferred, m.debit, m.credit, amount)
 }
 
@@ -218,10 +218,10 @@ func (o *operation) refundPayment(e *entry, amount money.Amount) {
 	}
 }
 
-func (o *operation) keepInvoice(i *invoice, amount money.Amount) (result, error) {
+func (o *operation) keepInvoice(i *invoice, amount money.Amount) (stepResult, error) {
 	i.version++
 	invoices.Put(o.tx.Tx, *i)
 	at, ok := i.deadline()
 	keepDeadline(o.tx, at, ok)
-	return result{amount: amount.Format(mustAsset(o.tx, i.asset).scale)}, nil
+	return stepResult{amount: amount.Format(mustAsset(o.tx, i.asset).scale)}, nil
 }

@@ -11,8 +11,8 @@ import (
 )
 
 // invoiceTerms writes an invoice as document.go says.
-func (o *operation) invoiceTerms(i *invoice, s *pb.IssueInvoice, receivable, revenue *page, parts []money.Amount) *terms {
-	scale := receivable.section.scale
+func (o *operation) invoiceTerms(i *invoice, s *pb.IssueInvoice, receivable, revenue *bookAccount, parts []money.Amount) *terms {
+	scale := receivable.bookAsset.scale
 	t := o.begin(invoiceDocument)
 	t.account("receivable", &receivable.account)
 	t.account("revenue", &revenue.account)

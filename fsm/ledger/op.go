@@ -10,23 +10,32 @@ import (
 	"acquired/proto/fault"
 )
 
-// operation is an op that is being made.
+const (
+	// partialRetryTextFormat is the first format with the current wording of partialRetryError.
+	partialRetryTextFormat = 2
+	// redactedResultFormat is the first format in which an op returns the hashes of redacted documents.
+	redactedResultFormat = 2
+)
+
+// operation tracks an op while it is applied. An op is a list of steps that succeeds or fails as a
+// whole.
 type operation struct {
 	*book
 	steps []*pb.Step
-	// about says which step an error is about.
-	about func(position int, s *pb.Step, err error) error
-	// bodies are what the steps say, in canonical bytes, as far as it was needed.
+	// wrapError adds the identity of the failed step to an error.
+	wrapError func(position int, s *pb.Step, err error) error
+	// bodies holds the canonical encoding of each step, except for guards and transfers.
 	bodies []string
 	res    *pb.OpResponse
-	// wider are the steps that may name more accounts than their entries.
-	wider []*pb.Step
-	// What was found before, by earlier steps of the op: what the caller has to do with,
-	// documents, and what other steps moved.
+	// withExtraAccounts are the steps that may name accounts for which they wrote no journal entry. The
+	// audit line lists those accounts separately.
+	withExtraAccounts []*pb.Step
+	// These fields cache lookups between steps: the caller's access to accounts, documents by id, and
+	// the amounts that other steps moved.
 	relation  *related
 	documents map[string]document
 	moved     map[string]*moved
-	// receipted counts the payments that receipts of the op list.
+	// receipted counts the payments listed in the op's receipts.
 	receipted int
 	// paidFor is the description in a receipt that a domain issues.
 	paidFor string
@@ -34,45 +43,48 @@ type operation struct {
 	delivered bool
 }
 
-// result is what a step gives beside its entries.
-type result struct{ amount, hash string }
+// stepResult is a step's part of the response: an amount and a document's hash, either of which may be
+// empty.
+type stepResult struct{ amount, hash string }
 
+// op is the body of the Op command.
 func op(tx *command.Tx, req *pb.OpRequest) (*pb.OpResponse, error) {
-	return makeSteps(tx, req.Steps, inStep)
+	return applySteps(tx, req.Steps, inStep)
 }
 
-// makeSteps makes steps that checkSteps let through, all or none.
-func makeSteps(tx *command.Tx, all []*pb.Step, about func(int, *pb.Step, error) error) (*pb.OpResponse, error) {
+// applySteps applies steps that have passed checkSteps. If all of them were applied before, it returns
+// their original results. After an error, the caller must roll back the transaction.
+func applySteps(tx *command.Tx, all []*pb.Step, wrapError func(int, *pb.Step, error) error) (*pb.OpResponse, error) {
 	o := &operation{
-		book: openBook(tx, len(all)), steps: all, about: about, bodies: make([]string, len(all)),
+		book: openBook(tx, len(all)), steps: all, wrapError: wrapError, bodies: make([]string, len(all)),
 		res: &pb.OpResponse{Index: tx.Index, Results: make([]*pb.StepResult, 0, len(all))},
 	}
-	stand, err := o.claim()
+	existing, err := o.findExistingSteps()
 	if err != nil {
 		return nil, err
 	}
-	if stand != nil {
-		o.answerAgain(stand)
-		o.hideHashes()
+	if existing != nil {
+		o.repeatResults(existing)
+		o.redactHashes()
 		return o.res, nil
 	}
 	for i, s := range o.steps {
-		made, err := o.make(i, s)
+		made, err := o.applyStep(i, s)
 		if err != nil {
-			return nil, about(i, s, err)
+			return nil, wrapError(i, s, err)
 		}
 		o.res.Results = append(o.res.Results, &pb.StepResult{Index: tx.Index, Amount: made.amount, Hash: made.hash})
 	}
 	if err := o.close(); err != nil {
 		return nil, err
 	}
-	o.hideHashes()
-	if !slices.ContainsFunc(all, makes) {
-		return o.res, nil // anybody can send any number of them
+	o.redactHashes()
+	if !slices.ContainsFunc(all, changesState) {
+		return o.res, nil // not audited, or anyone could flood the audit log with guards
 	}
 	return o.res, tx.Grow(func() (bytes int, err error) {
 		line := noteOnSteps(tx, all)
-		line.Accounts = o.unmoved(accountsOfSteps(tx, o.wider))
+		line.Accounts = o.unmoved(accountsOfSteps(tx, o.withExtraAccounts))
 		o.note(line)
 		for _, p := range line.Accounts {
 			bytes += len(p)
@@ -81,29 +93,31 @@ func makeSteps(tx *command.Tx, all []*pb.Step, about func(int, *pb.Step, error) 
 	})
 }
 
-// makes says whether a step is more than a guard, of which no line says anything.
-func makes(s *pb.Step) bool { return s.GetGuard() == nil }
+// changesState reports whether a step writes anything. A guard only checks a condition.
+func changesState(s *pb.Step) bool { return s.GetGuard() == nil }
 
-func unguarded(all []*pb.Step) []*pb.Step {
-	return slices.DeleteFunc(slices.Clone(all), func(s *pb.Step) bool { return !makes(s) })
+func withoutGuards(all []*pb.Step) []*pb.Step {
+	return slices.DeleteFunc(slices.Clone(all), func(s *pb.Step) bool { return !changesState(s) })
 }
 
-// checkSteps refuses what is wrong in any state.
-func checkSteps(all []*pb.Step, about func(int, *pb.Step, error) error) error {
-	ids, made := make(idSet, len(all)), 0
+// checkSteps validates steps without reading the state.
+func checkSteps(all []*pb.Step, wrapError func(int, *pb.Step, error) error) error {
+	ids := make(idSet, len(all))
+	entryCount := 0
 	for i, s := range all {
-		err := checkOne(s, ids)
-		if made += stepEntriesAtMost(s); err == nil {
-			err = checkEntries(made)
+		err := checkStepOrGuard(s, ids)
+		entryCount += stepEntriesAtMost(s)
+		if err == nil {
+			err = checkEntryCount(entryCount)
 		}
 		if err != nil {
-			return about(i, s, err)
+			return wrapError(i, s, err)
 		}
 	}
 	return nil
 }
 
-func checkOne(s *pb.Step, ids idSet) error {
+func checkStepOrGuard(s *pb.Step, ids idSet) error {
 	if g := s.GetGuard(); g != nil {
 		return checkGuard(g)
 	}
@@ -117,7 +131,7 @@ func checkOne(s *pb.Step, ids idSet) error {
 	return kind.check(body)
 }
 
-// stepEntriesAtMost is how many entries the step can come to.
+// stepEntriesAtMost returns the maximum number of journal entries that a step can write.
 func stepEntriesAtMost(s *pb.Step) int {
 	kind, body := kindOf(s)
 	if kind == nil {
@@ -126,50 +140,53 @@ func stepEntriesAtMost(s *pb.Step) int {
 	return kind.entries(body)
 }
 
-// claim gives the steps that stand under the ids of the op, when they all do. It
-// refuses ids that were used for something else, or failed before, or of which
-// only some stand.
-func (o *operation) claim() ([]*step, error) {
-	stand, standing, missing := make([]*step, len(o.steps)), 0, 0
+// findExistingSteps returns the stored steps if the op is a retry, or nil if it is new. It returns a
+// fault if an id was used for a different step or was refused before, or if only some of the steps
+// exist.
+func (o *operation) findExistingSteps() ([]*step, error) {
+	existing := make([]*step, len(o.steps))
+	var found, missing int
 	for i, s := range o.steps {
 		kind, body := kindOf(s)
 		if kind == nil {
-			continue
+			continue // a guard has no id
 		}
-		was, err := o.claimStep(i, kind, body)
-		if (was != nil || err != nil) && !o.concerned(s) {
+		stored, err := o.findExistingStep(i, kind, body)
+		if (stored != nil || err != nil) && !o.concerned(s) {
+			// A caller without access to the step must not learn what the id was used for.
 			err = fault.Conflict.New("the id was used before").With("field", "id")
 		}
 		if err != nil {
-			return nil, o.about(i, s, err)
+			return nil, o.wrapError(i, s, err)
 		}
-		if stand[i] = was; was == nil {
+		existing[i] = stored
+		if stored == nil {
 			missing++
 		} else {
-			standing++
+			found++
 		}
-		if standing > 0 && missing > 0 {
-			return nil, o.about(i, s, halfStands(o.tx, was != nil))
+		if found > 0 && missing > 0 {
+			return nil, o.wrapError(i, s, partialRetryError(o.tx, stored != nil))
 		}
 	}
-	if standing == 0 {
+	if found == 0 {
 		return nil, nil
 	}
-	return stand, nil
+	return existing, nil
 }
 
-// halfStands refuses an op of which some steps were made before and others not. It is about
-// the first step that differs from those before it. Until format 2 nodes of an older release
-// may keep the same refusal, so its words are theirs.
-func halfStands(tx *command.Tx, made bool) error {
+// partialRetryError returns the fault for an op that mixes new steps with steps that were already
+// applied. exists describes the first step that differs from those before it. Refusals are replicated,
+// so the old format keeps its old wording.
+func partialRetryError(tx *command.Tx, exists bool) error {
 	what := "this step is new, but earlier steps were already made"
-	if made {
+	if exists {
 		what = "this step was already made, but earlier steps are new"
 	}
 	f := fault.Conflict.New("%s: resend an op with exactly the same steps", what)
-	if tx.Format < 2 {
+	if tx.Format < partialRetryTextFormat {
 		what = "it was not made before, and steps in front of it were"
-		if made {
+		if exists {
 			what = "it was made before, and steps in front of it were not"
 		}
 		f = fault.Conflict.New("%s: an op is sent again with the steps that it had", what)
@@ -177,76 +194,76 @@ func halfStands(tx *command.Tx, made bool) error {
 	return f.With("field", "steps")
 }
 
-func (o *operation) claimStep(i int, kind *stepKind, body identified) (*step, error) {
+func (o *operation) findExistingStep(i int, kind *stepKind, body identified) (*step, error) {
 	if t, ok := body.(*pb.Transfer); ok {
-		return o.claimTransfer(t)
+		return o.findExistingTransfer(t)
 	}
 	o.bodies[i] = canonical(body.ProtoReflect())
-	kv.MeterOf(o.tx).Charge(len(o.bodies[i]) / 4) // it is also checked, quoted and hashed
-	was, ok := steps.Get(o.tx, kv.StringKey(body.GetId()))
+	kv.MeterOf(o.tx).Charge(len(o.bodies[i]) / 4) // also pays for validating, auditing and hashing the body
+	stored, ok := steps.Get(o.tx, kv.StringKey(body.GetId()))
 	if !ok {
 		return nil, failedBefore(o.tx, kind.name, body, func() string { return o.bodies[i] })
 	}
-	return &was, mustBeSame(body, was.kind, kind.name, was.body, o.bodies[i])
+	return &stored, mustBeSame(body, stored.kind, kind.name, stored.body, o.bodies[i])
 }
 
-// answerAgain gives the results of the steps as they were when they were made.
-func (o *operation) answerAgain(stand []*step) {
-	for i, was := range stand {
+// repeatResults fills the response to a retry with the original results.
+func (o *operation) repeatResults(existing []*step) {
+	for i, stored := range existing {
 		r := &pb.StepResult{}
-		if was != nil {
-			r = &pb.StepResult{Index: was.first.Index, Amount: was.amount, Hash: was.hash, Existing: true}
-			if t := o.steps[i].GetTransfer(); t != nil && was.body == "" {
-				r.Amount = o.plainAmount(was)
+		if stored != nil {
+			r = &pb.StepResult{Index: stored.first.Index, Amount: stored.amount, Hash: stored.hash, Existing: true}
+			if t := o.steps[i].GetTransfer(); t != nil && stored.body == "" {
+				r.Amount = o.plainAmount(stored)
 			}
 		}
 		o.res.Results = append(o.res.Results, r)
 	}
 }
 
-// hideHashes answers the hashes of documents as the caller is shown these: that of what it
-// may not know would tell it, by trial.
-func (o *operation) hideHashes() {
-	if o.tx.Format < 2 {
+// redactHashes replaces each document's hash with the hash of the redacted text that the caller may see.
+// With the full hash, the caller could find hidden names by guessing.
+func (o *operation) redactHashes() {
+	if o.tx.Format < redactedResultFormat {
 		return
 	}
-	var told *names
+	var visible *names
 	for i, r := range o.res.Results {
 		if r.Hash == "" {
 			continue
 		}
-		if told == nil {
-			told = namesTo(o.tx, &o.tx.Caller, o.tx.Time)
+		if visible == nil {
+			visible = namesTo(o.tx, &o.tx.Caller, o.tx.Time)
 		}
 		_, body := kindOf(o.steps[i])
-		r.Hash = told.hash(body.GetId(), r.Hash)
+		r.Hash = visible.hash(body.GetId(), r.Hash)
 	}
 }
 
-func (o *operation) plainAmount(was *step) string {
-	e, _ := entries.Get(o.tx, was.first)
+func (o *operation) plainAmount(stored *step) string {
+	e, _ := entries.Get(o.tx, stored.first)
 	return e.amount.Format(mustAsset(o.tx, accountOf(o.tx, e.debit).asset).scale)
 }
 
-// make makes a step.
-func (o *operation) make(i int, s *pb.Step) (result, error) {
+// applyStep checks a guard, or applies a step and stores it under its id.
+func (o *operation) applyStep(i int, s *pb.Step) (stepResult, error) {
 	if g := s.GetGuard(); g != nil {
-		return result{}, o.guard(g)
+		return stepResult{}, o.guard(g)
 	}
 	kind, body := kindOf(s)
-	o.now = origin{name: body.GetId(), effective: o.tx.Time}
+	o.current = stepContext{name: body.GetId(), effective: o.tx.Time}
 	made, err := kind.make(o, body)
-	if o.now.entries == 0 || kind.isWider(body) {
-		o.wider = append(o.wider, s)
+	if o.current.entries == 0 || kind.isWider(body) {
+		o.withExtraAccounts = append(o.withExtraAccounts, s)
 	}
-	if err != nil || kind.name == transferKind { // which keeps itself
+	if err != nil || kind.name == transferKind { // applyTransfer has already stored a transfer's step
 		return made, err
 	}
-	o.keepStep(step{name: body.GetId(), kind: kind.name, body: o.bodies[i], amount: made.amount, hash: made.hash})
+	o.storeStep(step{name: body.GetId(), kind: kind.name, body: o.bodies[i], amount: made.amount, hash: made.hash})
 	return made, nil
 }
 
-// checkTransferStep is checkTransfer for a transfer that is a step.
+// checkTransferStep validates a transfer inside an op.
 func checkTransferStep(t *pb.Transfer) error {
 	if t.Linked {
 		return fault.Invalid.New("linked is only for lists with chains: an op is made whole or not at all")
@@ -254,39 +271,42 @@ func checkTransferStep(t *pb.Transfer) error {
 	return checkTransfer(t, nil)
 }
 
-func (o *operation) makeTransferStep(t *pb.Transfer) (result, error) {
+func (o *operation) applyTransferStep(t *pb.Transfer) (stepResult, error) {
 	if err := o.maySpend(payersOf(t)...); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
-	made, err := o.makeTransfer(t)
+	made, err := o.applyTransfer(t)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	if made.body == "" {
 		made.amount = o.plainAmount(&made)
 	}
-	return result{amount: made.amount}, nil
+	return stepResult{amount: made.amount}, nil
 }
 
+// opRefused runs after an op was refused and rolled back. It stores the failure, and adds the audit
+// note.
 func opRefused(tx *command.Tx, req *pb.OpRequest, refusal *fault.Fault) *fault.Fault {
 	if s := stepToBlame(tx, req.Steps, refusal); s != nil {
 		kind, body := kindOf(s)
-		refusal = keepFailure(tx, refusal, kind.name, body.GetId(), canonical(body.ProtoReflect()))
+		refusal = storeFailure(tx, refusal, kind.name, body.GetId(), canonical(body.ProtoReflect()))
 	}
 	line := noteOnSteps(tx, req.Steps)
-	line.Accounts = joined(named(refusal.Details["path"]), accountsOfSteps(tx, foremost(req.Steps, unguarded(req.Steps), refusal)))
-	if tx.Format >= 4 && len(req.Steps) > maxAuditRefused {
+	auditedSteps := foremost(req.Steps, withoutGuards(req.Steps), refusal)
+	line.Accounts = joined(named(refusal.Details["path"]), accountsOfSteps(tx, auditedSteps))
+	if tx.Format >= fullAuditFormat && len(req.Steps) > maxAuditRefused {
 		line.Accounts = atMostRefused(line.Accounts, accountsOfSteps(tx, req.Steps))
 	}
 	tx.Note(line)
 	return refusal
 }
 
-// stepToBlame gives the step under whose id a refusal is kept; nil is none. It is the step
-// that was refused, for which the caller was found to have access. For a guard, and for
-// what the op as a whole left behind, it is the first that has an id, if the caller has
-// to do with it. That a time is over stays so by itself, and whoever sends a guard can
-// have it refused so: it is not kept.
+// stepToBlame returns the step under whose id a refusal is stored, or nil if it is not stored.
+//
+// Normally that is the step that failed. If a guard or the op as a whole failed, it is the first step
+// with an id, provided that the caller has access to that step. Otherwise anyone could block other
+// people's ids. A missed deadline is never stored, because a retry misses it too.
 func stepToBlame(tx *command.Tx, all []*pb.Step, refusal *fault.Fault) *pb.Step {
 	if !isKept(refusal) {
 		return nil
@@ -295,7 +315,7 @@ func stepToBlame(tx *command.Tx, all []*pb.Step, refusal *fault.Fault) *pb.Step 
 		if kind, _ := kindOf(all[at]); kind != nil {
 			return all[at]
 		}
-		if _, over := all[at].GetGuard().GetGuard().(*pb.Guard_NotAfterUnixNanos); over {
+		if _, isDeadline := all[at].GetGuard().GetGuard().(*pb.Guard_NotAfterUnixNanos); isDeadline {
 			return nil
 		}
 	}
@@ -303,7 +323,8 @@ func stepToBlame(tx *command.Tx, all []*pb.Step, refusal *fault.Fault) *pb.Step 
 		if kind, _ := kindOf(s); kind == nil {
 			continue
 		}
-		if (&operation{book: openBook(tx, 0)}).concerned(s) {
+		o := &operation{book: openBook(tx, 0)}
+		if o.concerned(s) {
 			return s
 		}
 		break
@@ -311,7 +332,7 @@ func stepToBlame(tx *command.Tx, all []*pb.Step, refusal *fault.Fault) *pb.Step 
 	return nil
 }
 
-// inStep says which step of the op an error is about.
+// inStep adds a step's position, kind and id to an error.
 func inStep(position int, s *pb.Step, err error) error {
 	what := "step " + strconv.Itoa(position) + " (" + nameOf(s)
 	if _, body := kindOf(s); body != nil {

@@ -30,12 +30,12 @@ func checkIssueReceipt(s *pb.IssueReceipt) error {
 }
 
 // issueReceipt states what was captured of a hold so far, open or not.
-func (o *operation) issueReceipt(s *pb.IssueReceipt) (result, error) {
+func (o *operation) issueReceipt(s *pb.IssueReceipt) (stepResult, error) {
 	h, err := o.holdForPayee(s.Hold)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
-	var made result
+	var made stepResult
 	err = o.tx.Grow(func() (int, error) {
 		paid, err := paymentsOf(o.tx, &h)
 		if err != nil {

@@ -124,10 +124,10 @@ func issueOnce(tx *command.Tx, prefix string, body *terms) (id string, err error
 		return id, nil
 	}
 	return id, tx.Grow(func() (int, error) {
-		o.now = origin{name: id, effective: tx.Time}
+		o.current = stepContext{name: id, effective: tx.Time}
 		t := o.begin(receiptDocument)
 		t.lines, t.accounts = append(t.lines, body.lines...), body.accounts
-		o.keepStep(step{name: id, kind: "issue_receipt", hash: o.file(t)})
+		o.storeStep(step{name: id, kind: "issue_receipt", hash: o.file(t)})
 		tx.Note(&command.Note{What: "issue receipt " + id})
 		return len(t.lines), nil
 	})

@@ -40,38 +40,38 @@ func checkRefund(s *pb.Refund) error {
 }
 
 // refund moves back what an entry of a step moved.
-func (o *operation) refund(s *pb.Refund) (result, error) {
+func (o *operation) refund(s *pb.Refund) (stepResult, error) {
 	e, err := o.refundable(s)
 	if err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
-	debit, credit := o.pageOf(e.credit), o.pageOf(e.debit)
+	debit, credit := o.accountByID(e.credit), o.accountByID(e.debit)
 	back, left := o.givenBackOf(&e)
 	amount := left
 	if s.Amount != "" {
 		if amount, err = parseFor(debit, "amount", s.Amount); err != nil {
-			return result{}, err
+			return stepResult{}, err
 		}
 	}
 	if err := mustBeOpen(debit, credit); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
-	if err := o.effectiveAt(s.EffectiveUnixNanos); err != nil {
-		return result{}, err
+	if err := o.setEffectiveTime(s.EffectiveUnixNanos); err != nil {
+		return stepResult{}, err
 	}
 	if amount.IsZero() || amount.Cmp(left) > 0 {
-		return result{}, refundedBefore(debit, e.name, left, amount)
+		return stepResult{}, refundedBefore(debit, e.name, left, amount)
 	}
-	o.now.document, o.now.of, o.now.description = s.Id, s.Of, s.Description
+	o.current.document, o.current.of, o.current.description = s.Id, s.Of, s.Description
 	if err := o.pay(refunded, debit, credit, amount); err != nil {
-		return result{}, err
+		return stepResult{}, err
 	}
 	back.amount, _ = back.amount.Add(amount)
 	refunds.Put(o.tx.Tx, back)
 	o.refundPayment(&e, amount)
 	o.inheritPurpose(s.Of, credit, amount, true, e.time)
-	text := amount.Format(debit.section.scale)
-	return result{amount: text, hash: o.file(o.refundTerms(s, debit, credit, text))}, nil
+	text := amount.Format(debit.bookAsset.scale)
+	return stepResult{amount: text, hash: o.file(o.refundTerms(s, debit, credit, text))}, nil
 }
 
 // givenBackOf gives what was refunded of an entry and what was not.
@@ -86,12 +86,12 @@ func (o *operation) givenBackOf(e *entry) (back givenBack, left money.Amount) {
 }
 
 // refundedBefore refuses to give back more than is left.
-func refundedBefore(p *page, name string, left, amount money.Amount) error {
+func refundedBefore(acct *bookAccount, name string, left, amount money.Amount) error {
 	if left.IsZero() {
 		return fault.Insufficient.New("all that step %s moved was refunded", name).With("of", name)
 	}
-	scale := p.section.scale
-	return fault.Insufficient.New("of step %s %s %s were not refunded yet, %s is asked for", name, left.Format(scale), p.asset, amount.Format(scale)).
+	scale := acct.bookAsset.scale
+	return fault.Insufficient.New("of step %s %s %s were not refunded yet, %s is asked for", name, left.Format(scale), acct.asset, amount.Format(scale)).
 		With("of", name)
 }
 

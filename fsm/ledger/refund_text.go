@@ -5,7 +5,7 @@ import (
 )
 
 // refundTerms writes a refund as document.go says.
-func (o *operation) refundTerms(s *pb.Refund, debit, credit *page, amount string) *terms {
+func (o *operation) refundTerms(s *pb.Refund, debit, credit *bookAccount, amount string) *terms {
 	t := o.begin(refundDocument)
 	t.line("of", s.Of)
 	t.account("debit", &debit.account)

@@ -22,9 +22,8 @@ func mayCreateAsset(_ kv.Reader, req *pb.CreateAssetRequest) ([]command.Need, er
 	return needs(command.Admin, Accounts), nil
 }
 
-// mayOpenAccount: whoever may Write the directory in which the account, or the
-// first directory that is missing above it, is made; and Admin it, if the account
-// may go below zero.
+// mayOpenAccount requires Write on the nearest existing directory above the account. An account with an
+// overdraft also requires Admin there.
 func mayOpenAccount(r kv.Reader, req *pb.OpenAccountRequest) ([]command.Need, error) {
 	p, err := accountPath(req.Path)
 	if err != nil {
@@ -33,15 +32,16 @@ func mayOpenAccount(r kv.Reader, req *pb.OpenAccountRequest) ([]command.Need, er
 	at := tree.Nearest(r, p.Parent()).Path
 	all := []command.Need{{Operation: command.Write, Path: at, Above: true}}
 	if strings.Trim(req.Overdraft, "0.") != "" {
-		all = append(all, command.Need{Operation: command.Admin, Path: at, Above: true}) // who may overdraw makes money
+		all = append(all, command.Need{Operation: command.Admin, Path: at, Above: true}) // an overdraft can create money
 	}
 	return all, checkAccount(req)
 }
 
-// mayTransfer: whoever may spend from every account that pays. Those that are paid
-// the caller must be able to View, which the body asks. Of a payer that has gone since a
-// transfer was made or failed the nearest name that is left decides, so that it is
-// answered again.
+// mayTransfer validates the request, and requires Spend on every paying account. The body checks View on
+// the receiving accounts.
+//
+// A retry must get its original result even if the paying account has been removed since. In that case,
+// Spend is required on the account's nearest existing ancestor.
 func mayTransfer(r kv.Reader, req *pb.TransferRequest) ([]command.Need, error) {
 	if err := checkCount(len(req.Transfers), "transfers"); err != nil {
 		return nil, err
@@ -50,30 +50,32 @@ func mayTransfer(r kv.Reader, req *pb.TransferRequest) ([]command.Need, error) {
 	if err := checkTransfers(req, names); err != nil {
 		return nil, err
 	}
-	all, asked := make([]command.Need, 0, len(req.Transfers)), make(map[string]struct{}, len(req.Transfers))
-	spend := func(id, account string) {
-		if _, ok := asked[account]; ok {
+	all := make([]command.Need, 0, len(req.Transfers))
+	required := make(map[string]struct{}, len(req.Transfers))
+	requireSpend := func(id, account string) {
+		if _, ok := required[account]; ok {
 			return
 		}
 		need := command.Need{Operation: command.Spend, Path: names[account]}
-		if tree.Find(r, need.Path) == nil && isUsed(r, id) {
-			need.Path, need.For = tree.Nearest(r, need.Path).Path, need.Path
+		if tree.Find(r, need.Path) == nil && isIDUsed(r, id) {
+			need.For = need.Path
+			need.Path = tree.Nearest(r, need.Path).Path
 		} else {
-			asked[account] = struct{}{}
+			required[account] = struct{}{}
 		}
 		all = append(all, need)
 	}
 	for _, t := range req.Transfers {
-		spend(t.Id, t.Debit)
+		requireSpend(t.Id, t.Debit)
 		for _, account := range t.ThenDebit {
-			spend(t.Id, account)
+			requireSpend(t.Id, account)
 		}
 	}
 	return all, nil
 }
 
-// isUsed says whether a step stands under the id, or a failure is kept.
-func isUsed(r kv.Reader, id string) bool {
+// isIDUsed reports whether a step or a failure is stored under the id.
+func isIDUsed(r kv.Reader, id string) bool {
 	if _, made := steps.Get(r, kv.StringKey(id)); made {
 		return true
 	}
@@ -81,8 +83,8 @@ func isUsed(r kv.Reader, id string) bool {
 	return failed
 }
 
-// mayOp: everybody may try. What a step needs depends on what those before it made,
-// so the body asks for each in turn.
+// mayOp validates the request, and admits every caller. The permissions for a step can depend on the
+// results of earlier steps, so the body checks them step by step.
 func mayOp(_ kv.Reader, req *pb.OpRequest) ([]command.Need, error) {
 	if n := len(req.Steps); n < 1 || n > MaxSteps {
 		return nil, fault.Invalid.New("%d steps: an op has 1 to %d", n, MaxSteps)
@@ -109,7 +111,7 @@ func mayRead(account string) ([]command.Need, error) {
 	return needs(command.Read, p), nil
 }
 
-// mayList: whoever may Read the account, or the path that is given in place of it.
+// mayList requires Read on the account, or on the directory under if that is given instead.
 func mayList(account, under string) ([]command.Need, error) {
 	switch {
 	case under == "":
@@ -121,7 +123,7 @@ func mayList(account, under string) ([]command.Need, error) {
 	return needs(command.Read, p), err
 }
 
-// accountPath reads the path of an account, which is below /account.
+// accountPath parses the path of an account, which must be below /account.
 func accountPath(s string) (path.Path, error) {
 	p, err := path.Parse(s)
 	if err != nil {

@@ -15,7 +15,7 @@ type stepKind struct {
 	name string
 	// See stepOf.
 	check        func(identified) error
-	make         func(*operation, identified) (result, error)
+	make         func(*operation, identified) (stepResult, error)
 	concerns     func(*operation, identified) bool
 	behind       func(kv.Reader, identified) []command.ID
 	entries      func(identified) int
@@ -29,7 +29,7 @@ type stepOf[S identified] struct {
 	check func(S) error
 	// make makes a step whose id is free: it asks whether the caller may, then
 	// whether the state lets it.
-	make func(*operation, S) (result, error)
+	make func(*operation, S) (stepResult, error)
 	// concerns says whether the caller has to do with what the step names. Who has
 	// not is told of an id that it was used, and nothing of what for.
 	concerns func(*operation, S) bool
@@ -87,7 +87,7 @@ func defineStep[S identified](of stepOf[S]) {
 	orderFields(message)
 	kind := &stepKind{
 		check:        func(s identified) error { return of.check(s.(S)) },
-		make:         func(o *operation, s identified) (result, error) { return of.make(o, s.(S)) },
+		make:         func(o *operation, s identified) (stepResult, error) { return of.make(o, s.(S)) },
 		concerns:     func(o *operation, s identified) bool { return of.concerns(o, s.(S)) },
 		behind:       func(kv.Reader, identified) []command.ID { return nil },
 		entries:      func(identified) int { return 2 },

@@ -11,7 +11,7 @@ import (
 func defineMoves() {
 	defineStep(stepOf[*pb.Transfer]{
 		check:    checkTransferStep,
-		make:     (*operation).makeTransferStep,
+		make:     (*operation).applyTransferStep,
 		concerns: func(o *operation, s *pb.Transfer) bool { return o.maySpendNear(payersOf(s)...) },
 		entries:  entriesAtMost,
 		isWider:  func(s *pb.Transfer) bool { return !isPlain(s) },

@@ -18,91 +18,102 @@ import (
 
 const transferKind = "transfer"
 
-// transfers is a list of transfers that is being made.
-type transfers struct {
+// fullAuditFormat is the first format in which an audit line covers all transfers or steps of a request,
+// instead of the first few.
+const fullAuditFormat = 4
+
+// transferBatch tracks one Transfer request while it is applied. By default, the whole list succeeds or
+// fails. A request can instead divide it into chains: runs of linked transfers, each of which is atomic.
+type transferBatch struct {
 	*book
 	list []*pb.Transfer
 	res  *pb.TransferResponse
-	// wider are those that may name more accounts than their entries.
-	wider []*pb.Transfer
-	// refused is why chains were not made, as in the response.
-	refused []*fault.Fault
-	// undone are the transfers of those chains, and movedNothing those that were made without entries.
+	// withExtraAccounts are the transfers that may name accounts for which they wrote no journal entry.
+	// The audit line lists those accounts separately.
+	withExtraAccounts []*pb.Transfer
+	// refusals holds the fault of each failed chain, in the order of res.Failed.
+	refusals []*fault.Fault
+	// undone are the transfers of the failed chains. movedNothing are those that succeeded without a
+	// journal entry.
 	undone, movedNothing []*pb.Transfer
 }
 
+// transfer is the body of the Transfer command. Its rule, mayTransfer, has validated the request.
 func transfer(tx *command.Tx, req *pb.TransferRequest) (*pb.TransferResponse, error) {
-	l := &transfers{book: openBook(tx, len(req.Transfers)), list: req.Transfers, res: &pb.TransferResponse{Index: tx.Index}}
-	if err := l.makeAll(req.Chains); err != nil {
+	batch := &transferBatch{book: openBook(tx, len(req.Transfers)), list: req.Transfers, res: &pb.TransferResponse{Index: tx.Index}}
+	if err := batch.applyAll(req.Chains); err != nil {
 		return nil, err
 	}
-	if err := l.close(); err != nil {
+	if err := batch.close(); err != nil {
 		return nil, err
 	}
-	l.auditList()
-	return l.res, nil
+	batch.auditList()
+	return batch.res, nil
 }
 
-// auditList adds the line of the list. One of which nothing was made was refused, if
-// not all of it stood already.
-func (l *transfers) auditList() {
-	if l.res.Created == 0 && len(l.refused) == 0 {
+// auditList adds the request's audit note. It adds none if every transfer was a retry of a successful
+// one. The line counts as a refusal if chains failed and no new transfer succeeded.
+func (batch *transferBatch) auditList() {
+	if batch.res.Created == 0 && len(batch.refusals) == 0 {
 		return
 	}
-	line := &command.Note{What: describeTransfers(l.list)}
-	var about []path.Path
-	if l.tx.Format >= 4 {
-		about = l.addDetails(line)
+	line := &command.Note{What: describeTransfers(batch.list)}
+	var mentioned []path.Path
+	if batch.tx.Format >= fullAuditFormat {
+		mentioned = batch.addDetails(line)
 	} else {
-		line.Details = detailsOfTransfers(l.list)
-		if len(l.res.Existing) > 0 || len(l.refused) > 0 { // of which the line has no entries
-			about = accountsQuoted(l.list)
+		line.Details = detailsOfTransfers(batch.list)
+		if len(batch.res.Existing) > 0 || len(batch.refusals) > 0 { // these transfers wrote no entries that would name their accounts
+			mentioned = accountsQuoted(batch.list)
 		}
 	}
-	if len(l.refused) > 0 {
-		line.What += fmt.Sprintf(partlyRefused+"%d, the first %s (%s)", len(l.refused), l.failed()[0].Id, l.refused[0].Kind)
-		if ofRefused := accountsOfRefused(l.failed(), l.refused[0]); l.tx.Format >= 4 {
-			about = atMostRefused(ofRefused, about)
+	if len(batch.refusals) > 0 {
+		line.What += fmt.Sprintf(partlyRefused+"%d, the first %s (%s)", len(batch.refusals), batch.failedTransfers()[0].Id, batch.refusals[0].Kind)
+		ofRefused := accountsOfRefused(batch.failedTransfers(), batch.refusals[0])
+		if batch.tx.Format >= fullAuditFormat {
+			mentioned = atMostRefused(ofRefused, mentioned)
 		} else {
-			about = atMostRefused(about, ofRefused)
+			mentioned = atMostRefused(mentioned, ofRefused)
 		}
 	}
-	line.Accounts = joined(about, l.unmoved(accountsOfTransfers(l.wider)))
-	if l.tx.Format >= 4 && l.res.Created > 0 && int(l.res.Created) < len(l.list) {
-		line.Accounts = withFirstTransfers(line.Accounts, l.list)
+	line.Accounts = joined(mentioned, batch.unmoved(accountsOfTransfers(batch.withExtraAccounts)))
+	if batch.tx.Format >= fullAuditFormat && batch.res.Created > 0 && int(batch.res.Created) < len(batch.list) {
+		line.Accounts = withFirstTransfers(line.Accounts, batch.list)
 	}
-	if l.res.Created > 0 {
-		l.note(line)
+	if batch.res.Created > 0 {
+		batch.note(line)
 		return
 	}
-	line.Refusal = l.refused[0]
-	l.tx.Note(line)
+	line.Refusal = batch.refusals[0]
+	batch.tx.Note(line)
 }
 
-// partlyRefused is in the summary of a list of which some chains were refused.
+// partlyRefused marks the audit summary of a request in which some chains failed.
 const partlyRefused = ", refused: "
 
-// failed gives the transfers that were refused, for which their chains were not made.
-func (l *transfers) failed() (all []*pb.Transfer) {
-	for _, f := range l.res.Failed {
-		all = append(all, l.list[f.Position])
+// failedTransfers returns, for each failed chain, the transfer that caused the failure.
+func (batch *transferBatch) failedTransfers() (all []*pb.Transfer) {
+	for _, f := range batch.res.Failed {
+		all = append(all, batch.list[f.Position])
 	}
 	return all
 }
 
-// checkTransfers refuses what is wrong in any state.
+// checkTransfers validates a request without reading the state.
 func checkTransfers(req *pb.TransferRequest, names accountNames) error {
-	ids, made := make(idSet, len(req.Transfers)), 0
+	ids := make(idSet, len(req.Transfers))
+	entryCount := 0
 	for i, t := range req.Transfers {
-		err := checkListed(t, req.Chains, i == len(req.Transfers)-1)
+		err := checkLinked(t, req.Chains, i == len(req.Transfers)-1)
 		if err == nil {
 			err = ids.add(t.Id)
 		}
 		if err == nil {
 			err = checkTransfer(t, names)
 		}
-		if made += entriesAtMost(t); err == nil {
-			err = checkEntries(made)
+		entryCount += entriesAtMost(t)
+		if err == nil {
+			err = checkEntryCount(entryCount)
 		}
 		if err != nil {
 			return inTransfer(i, t, err)
@@ -111,17 +122,17 @@ func checkTransfers(req *pb.TransferRequest, names accountNames) error {
 	return nil
 }
 
-// entriesAtMost is how many entries the transfer can come to.
+// entriesAtMost returns the maximum number of journal entries that a transfer can write.
 func entriesAtMost(t *pb.Transfer) int { return 1 + len(t.ThenDebit) + max(0, len(t.Shares)-1) }
 
-func checkEntries(n int) error {
+func checkEntryCount(n int) error {
 	if n > MaxEntries {
 		return fault.Invalid.New("up to here the request comes to %d entries or so, it may come to %d", n, MaxEntries)
 	}
 	return nil
 }
 
-func checkListed(t *pb.Transfer, chains, last bool) error {
+func checkLinked(t *pb.Transfer, chains, last bool) error {
 	switch {
 	case t.Linked && !chains:
 		return fault.Invalid.New("linked is only for lists with chains: other lists are made whole or not at all")
@@ -131,10 +142,10 @@ func checkListed(t *pb.Transfer, chains, last bool) error {
 	return nil
 }
 
-// idSet are the ids of a list.
+// idSet holds the ids seen so far in a request.
 type idSet map[string]struct{}
 
-// add refuses an id that is none or was met before.
+// add rejects an invalid or duplicate id.
 func (s idSet) add(id string) error {
 	if err := CheckID(id); err != nil {
 		return err
@@ -182,7 +193,7 @@ func checkTransfer(t *pb.Transfer, names accountNames) error {
 	return checkShares(t.Shares)
 }
 
-// checkAccounts refuses what are no paths of accounts.
+// checkAccounts rejects invalid account paths.
 func checkAccounts(all ...string) error {
 	for _, s := range all {
 		if _, err := accountPath(s); err != nil {
@@ -192,8 +203,8 @@ func checkAccounts(all ...string) error {
 	return nil
 }
 
-// accountNames are the paths of accounts as they were written, so that a long list
-// reads each once. The nil map is for short ones.
+// accountNames caches parsed account paths by their spelling in the request, so that a long list parses
+// each only once. A nil map disables the cache.
 type accountNames map[string]path.Path
 
 func (n accountNames) check(what, s string) error {
@@ -217,155 +228,172 @@ func checkEntry(effective int64, description string) error {
 	return checkText("description", description, 0, MaxDescription)
 }
 
-// makeAll makes the list, or chain by chain.
-func (l *transfers) makeAll(chains bool) error {
+// applyAll applies the list as one atomic unit, or chain by chain if chains is set.
+func (batch *transferBatch) applyAll(chains bool) error {
 	if !chains {
-		if at, err := l.makeChain(0, len(l.list)); err != nil {
-			return inTransfer(at, l.list[at], err)
+		if at, err := batch.applyChain(0, len(batch.list)); err != nil {
+			return inTransfer(at, batch.list[at], err)
 		}
 		return nil
 	}
-	for from := 0; from < len(l.list); {
+	for from := 0; from < len(batch.list); {
 		to := from + 1
-		for l.list[to-1].Linked {
+		for batch.list[to-1].Linked {
 			to++
 		}
-		l.tryChain(from, to)
+		batch.tryChain(from, to)
 		from = to
 	}
 	return nil
 }
 
-// tryChain makes a chain, or says for which transfer it was not made.
-func (l *transfers) tryChain(from, to int) {
-	created, existing, moved, at := l.res.Created, len(l.res.Existing), len(l.res.Moved), 0
-	movedNothing := len(l.movedNothing)
-	err := l.attempt(func() (err error) {
-		at, err = l.makeChain(from, to)
+// tryChain applies list[from:to] atomically. If that fails, it stores the failure and reports it in the
+// response, and the other chains still run.
+func (batch *transferBatch) tryChain(from, to int) {
+	var at int
+	created := batch.res.Created
+	existing := len(batch.res.Existing)
+	moved := len(batch.res.Moved)
+	movedNothing := len(batch.movedNothing)
+	err := batch.atomically(func() (err error) {
+		at, err = batch.applyChain(from, to)
 		return err
 	})
 	if err == nil {
 		return
 	}
-	l.res.Created, l.res.Existing, l.res.Moved = created, l.res.Existing[:existing], l.res.Moved[:moved]
-	l.movedNothing, l.undone = l.movedNothing[:movedNothing], append(l.undone, l.list[from:to]...)
+
+	// The book has been rolled back. Remove the chain from the results too.
+	batch.res.Created = created
+	batch.res.Existing = batch.res.Existing[:existing]
+	batch.res.Moved = batch.res.Moved[:moved]
+	batch.movedNothing = batch.movedNothing[:movedNothing]
+	batch.undone = append(batch.undone, batch.list[from:to]...)
+
 	refusal, ok := errors.AsType[*fault.Fault](err)
 	if !ok {
 		panic("ledger: a chain was refused with no fault: " + err.Error())
 	}
-	keepFailure(l.tx, refusal, transferKind, l.list[at].Id, bodyOf(l.list[at]))
-	l.refused = append(l.refused, refusal)
-	l.res.Failed = append(l.res.Failed, &pb.FailedTransfer{Position: uint32(at), Kind: string(refusal.Kind), Message: refusal.Message})
+	storeFailure(batch.tx, refusal, transferKind, batch.list[at].Id, bodyOf(batch.list[at]))
+	batch.refusals = append(batch.refusals, refusal)
+	batch.res.Failed = append(batch.res.Failed, &pb.FailedTransfer{Position: uint32(at), Kind: string(refusal.Kind), Message: refusal.Message})
 }
 
-// makeChain makes the transfers of a part of the list. What failed before fails
-// before anything is made. The position is that of an error.
-func (l *transfers) makeChain(from, to int) (at int, err error) {
-	stand := make([]*step, to-from)
+// applyChain applies list[from:to]. On error, at is the position of the transfer that failed. It looks
+// up all ids first, so that a retry gets the stored refusal, and not a new one from an earlier transfer.
+func (batch *transferBatch) applyChain(from, to int) (at int, err error) {
+	existing := make([]*step, to-from)
 	for i := from; i < to; i++ {
-		if stand[i-from], err = l.claimTransfer(l.list[i]); err != nil {
+		existing[i-from], err = batch.findExistingTransfer(batch.list[i])
+		if err != nil {
 			return i, err
 		}
 	}
-	last := to - 1 // the last that is made: under its id what they leave behind is refused
+	// If the chain leaves money in a transient account, the failure is attributed to its last new
+	// transfer.
+	last := to - 1
 	for i := from; i < to; i++ {
-		if err := l.makeOne(i, stand[i-from]); err != nil {
+		if err := batch.applyOne(i, existing[i-from]); err != nil {
 			return i, err
 		}
-		if stand[i-from] == nil {
+		if existing[i-from] == nil {
 			last = i
 		}
 	}
-	return last, l.mustLeaveEmpty()
+	return last, batch.mustLeaveEmpty()
 }
 
-func (l *transfers) makeOne(i int, stands *step) error {
-	t := l.list[i]
-	if stands == nil {
-		made, err := l.makeTransfer(t)
+// applyOne applies transfer i, and adds it to the response. For a retry, applied is the stored step, and
+// no money moves.
+func (batch *transferBatch) applyOne(i int, applied *step) error {
+	t := batch.list[i]
+	if applied == nil {
+		made, err := batch.applyTransfer(t)
 		if err != nil {
 			return err
 		}
-		l.res.Created++
+		batch.res.Created++
 		if made.entries == 0 || !isPlain(t) {
-			l.wider = append(l.wider, t)
+			batch.withExtraAccounts = append(batch.withExtraAccounts, t)
 		}
 		if made.entries == 0 {
-			l.movedNothing = append(l.movedNothing, t)
+			batch.movedNothing = append(batch.movedNothing, t)
 		}
-		stands = &made
+		applied = &made
 	} else {
-		l.res.Existing = append(l.res.Existing, &pb.ExistingTransfer{Position: uint32(i), Index: stands.first.Index})
+		batch.res.Existing = append(batch.res.Existing, &pb.ExistingTransfer{Position: uint32(i), Index: applied.first.Index})
 	}
 	if t.UpTo {
-		l.res.Moved = append(l.res.Moved, &pb.MovedAmount{Position: uint32(i), Amount: stands.amount})
+		batch.res.Moved = append(batch.res.Moved, &pb.MovedAmount{Position: uint32(i), Amount: applied.amount})
 	}
 	return nil
 }
 
-// payersOf gives the accounts that pay, as they are named.
+// payersOf returns the paying accounts, as the request spells them.
 func payersOf(t *pb.Transfer) []string { return append([]string{t.Debit}, t.ThenDebit...) }
 
-// isPlain says whether one entry says all that the transfer says.
+// isPlain reports whether a transfer moves a fixed amount between two accounts. Its single journal entry
+// then describes it fully, so its step is stored without a body.
 func isPlain(t *pb.Transfer) bool {
 	return len(t.ThenDebit) == 0 && len(t.Shares) == 0 && !t.UpTo
 }
 
-// bodyOf is what a transfer says. How a list is cut into chains is not part of it.
+// bodyOf returns the canonical encoding of a transfer, for comparison with retries. It omits Linked, so
+// a retry may group the transfers into different chains.
 func bodyOf(t *pb.Transfer) string { return canonical(t.ProtoReflect(), "linked") }
 
-// claimTransfer gives the step that stands under the id of the transfer, or nil. It
-// refuses an id that was used for something else, or whose transfer failed before.
-func (b *book) claimTransfer(t *pb.Transfer) (*step, error) {
-	was := steps.Ref(b.tx, kv.StringKey(t.Id))
-	if was == nil {
+// findExistingTransfer returns the stored step if the transfer is a retry, or nil if it is new. It
+// returns a fault if the id was used for a different step, or if the transfer was refused before.
+func (b *book) findExistingTransfer(t *pb.Transfer) (*step, error) {
+	stored := steps.Ref(b.tx, kv.StringKey(t.Id))
+	if stored == nil {
 		return nil, failedBefore(b.tx, transferKind, t, func() string { return bodyOf(t) })
 	}
-	body := was.body
-	if was.kind == transferKind && body == "" {
-		standing := b.plainTransfer(was, t)
-		if proto.Equal(standing, t) {
-			return was, nil
+	body := stored.body
+	if stored.kind == transferKind && body == "" {
+		original := b.reconstructTransfer(stored, t)
+		if proto.Equal(original, t) {
+			return stored, nil
 		}
-		body = bodyOf(standing)
+		body = bodyOf(original)
 	}
-	return was, mustBeSame(t, was.kind, transferKind, body, bodyOf(t))
+	return stored, mustBeSame(t, stored.kind, transferKind, body, bodyOf(t))
 }
 
-// plainTransfer returns a plain transfer as its entry has it, in the words of
-// the transfer that it is compared with where those mean the same.
-func (b *book) plainTransfer(was *step, is *pb.Transfer) *pb.Transfer {
-	e, _ := entries.Get(b.tx, was.first)
+// reconstructTransfer rebuilds a plain transfer from its journal entry, for comparison with a retry.
+// Where values are equivalent, such as "5" and "5.00", it uses the retry's spelling.
+func (b *book) reconstructTransfer(stored *step, retry *pb.Transfer) *pb.Transfer {
+	e, _ := entries.Get(b.tx, stored.first)
 	debit, credit := accountOf(b.tx, e.debit), accountOf(b.tx, e.credit)
 	scale := mustAsset(b.tx, debit.asset).scale
 	t := &pb.Transfer{
-		Debit: sameAccount(debit.path, is.Debit), Credit: sameAccount(credit.path, is.Credit), Amount: e.amount.Format(scale),
-		EffectiveUnixNanos: e.effective, Description: e.description, Id: is.Id, Linked: is.Linked,
+		Debit: spelledAs(debit.path, retry.Debit), Credit: spelledAs(credit.path, retry.Credit), Amount: e.amount.Format(scale),
+		EffectiveUnixNanos: e.effective, Description: e.description, Id: retry.Id, Linked: retry.Linked,
 	}
-	if is.Asset == debit.asset {
-		t.Asset = is.Asset
+	if retry.Asset == debit.asset {
+		t.Asset = retry.Asset
 	}
-	if amount, err := money.Parse(is.Amount, scale); err == nil && amount == e.amount {
-		t.Amount = is.Amount
+	if amount, err := money.Parse(retry.Amount, scale); err == nil && amount == e.amount {
+		t.Amount = retry.Amount
 	}
-	if is.EffectiveUnixNanos == e.time && e.effective == 0 {
+	if retry.EffectiveUnixNanos == e.time && e.effective == 0 {
 		t.EffectiveUnixNanos = e.time
 	}
 	return t
 }
 
-// sameAccount gives the path as s has it, if that means the same.
-func sameAccount(p path.Path, s string) string {
-	if is, err := accountPath(s); err == nil && is == p {
+// spelledAs returns s if it is a spelling of the path p, and p otherwise.
+func spelledAs(p path.Path, s string) string {
+	if parsed, err := accountPath(s); err == nil && parsed == p {
 		return s
 	}
 	return string(p)
 }
 
-// makeTransfer makes one transfer. That its id is free and that the caller may
-// spend was looked at.
-func (b *book) makeTransfer(t *pb.Transfer) (step, error) {
-	b.now = origin{name: t.Id, description: t.Description}
+// applyTransfer moves the money of one transfer, and stores its step. The id must be unused, and the
+// Spend permission must have been checked.
+func (b *book) applyTransfer(t *pb.Transfer) (step, error) {
+	b.current = stepContext{name: t.Id, description: t.Description}
 	made := step{name: t.Id, kind: transferKind}
 	var err error
 	if isPlain(t) {
@@ -377,10 +405,10 @@ func (b *book) makeTransfer(t *pb.Transfer) (step, error) {
 	if err != nil {
 		return step{}, err
 	}
-	return b.keepStep(made), nil
+	return b.storeStep(made), nil
 }
 
-// movePlain makes the one entry of a transfer between two accounts.
+// movePlain writes the single journal entry of a plain transfer.
 func (b *book) movePlain(t *pb.Transfer) error {
 	debit, credit, err := b.pair(t.Debit, t.Credit, t.Asset)
 	if err != nil {
@@ -393,13 +421,14 @@ func (b *book) movePlain(t *pb.Transfer) error {
 	if err := mustBeOpen(debit, credit); err != nil {
 		return err
 	}
-	if err := b.effectiveAt(t.EffectiveUnixNanos); err != nil {
+	if err := b.setEffectiveTime(t.EffectiveUnixNanos); err != nil {
 		return err
 	}
 	return b.pay(transferred, debit, credit, amount)
 }
 
-// moveInParts makes the entries of any other, and gives what it moved.
+// moveInParts writes the journal entries of a transfer with several payers, shares or UpTo. It returns
+// the amount that it moved.
 func (b *book) moveInParts(t *pb.Transfer) (string, error) {
 	amount, payers, paid, err := b.parties(t)
 	if err != nil {
@@ -408,19 +437,19 @@ func (b *book) moveInParts(t *pb.Transfer) (string, error) {
 	if err := mustBeOpen(payers...); err != nil {
 		return "", err
 	}
-	if err := mustBeOpen(paid.pages...); err != nil {
+	if err := mustBeOpen(paid.accounts...); err != nil {
 		return "", err
 	}
-	if err := b.effectiveAt(t.EffectiveUnixNanos); err != nil {
+	if err := b.setEffectiveTime(t.EffectiveUnixNanos); err != nil {
 		return "", err
 	}
 	amount, err = b.flow(transferred, payers, paid, amount, t.UpTo)
-	return amount.Format(payers[0].section.scale), err
+	return amount.Format(payers[0].bookAsset.scale), err
 }
 
-// keepStep writes the step that was made.
-func (b *book) keepStep(made step) step {
-	made.first, made.entries = b.now.first, b.now.entries
+// storeStep stores a completed step under its id, so that retries find it.
+func (b *book) storeStep(made step) step {
+	made.first, made.entries = b.current.first, b.current.entries
 	if made.entries == 0 {
 		made.first = b.tx.NewID()
 	}
@@ -428,9 +457,10 @@ func (b *book) keepStep(made step) step {
 	return made
 }
 
-// effectiveAt sets when the entries of the step count as having happened.
-func (b *book) effectiveAt(nanos int64) error {
-	b.now.effective = b.tx.Time
+// setEffectiveTime sets the accounting date of the current step's entries. Zero means now. A step can be
+// backdated, but not into a closed period.
+func (b *book) setEffectiveTime(nanos int64) error {
+	b.current.effective = b.tx.Time
 	switch {
 	case nanos == 0:
 		return nil
@@ -440,11 +470,11 @@ func (b *book) effectiveAt(nanos int64) error {
 	if until := closedUntil(b.tx); nanos < until {
 		return fault.Conflict.New("the effective time %s is in a closed period, which ended at %s", calendar.Format(nanos), calendar.Format(until))
 	}
-	b.now.effective = nanos
+	b.current.effective = nanos
 	return nil
 }
 
-// inTransfer says which transfer of the list an error is about.
+// inTransfer adds a transfer's position and id to an error.
 func inTransfer(position int, t *pb.Transfer, err error) error {
 	return inPosition(position, fault.In("transfer "+strconv.Itoa(position)+" ("+fault.Quote(t.Id)+")", err))
 }
@@ -456,11 +486,11 @@ func inPosition(position int, err error) error {
 	return err
 }
 
-// checkText refuses texts that are too short or too long, or that no terminal
-// should be shown.
-func checkText(what, s string, least, most int) error {
-	if len(s) < least || len(s) > most {
-		return fault.Invalid.New("%s of %d bytes: it has %d to %d", what, len(s), least, most)
+// checkText rejects a text of the wrong length, or with control characters, which are unsafe to print on
+// a terminal.
+func checkText(what, s string, minBytes, maxBytes int) error {
+	if len(s) < minBytes || len(s) > maxBytes {
+		return fault.Invalid.New("%s of %d bytes: it has %d to %d", what, len(s), minBytes, maxBytes)
 	}
 	for _, r := range s {
 		if r < ' ' || r == 0x7f || r >= 0x80 && r < 0xa0 {

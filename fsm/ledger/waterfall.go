@@ -10,15 +10,15 @@ import (
 	"acquired/proto/fault"
 )
 
-// payees are who is paid.
+// payees are the accounts that receive a payment.
 type payees struct {
-	pages []*page
-	// shares say how the amount is parted; nil is one payee who gets it all.
+	accounts []*bookAccount
+	// shares divide the amount among the accounts. If it is nil, a single account gets everything.
 	shares []*pb.Share
 }
 
-// parties gives the amount and the accounts of a transfer.
-func (b *book) parties(t *pb.Transfer) (money.Amount, []*page, payees, error) {
+// parties returns the amount, payers and payees of a transfer, and checks that they fit together.
+func (b *book) parties(t *pb.Transfer) (money.Amount, []*bookAccount, payees, error) {
 	payers, err := b.payers(t)
 	if err != nil {
 		return money.Amount{}, nil, payees{}, err
@@ -27,62 +27,63 @@ func (b *book) parties(t *pb.Transfer) (money.Amount, []*page, payees, error) {
 	if err != nil {
 		return money.Amount{}, nil, payees{}, err
 	}
-	if err := sameAsset(t.Asset, payers, paid.pages); err != nil {
+	if err := checkParties(t.Asset, payers, paid.accounts); err != nil {
 		return money.Amount{}, nil, payees{}, err
 	}
 	amount, err := parseFor(payers[0], "amount", t.Amount)
 	if err == nil && !t.UpTo {
-		_, err = paid.part(amount)
+		_, err = paid.split(amount)
 	}
 	return amount, payers, paid, err
 }
 
-// parseFor reads an amount of the asset of the account.
-func parseFor(p *page, what, s string) (money.Amount, error) {
-	amount, err := money.Parse(s, p.section.scale)
+// parseFor parses an amount in an account's asset. what names the field in errors.
+func parseFor(acct *bookAccount, what, s string) (money.Amount, error) {
+	amount, err := money.Parse(s, acct.bookAsset.scale)
 	if err != nil {
-		return money.Amount{}, fault.In(what+" in "+p.asset, err)
+		return money.Amount{}, fault.In(what+" in "+acct.asset, err)
 	}
 	return amount, nil
 }
 
-func (b *book) payers(t *pb.Transfer) ([]*page, error) {
-	debit, err := b.page(t.Debit)
+func (b *book) payers(t *pb.Transfer) ([]*bookAccount, error) {
+	debit, err := b.visibleAccount(t.Debit)
 	if err != nil {
 		return nil, fault.In("debit", err)
 	}
-	all := []*page{debit}
+	all := []*bookAccount{debit}
 	for _, s := range t.ThenDebit {
-		p, err := b.page(s)
+		acct, err := b.visibleAccount(s)
 		if err != nil {
 			return nil, fault.In("then_debit", err)
 		}
-		all = append(all, p)
+		all = append(all, acct)
 	}
 	return all, nil
 }
 
 func (b *book) payees(credit string, shares []*pb.Share) (payees, error) {
 	if len(shares) == 0 {
-		p, err := b.page(credit)
+		acct, err := b.visibleAccount(credit)
 		if err != nil {
 			return payees{}, fault.In("credit", err)
 		}
-		return payees{pages: []*page{p}}, nil
+		return payees{accounts: []*bookAccount{acct}}, nil
 	}
 	all := payees{shares: shares}
 	for _, s := range shares {
-		p, err := b.page(s.Credit)
+		acct, err := b.visibleAccount(s.Credit)
 		if err != nil {
 			return payees{}, fault.In("shares", err)
 		}
-		all.pages = append(all.pages, p)
+		all.accounts = append(all.accounts, acct)
 	}
 	return all, nil
 }
 
-// sameAsset refuses to move an asset to itself or into another.
-func sameAsset(asset string, payers, paid []*page) error {
+// checkParties requires that all accounts are distinct and hold the same asset, which must be the given
+// one unless that is empty.
+func checkParties(asset string, payers, paid []*bookAccount) error {
 	for i, payer := range payers {
 		if slices.Contains(payers[:i], payer) {
 			return fault.Invalid.New("then_debit: account %s is to pay twice", payer.path)
@@ -131,41 +132,41 @@ func checkShares(shares []*pb.Share) error {
 	return nil
 }
 
-// flow moves the amount from the payers, each paying as much as it has, to the payees.
-// When the payers have less together, it refuses for want of funds, or moves that much with
-// upTo. It returns the amount that was moved.
-func (b *book) flow(kind entryKind, payers []*page, paid payees, amount money.Amount, upTo bool) (money.Amount, error) {
-	sources, found := drain(payers, amount)
+// flow moves an amount from the payers to the payees as a waterfall: each payer pays as much as it can
+// before the next is used. If together they have too little, it returns fault.Insufficient, or with upTo
+// moves as much as they have. It returns the amount that it moved.
+func (b *book) flow(kind entryKind, payers []*bookAccount, paid payees, amount money.Amount, upTo bool) (money.Amount, error) {
+	sources, found := contributionsOf(payers, amount)
 	if found.Cmp(amount) < 0 {
 		if !upTo {
 			last := payers[len(payers)-1]
 			if len(payers) == 1 {
-				return money.Amount{}, short(last, found, amount)
+				return money.Amount{}, insufficientFunds(last, found, amount)
 			}
-			scale := last.section.scale
+			scale := last.bookAsset.scale
 			return money.Amount{}, fault.Insufficient.New("%d accounts from %s on have %s %s available together, %s is asked for",
 				len(payers), payers[0].path, found.Format(scale), last.asset, amount.Format(scale)).With("path", string(payers[0].path))
 		}
 		amount = found
 	}
-	parts, err := paid.part(amount)
+	parts, err := paid.split(amount)
 	if err != nil {
 		return money.Amount{}, err
 	}
-	for i, p := range paid.pages {
-		if err := b.canTake(p, parts[i]); err != nil {
+	for i, acct := range paid.accounts {
+		if err := b.canReceive(acct, parts[i]); err != nil {
 			return money.Amount{}, err
 		}
 	}
-	return amount, b.pour(kind, payers, sources, paid.pages, parts)
+	return amount, b.addFlowEntries(kind, payers, sources, paid.accounts, parts)
 }
 
-// drain gives how much each payer pays, and the sum.
-func drain(payers []*page, amount money.Amount) (each []money.Amount, sum money.Amount) {
+// contributionsOf returns how much of the amount each payer can cover in turn, and the sum.
+func contributionsOf(payers []*bookAccount, amount money.Amount) (each []money.Amount, sum money.Amount) {
 	each = make([]money.Amount, len(payers))
-	for i, p := range payers {
+	for i, acct := range payers {
 		rest, _ := amount.Sub(sum)
-		if available, bounded := p.spendable(); bounded && available.Cmp(rest) < 0 {
+		if available, bounded := acct.spendable(); bounded && available.Cmp(rest) < 0 {
 			rest = available
 		}
 		each[i] = rest
@@ -174,9 +175,9 @@ func drain(payers []*page, amount money.Amount) (each []money.Amount, sum money.
 	return each, sum
 }
 
-// pour makes the entries: each payer pays the payees in their order until it has
-// paid its part.
-func (b *book) pour(kind entryKind, payers []*page, sources []money.Amount, paid []*page, parts []money.Amount) error {
+// addFlowEntries writes the journal entries of a flow. It matches the payers' amounts (sources) with the
+// payees' amounts (parts) in order, and consumes both slices. Their sums must be equal.
+func (b *book) addFlowEntries(kind entryKind, payers []*bookAccount, sources []money.Amount, paid []*bookAccount, parts []money.Amount) error {
 	to := 0
 	for from := range payers {
 		for !sources[from].IsZero() {
@@ -189,7 +190,7 @@ func (b *book) pour(kind entryKind, payers []*page, sources []money.Amount, paid
 			}
 			sources[from], _ = sources[from].Sub(amount)
 			parts[to], _ = parts[to].Sub(amount)
-			if err := b.enter(kind, payers[from], paid[to], amount); err != nil {
+			if err := b.addEntry(kind, payers[from], paid[to], amount); err != nil {
 				return err
 			}
 		}
@@ -197,52 +198,55 @@ func (b *book) pour(kind entryKind, payers []*page, sources []money.Amount, paid
 	return nil
 }
 
-// part gives what each payee gets: the fixed amounts, and of what remains a part by
-// weight, rounded down; the minor units that are left go to the largest remainders,
-// of equal ones to the first.
-func (p *payees) part(amount money.Amount) ([]money.Amount, error) {
+// split returns each payee's part of an amount. Fixed shares come first, and the rest is divided by
+// weight.
+func (p *payees) split(amount money.Amount) ([]money.Amount, error) {
 	if p.shares == nil {
 		return []money.Amount{amount}, nil
 	}
-	parts, rest := make([]money.Amount, len(p.shares)), amount
+	parts := make([]money.Amount, len(p.shares))
+	rest := amount
 	weights := new(big.Int)
 	for i, s := range p.shares {
 		if s.Amount == "" {
 			weights.Add(weights, new(big.Int).SetUint64(s.Weight))
 			continue
 		}
-		fixed, err := parseFor(p.pages[i], "share", s.Amount)
+		fixed, err := parseFor(p.accounts[i], "share", s.Amount)
 		if err != nil {
 			return nil, err
 		}
 		var ok bool
-		if rest, ok = rest.Sub(fixed); !ok {
-			return nil, p.unfit("the fixed shares are more than", amount)
+		rest, ok = rest.Sub(fixed)
+		if !ok {
+			return nil, p.sharesMismatch("the fixed shares are more than", amount)
 		}
 		parts[i] = fixed
 	}
 	if weights.Sign() == 0 {
 		if !rest.IsZero() {
-			return nil, p.unfit("the fixed shares are less than", amount)
+			return nil, p.sharesMismatch("the fixed shares are less than", amount)
 		}
 		return parts, nil
 	}
-	p.weigh(parts, rest, weights)
+	p.splitByWeight(parts, rest, weights)
 	return parts, nil
 }
 
-func (p *payees) unfit(how string, amount money.Amount) error {
-	scale := p.pages[0].section.scale
-	return fault.Invalid.New("shares: %s the amount, %s %s", how, amount.Format(scale), p.pages[0].asset)
+func (p *payees) sharesMismatch(how string, amount money.Amount) error {
+	scale := p.accounts[0].bookAsset.scale
+	return fault.Invalid.New("shares: %s the amount, %s %s", how, amount.Format(scale), p.accounts[0].asset)
 }
 
-func (p *payees) weigh(parts []money.Amount, rest money.Amount, weights *big.Int) {
+// splitByWeight divides rest among the weighted shares by the largest remainder method, so that no minor
+// unit is lost to rounding. Ties go to the earlier share.
+func (p *payees) splitByWeight(parts []money.Amount, rest money.Amount, weights *big.Int) {
 	type remainder struct {
 		share int
 		left  *big.Int
 	}
 	var remainders []remainder
-	over := rest
+	leftover := rest
 	for i, s := range p.shares {
 		if s.Amount != "" {
 			continue
@@ -251,11 +255,11 @@ func (p *payees) weigh(parts []money.Amount, rest money.Amount, weights *big.Int
 		product.Mul(product, new(big.Int).SetUint64(s.Weight))
 		quotient, left := product.QuoRem(product, weights, new(big.Int))
 		parts[i] = money.FromBig(quotient)
-		over, _ = over.Sub(parts[i])
+		leftover, _ = leftover.Sub(parts[i])
 		remainders = append(remainders, remainder{i, left})
 	}
 	slices.SortStableFunc(remainders, func(a, b remainder) int { return b.left.Cmp(a.left) })
-	for i := range over.Lo { // fewer than there are shares
+	for i := range leftover.Lo { // rounding down leaves less than one unit per share
 		at := remainders[i].share
 		parts[at], _ = parts[at].Add(money.Amount{Lo: 1})
 	}

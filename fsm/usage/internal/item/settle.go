@@ -15,38 +15,43 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// settlement moves the money of one bill.
+// settlement moves the money of one bill. Package fill decides who pays for each item. The settlement
+// compares that with the payments so far, and collects or refunds each account's net difference.
 type settlement struct {
 	*Bill
 	tx       *command.Tx
 	cause    *posting.Cause
 	accounts []*account
 	money    fill.Money
-	// captured has what was paid from each hold.
+	// captured is the amount taken so far from each of money.Holds.
 	captured schema.Amounts
 }
 
-// account is one of a bill's sources, with what a settlement has done with it.
+// account tracks one paying account during a settlement.
 type account struct {
 	project.Paying
 	asset string
-	// allocation owns the account, or is nil. It is as it was before the settlement, and so is the refund that is owed.
+	// allocation is the allocation that owns the account, or nil. owed is the refund that the account is
+	// waiting for. Both are the values from before the settlement.
 	allocation *funds.Allocation
 	owed       Refund
 
-	// changes are those of its payments.
+	// changes lists how the account's payments for items have changed.
 	changes []paymentChange
-	// captured was paid from holds, and transferred from free money.
+	// captured is the amount collected from holds, and transferred the amount from the available
+	// balance.
 	captured, transferred *big.Int
-	// fromOthers is the part of transferred that substitutes have paid back.
+	// fromOthers is the part of transferred that came from substitutes: accounts that received a refund
+	// in this one's place.
 	fromOthers *big.Int
-	// fellShort says that the ledger moved less than was asked for.
+	// fellShort is set if the account could not pay the full amount.
 	fellShort bool
-	// refunded has gone to refundedTo, which is the account or its substitute.
+	// refunded is the amount returned to refundedTo, which is this account or its substitute.
 	refunded   *big.Int
 	refundedTo project.Paying
 	lastStep   string
-	// hasReclaimed says that an allocation may have taken back some of its remainder.
+	// hasReclaimed is set if the allocation may have taken back part of the remainder that it passed on
+	// when it ended.
 	hasReclaimed bool
 }
 
@@ -56,8 +61,8 @@ func (s *settlement) account(paying project.Paying) *account {
 	return s.accounts[slices.IndexFunc(s.accounts, func(a *account) bool { return a.Paying == paying })]
 }
 
-// forFill returns the bill as package fill takes it.
-func (b *Bill) forFill() fill.Bill {
+// fillInput converts the bill to the input of package fill.
+func (b *Bill) fillInput() fill.Bill {
 	in := fill.Bill{Sources: b.Sources, Released: b.released}
 	for _, it := range b.Items {
 		in.Items = append(in.Items, it.Item)
@@ -65,8 +70,9 @@ func (b *Bill) forFill() fill.Bill {
 	return in
 }
 
-// accept takes over a result of package fill.
-func (b *Bill) accept(result fill.Bill) {
+// applyFill copies a result of package fill into the bill, and adjusts its credits and write-offs to
+// match.
+func (b *Bill) applyFill(result fill.Bill) {
 	for i, it := range b.Items {
 		covers := result.Items[i].Covers
 		if !isEqual(it.Credited, covers.Credited) {
@@ -78,13 +84,15 @@ func (b *Bill) accept(result fill.Bill) {
 	b.released = result.Released
 }
 
-// Trim releases what covers more than the items cost. It moves no money.
+// Trim releases the payments, credits and write-offs that exceed the cost of their items, for example
+// after a record was voided. It moves no money.
 func (b *Bill) Trim() {
 	b.limitRecordCredits()
 	if slices.ContainsFunc(b.Items, func(it *Item) bool { return it.HasFallen() || it.Due().Sign() < 0 }) {
 		b.trimItems()
 	}
-	// With several plans, the newest charges may be on another bill.
+	// With several plans, a spare credit may belong to newer charges on another bill, so it is left
+	// alone here.
 	if b.HasSpareCredit() && len(bill.InMonth(b.r, b.Key.Project, b.Key.Resource, "", b.Key.Month)) <= 1 {
 		b.keepSpareCredits()
 	}
@@ -92,21 +100,21 @@ func (b *Bill) Trim() {
 
 func (b *Bill) trimItems() {
 	b.FindEligible()
-	b.accept(fill.Trim(b.forFill()))
+	b.applyFill(fill.Trim(b.fillInput()))
 }
 
-// keepSpareCredits moves them to the bill's own items, as far as there is room.
+// keepSpareCredits applies released credits to the bill's other items, up to their cost.
 func (b *Bill) keepSpareCredits() {
 	if len(b.moveSpareCredits([]*Bill{b}, nil)) > 0 {
 		b.trimItems()
 	}
 }
 
-// Settle collects what is due and refunds what was paid too much, as far as the accounts allow. It stores
-// the bill with the time of its next settlement. The cause may be nil.
+// Settle collects the amounts due and refunds overpayments, as far as the accounts allow. It stores the
+// bill, and schedules its next settlement. cause may be nil.
 //
-// It returns a fault if an account is now owed a larger refund than before. A correction must then be
-// refused. Other callers ignore the fault, and the refund stays owed.
+// It returns a fault if a refund could not be paid, and the account is now owed more than before. A
+// correction must then be refused. Other callers ignore the fault, and the refund remains owed.
 func (b *Bill) Settle(tx *command.Tx, cause *posting.Cause) error {
 	return b.beginSettlement(tx, cause).run()
 }
@@ -122,12 +130,15 @@ func (b *Bill) beginSettlement(tx *command.Tx, cause *posting.Cause) *settlement
 	return s
 }
 
+// run collects the payments, pays the refunds, records both for budgets and statements, and stores the
+// bill.
 func (s *settlement) run() error {
-	s.accept(s.fillAndCollect())
+	s.applyFill(s.fillAndCollect())
 	if s.isProjectRemoved() {
 		s.WriteOff(reasonRemoved)
 	}
-	// An account is to get back what it was owed and has just paid, less what the items have taken.
+	// Each account's refund is the amount that it was owed, plus the amount just collected, minus the
+	// net increase of its payments for items.
 	changes := s.paymentChanges()
 	for _, a := range s.accounts {
 		s.released[a.Paying] = schema.Add(a.owed.Amount, a.collected())
@@ -166,10 +177,10 @@ func (b *Bill) isProjectRemoved() bool {
 	return !schema.IsSameNode(b.r, b.Row.ProjectPath, b.Key.Project)
 }
 
-// fill keeps back the converted refunds. Format 4 could leave an account with both a refund and a debt,
-// and the upgrade must change neither.
+// fill decides who pays for each item. It does not spend refunds that were converted from format 4: that
+// format could leave an account with both a refund and a debt, and the upgrade must change neither.
 func (s *settlement) fill() (result fill.Bill, left fill.Money) {
-	in := s.forFill()
+	in := s.fillInput()
 	in.Released = in.Released.CopyFor(s.Sources)
 	for _, owed := range s.Refunds {
 		if owed.IsConverted {
@@ -180,8 +191,9 @@ func (s *settlement) fill() (result fill.Bill, left fill.Money) {
 	return fill.Fill(in, s.money)
 }
 
-// fillAndCollect fills the bill, and collects each account's net difference. Only the ledger knows how
-// much an account can pay. So if one falls short, the bill is filled again with what it did pay.
+// fillAndCollect decides who pays, and collects each account's net difference. Only the ledger knows how
+// much an account can pay. If one falls short, the loop starts again with that account limited to the
+// amount that it did pay.
 func (s *settlement) fillAndCollect() fill.Bill {
 	for {
 		kv.MeterOf(s.tx).Charge(workOfItem * len(s.Items))
@@ -195,12 +207,14 @@ func (s *settlement) fillAndCollect() fill.Bill {
 	}
 }
 
-// storedCovers returns those of the ith item as it was last read or written.
+// storedCovers returns the payments, credits and write-offs of item i as they are stored.
 func (b *Bill) storedCovers(i int) fill.Covers {
 	return cmp.Or(b.stored[b.Items[i].Key], &Item{}).Covers
 }
 
-// collectAll pays from the accounts until they have what is left or released. It returns false as soon as one falls short.
+// collectAll collects from each account the money that fill has spent: its free money, minus the amounts
+// left and released. At the first account that falls short, it lowers that account's free money and
+// returns false.
 func (s *settlement) collectAll(left, released fill.Balances) bool {
 	for _, a := range slices.SortedStableFunc(slices.Values(s.accounts), compareForCollection) {
 		needed := schema.Sub(s.money.Free[a.Paying], schema.Add(left[a.Paying], released[a.Paying]))
@@ -216,7 +230,8 @@ func (s *settlement) collectAll(left, released fill.Balances) bool {
 	return true
 }
 
-// captureAll pays from the holds until they have what is left. It returns false as soon as one is refused.
+// captureAll captures from each hold the money that fill has spent. At the first capture that is
+// refused, it limits that hold to the amount already captured and returns false.
 func (s *settlement) captureAll(left []fill.Hold) bool {
 	for k, hold := range s.money.Holds {
 		needed := schema.Sub(hold.Amount, left[k].Amount)
@@ -241,7 +256,8 @@ func compareForCollection(x, y *account) int {
 	return cmp.Or(cmp.Compare(x.allocation.End, y.allocation.End), cmp.Compare(x.allocation.ID, y.allocation.ID))
 }
 
-// paymentChange is how much more an account of a source has paid of an item than its row says.
+// paymentChange is the difference between an account's new and stored payment for an item. It can be
+// negative.
 type paymentChange struct {
 	item    *Item
 	source  *fill.Source
@@ -270,7 +286,8 @@ func (b *Bill) paymentChanges() (changes []paymentChange) {
 	return changes
 }
 
-// PayByHand is Settle with one more source, which pays whatever the funds leave due in its asset.
+// PayByHand is like Settle, but adds a source that pays any amount in its asset that the project's funds
+// do not cover.
 func (b *Bill) PayByHand(tx *command.Tx, cause *posting.Cause, from fill.Source) error {
 	b.SeparateRounding(tx)
 	from.Kind = fill.ByHand

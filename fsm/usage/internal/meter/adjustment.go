@@ -62,7 +62,7 @@ func ownMax(r kv.Reader, s *bill.Series, group []bill.SeriesID, m *plan.Metric, 
 // maximaOf returns each series' max of a month, with what was booked of it until a later month.
 func maximaOf(r kv.Reader, group []bill.SeriesID, m *plan.Metric, month, bookedUntil int64) (maxima schema.Amounts) {
 	for _, id := range group {
-		maxima = append(maxima, greatestOf(r, bill.TotalKey{Series: id, Month: bookedUntil, Metric: m.Name, Revision: m.Revision, Late: month}))
+		maxima = append(maxima, correctedMaximum(r, bill.TotalKey{Series: id, Month: bookedUntil, Metric: m.Name, Revision: m.Revision, Late: month}))
 	}
 	return maxima
 }

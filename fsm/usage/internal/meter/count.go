@@ -14,7 +14,7 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
-// Why a record is not counted.
+// The reasons for which a record can be rejected.
 const (
 	reasonNoProject     = "no-project"
 	reasonOldProject    = "old-project"
@@ -29,29 +29,40 @@ const (
 	reasonTooManyLabels = "labels"
 )
 
-// maxBits is how large a quantity of a record can be: less than 2^96.
-const maxBits = 96
+// maxQuantityBits limits each quantity of a record to less than 2^96.
+const maxQuantityBits = 96
 
-// CountOptions says how a record is counted.
+const (
+	// strictRecordFormat is the first format that checks a record's measures and labels, and warns of likely mistakes.
+	strictRecordFormat = 3
+	// fundsAtUsageFormat is the first format in which the funds at the time of the usage decide which price a record needs.
+	fundsAtUsageFormat = 4
+)
+
+// CountOptions control how a record is counted.
 type CountOptions struct {
 	// IntoOpen counts a record of a closed month as a correction.
 	IntoOpen bool
-	// paid: another domain charges for it, at the price of this version of the plan.
+	// paid means that another domain charges for the record. version, if not zero, is the plan version
+	// that it used.
 	paid    bool
 	version uint32
-	// imported records count in their own month even if it is closed; uncharged ones on no bill.
+	// imported records count in their own month, even if it is closed. uncharged records are never
+	// billed.
 	imported, uncharged bool
 	// Derived records come from a connector or a file, and never correct a voided one.
 	Derived bool
 	origin  bill.ImportOrigin
-	// prepaid records are left for mustBePaid.
+	// prepaid records are queued for mustBePaid, which requires payment in the same command.
 	prepaid bool
 }
 
-// count counts a record that is new, or says why it cannot.
+// count validates a new usage record against its plan, converts its measures to quantities, and adds it
+// to the project's bill. It returns the reason if it rejects the record, and "" otherwise. The money
+// moves later, when the bill is settled.
 func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOptions) (reason string) {
-	n := tree.Find(batch.tx, s.Project)
-	if n == nil {
+	projectNode := tree.Find(batch.tx, s.Project)
+	if projectNode == nil {
 		return reasonNoProject
 	}
 	if !options.paid && !options.imported && s.predatesRemoval(batch.tx) {
@@ -65,7 +76,7 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 	if version == nil {
 		return reasonNoPlan
 	}
-	if version.FailWithoutPrice && !options.paid && batch.lacksPrice(n.Born, s, versions, version) {
+	if version.FailWithoutPrice && !options.paid && batch.lacksPrice(projectNode.Born, s, versions, version) {
 		return reasonNoPrice
 	}
 	measures, ok := s.ScaledMeasures(version.Digits)
@@ -74,36 +85,37 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 	}
 	kv.MeterOf(batch.tx).Charge(version.WorkOfQuantities())
 	quantities := version.Quantities(measures)
-	if slices.ContainsFunc(quantities, func(q *big.Int) bool { return q.BitLen() > maxBits }) {
+	if slices.ContainsFunc(quantities, func(q *big.Int) bool { return q.BitLen() > maxQuantityBits }) {
 		return reasonTooLarge
 	}
 	if s.End >= calendar.NextDay(batch.tx.Time) {
 		return reasonFuture
 	}
-	strict := batch.tx.Format >= 3 && !options.paid
+	strict := batch.tx.Format >= strictRecordFormat && !options.paid
 	if strict {
 		if reason := checkMeasures(version, measures); reason != "" {
 			return reason
 		}
 	}
 	month, _ := calendar.Month(s.End)
-	of := &bill.Series{
-		SeriesNames: bill.SeriesNames{Project: n.Born, Resource: key.Resource, Plan: s.Plan, Instance: s.Instance, Space: s.Space, Consumer: s.Consumer},
+	series := &bill.Series{
+		SeriesNames: bill.SeriesNames{Project: projectNode.Born, Resource: key.Resource, Plan: s.Plan, Instance: s.Instance, Space: s.Space, Consumer: s.Consumer},
 		Paths:       schema.Paths{ProjectPath: s.Project, ResourcePath: s.Resource},
 	}
 	if options.uncharged {
-		of.Plan += plan.UnchargedSuffix
+		series.Plan += plan.UnchargedSuffix
 	}
-	batch.identifySeries(of, s, key, version, quantities)
+	batch.identifySeries(series, s, key, version, quantities)
 	hasGauges := strict && len(version.Gauges()) > 0
 	if hasGauges {
-		if others, known := batch.siblings(of); !known && len(others) >= maxSiblings {
+		others, known := batch.siblings(series)
+		if !known && len(others) >= maxSiblings {
 			return reasonTooManyLabels
 		}
 	}
 	r := bill.Record{
 		Key: bill.RecordKey{End: s.End, ID: batch.tx.NewID()}, Seen: key,
-		ContentHash: s.contentHash(), Source: s.Source, ID: s.ID, Project: n.Born, Series: of.ID,
+		ContentHash: s.contentHash(), Source: s.Source, ID: s.ID, Project: projectNode.Born, Series: series.ID,
 		Start: s.Start, Counted: batch.tx.Time, Version: version.ID.Version, Quantities: quantities, Region: s.Region, Paid: options.paid,
 		Origin: options.origin, Prepaid: options.prepaid, Slurm: bill.SlurmMark{Task: s.SlurmTask},
 	}
@@ -112,20 +124,24 @@ func (batch *Batch) count(s *SubmittedRecord, key bill.SeenKey, options CountOpt
 		if reason := batch.keepImported(key.Resource, month); reason != "" {
 			return reason
 		}
-	case month < batch.open && !batch.admitLate(of, version, &r, options):
+	case month < batch.open && !batch.admitLate(series, version, &r, options):
 		return ReasonLate
 	}
 	if strict {
-		batch.warning = cmp.Or(batch.warningFor(of, version, quantities, s.End), batch.intervalWarning(of, version, &r), version.MisspellingWarning(measures))
+		batch.warning = cmp.Or(
+			batch.warningFor(series, version, quantities, s.End),
+			batch.intervalWarning(series, version, &r),
+			version.MisspellingWarning(measures),
+		)
 		r.Fingerprint = s.fingerprint()
 		if r.Fingerprint != [16]byte{} {
 			fingerprints.Insert(batch.tx.Tx, fingerprint{bill.SeenKey{Resource: key.Resource, Hash: r.Fingerprint}, r.Key})
 		}
 	}
-	batch.apply(of, version, &r)
-	batch.warning = cmp.Or(batch.warning, batch.freeWarning(of, &r, options))
+	batch.apply(series, version, &r)
+	batch.warning = cmp.Or(batch.warning, batch.freeWarning(series, &r, options))
 	if options.prepaid {
-		batch.toPay = append(batch.toPay, recordToPay{of, r})
+		batch.toPay = append(batch.toPay, recordToPay{series, r})
 	}
 	return ""
 }
@@ -141,7 +157,7 @@ func (batch *Batch) apply(s *bill.Series, version *plan.Version, r *bill.Record)
 	} else if batch.chargesImport {
 		batch.saveClosed(s, r.BillMonth())
 	}
-	r.Item = 1 // which also tells a record without an item from those of earlier formats
+	r.Item = 1 // non-zero even without an item, because zero marks the records of earlier formats
 	if batch.hasItems(s) && !r.Paid {
 		batch.joinItems(s, version, r)
 	}
@@ -154,7 +170,8 @@ func (batch *Batch) apply(s *bill.Series, version *plan.Version, r *bill.Record)
 
 	month, _ := calendar.Month(r.Key.End)
 	for i := range version.Metrics {
-		switch m := &version.Metrics[i]; {
+		m := &version.Metrics[i]
+		switch {
 		case !r.Counts(m, i):
 		case m.Function == plan.Maximum:
 			batch.countMaximum(s, m, r, r.Quantities[i])
@@ -177,35 +194,36 @@ func (batch *Batch) storeSeries(s *bill.Series) {
 	}
 }
 
-// addToTotal counts a quantity of a sum or a max in its month; or in another, when that was closed.
-// It returns by how much the total grew.
+// addToTotal adds a quantity to a series' monthly sum or maximum, and to the bill's line. If the month
+// of the usage is closed, booked is the month that bills it, and otherwise zero. It returns the total's
+// increase.
 func (batch *Batch) addToTotal(s *bill.Series, m *plan.Metric, q *big.Int, month, booked int64, paid bool) *big.Int {
 	key := TotalIn(s, m, month, booked)
-	was, ok := bill.Totals.Get(batch.tx, key)
+	total, ok := bill.Totals.Get(batch.tx, key)
 	if !ok {
 		batch.storeSeries(s)
-		was = bill.Total{Key: key, Quantity: new(big.Int)}
+		total = bill.Total{Key: key, Quantity: new(big.Int)}
 	}
-	more := q
+	increase := q
 	if m.Function == plan.Maximum {
-		greatest := was.Quantity
+		greatest := total.Quantity
 		if booked != 0 {
-			greatest = greatestOf(batch.tx, key)
+			greatest = correctedMaximum(batch.tx, key)
 		}
-		more = new(big.Int).Sub(q, greatest)
-		if more.Sign() < 0 {
-			more = new(big.Int)
+		increase = new(big.Int).Sub(q, greatest)
+		if increase.Sign() < 0 {
+			increase = new(big.Int)
 		}
 	}
-	if ok && more.Sign() == 0 {
-		return more
+	if ok && increase.Sign() == 0 {
+		return increase
 	}
-	bill.Totals.Put(batch.tx.Tx, bill.Total{Key: key, Quantity: new(big.Int).Add(was.Quantity, more)})
-	batch.addToLine(s, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: m.Name, Month: key.Month, Revision: m.Revision, Late: key.Late, Paid: paid}, more)
+	bill.Totals.Put(batch.tx.Tx, bill.Total{Key: key, Quantity: new(big.Int).Add(total.Quantity, increase)})
+	batch.addToLine(s, bill.LineKey{ProjectPlanKey: s.PlanKey(), Metric: m.Name, Month: key.Month, Revision: m.Revision, Late: key.Late, Paid: paid}, increase)
 	if !paid {
 		batch.scheduleBill(s, key.Month)
 	}
-	return more
+	return increase
 }
 
 // lineAt returns the line of a metric that is not a gauge.
@@ -217,9 +235,11 @@ func (batch *Batch) lineAt(s *bill.Series, key bill.LineKey) bill.Line {
 	return l
 }
 
-// greatestOf returns a series' max of the month key.Late, with what was booked of it until key.Month.
-func greatestOf(r kv.Reader, key bill.TotalKey) *big.Int {
-	sum, until := new(big.Int), key.Month
+// correctedMaximum returns a series' maximum for the closed month key.Late, including the corrections
+// that were billed up to key.Month.
+func correctedMaximum(r kv.Reader, key bill.TotalKey) *big.Int {
+	sum := new(big.Int)
+	until := key.Month
 	key.Month, key.Late = key.Late, 0
 	for origin := key.Month; key.Month <= until; _, key.Month = calendar.Month(key.Month) {
 		if t, ok := bill.Totals.Get(r, key); ok {
@@ -232,13 +252,13 @@ func greatestOf(r kv.Reader, key bill.TotalKey) *big.Int {
 
 // lacksPrice reports whether a record of a project would be charged in an asset in which the plan has no price.
 func (batch *Batch) lacksPrice(project uint64, s *SubmittedRecord, versions plan.Versions, version *plan.Version) bool {
-	if batch.tx.Format < 4 {
+	if batch.tx.Format < fundsAtUsageFormat {
 		return batch.lacksPriceFormat3(s, versions, version)
 	}
-	of := &bill.Series{
+	series := &bill.Series{
 		SeriesNames: bill.SeriesNames{Project: project, Resource: version.ID.Resource, Plan: s.Plan},
 		Paths:       schema.Paths{ProjectPath: s.Project, ResourcePath: s.Resource},
 	}
-	funds := batch.timelineOf(of).During(schema.TimeRange{First: s.Start, Last: s.End})
+	funds := batch.timelineOf(series).During(schema.TimeRange{First: s.Start, Last: s.End})
 	return funds.Asset != "" && !version.HasPrice(funds.Asset)
 }

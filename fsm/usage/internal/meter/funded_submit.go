@@ -69,7 +69,7 @@ func explainFailure(s *SubmittedRecord, reason string) (kind fault.Kind, why str
 	case reasonDigits:
 		return fault.Invalid, "a quantity has more decimal places than plan " + s.Plan + " allows"
 	case reasonTooLarge:
-		return fault.Invalid, "a quantity is 2^" + strconv.Itoa(maxBits) + " or more"
+		return fault.Invalid, "a quantity is 2^" + strconv.Itoa(maxQuantityBits) + " or more"
 	}
 	return fault.Invalid, "it fails as " + strconv.Quote(reason)
 }

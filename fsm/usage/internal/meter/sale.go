@@ -95,8 +95,8 @@ func (s *SubmittedRecord) sumsIn(version *plan.Version) ([]bill.LineQuantity, er
 	var sums []bill.LineQuantity
 	for i, quantity := range version.Quantities(measures) {
 		m := &version.Metrics[i]
-		if quantity.BitLen() > maxBits {
-			return nil, fault.Invalid.New("the quantity of %s is too large: it must be below 2^%d", m.Name, maxBits)
+		if quantity.BitLen() > maxQuantityBits {
+			return nil, fault.Invalid.New("the quantity of %s is too large: it must be below 2^%d", m.Name, maxQuantityBits)
 		}
 		sums = append(sums, bill.LineQuantity{LineID: bill.LineID{Metric: m.Name, Revision: m.Revision}, Quantity: quantity})
 	}
