@@ -1,15 +1,3 @@
-// Package acl decides who may do what, and nothing else does. The machine asks it for every
-// command and every query, and the queries about access use it too.
-//
-// The rule: a principal holds the roles that are in force on it and on the directories above
-// it, except the root. For an operation on a node, all clauses in force for that operation from
-// the root to the node count; a local clause counts only on its own node. A principal meets a
-// clause if it holds a role of each of its sets. It must meet all clauses, and there must be at
-// least one. What a caller may not View does not exist for it, so without View nothing is
-// allowed.
-//
-// An operator, who shows a certificate of that role, may do everything. For auditors, see
-// IsAuditor.
 package acl
 
 import (

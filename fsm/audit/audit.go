@@ -1,6 +1,3 @@
-// Package audit keeps one log for all domains: who did what or was refused, on whose behalf,
-// and how it ended. When a command ends, the machine writes a line from what the command said
-// about itself (command.Note), and from the records that it changed (package facts).
 package audit
 
 import (

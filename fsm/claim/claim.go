@@ -1,8 +1,3 @@
-// Package claim counts what projects have of resources, and keeps them within limits.
-//
-// A claim counts at every pair of a project at or above its own and a resource at or above one
-// that it has. A limit is a number at such a pair. Counters are sums of claims and of nothing
-// else: Verify sums them again.
 package claim
 
 import (

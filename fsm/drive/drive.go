@@ -1,13 +1,3 @@
-// Package drive keeps the names, versions and sharing of files. Their bytes are immutable objects in
-// the stores of package bucket.
-//
-// A drive is a kept node below /drive, and all permissions are on it. Its files and folders are
-// rows keyed by their parent's id, so moving a folder rewrites one row and the totals of its
-// ancestors. Each drive has two root folders: one for its files and one for its trash. Whatever is
-// deleted for good is moved below a purge root, which Expire empties a little at a time.
-//
-// The state records an object before its first byte is sent, and forgets it only after it has been
-// deleted from the store. So a crash can leave work undone, but no unknown object.
 package drive
 
 import (

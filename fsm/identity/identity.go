@@ -1,8 +1,3 @@
-// Package identity knows the principals: the roles applied to them, whether their proofs still
-// count, who may vouch for them, and the keys that sign their credentials.
-//
-// A principal is a leaf below /user or /workload. Roles may also be applied to the directories
-// above it.
 package identity
 
 import (

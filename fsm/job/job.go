@@ -1,10 +1,3 @@
-// Package job hands jobs to workers, in an order that is fair, and pays for what they used.
-//
-// A job is waiting (for a time), ready, running or ended. The command that submits it sets aside
-// the most that it can cost; the one that ends it pays what it used and gives back the rest.
-//
-// A worker that takes a job gets a token. Only the newest token of a job counts: it decides who may
-// complete it, whatever clocks say.
 package job
 
 import (

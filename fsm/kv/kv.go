@@ -1,26 +1,3 @@
-// Package kv keeps the state: typed, sorted tables with automatic indexes, over an engine that
-// stores sorted bytes.
-//
-// A Store is opened over an Engine for a list of schemas. A View is one version of the state
-// and never changes: readers need no locks while the next version is built. A Tx builds the
-// next version; Tx.Step undoes the changes of a refused command.
-//
-//	var tables kv.Schema
-//	var accounts = kv.NewTable(&tables, "ledger/account", (*account).fields, accountKey, kv.Resident)
-//
-//	account, ok := accounts.Get(view, id)
-//	accounts.Put(tx, account)
-//
-// A stored table is read from the engine. A resident table is also in memory, as a
-// copy-on-write tree, so that reading it never waits for a disk. A hashed table is resident and
-// also finds records by the hash of their key, which is several times faster.
-//
-// A table that keeps history can also be read as it was earlier: see Table.KeepHistory and View.Past.
-//
-// Every read and write is charged to the meter of its reader, if that has one: see Tx.Within.
-//
-// No method returns an error. This package wrote everything that is stored; if it cannot read
-// it back, it panics and the node stops.
 package kv
 
 import "acquired/fsm/internal/budget"

@@ -1,13 +1,3 @@
-// Package ledger keeps the books. Money is neither made nor lost: for each asset, the debits of
-// all accounts equal the credits after every command, posted and pending. A command that would
-// break this stops the node.
-//
-// An asset has a code and a scale. An account is a path below /account, holds one asset, and
-// has four counters: debits and credits, posted and pending. The journal lists every change of
-// a counter as an entry, which never changes. Steps make the entries: transfers, holds and
-// their captures, and documents. A step has an id that the caller chooses, and no other step
-// can use it: the same step sent again gets its first answer. An op is a list of steps that
-// succeeds or fails as a whole.
 package ledger
 
 import (

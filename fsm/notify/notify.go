@@ -1,8 +1,3 @@
-// Package notify queues notifications. Other domains call Emit in the command that causes an event,
-// so an event is queued exactly when its command takes effect. The leader sends the queued messages
-// and records the results with RecordDeliveries.
-//
-// Each destination has its own queue. The mail queue holds one message for each recipient.
 package notify
 
 import (

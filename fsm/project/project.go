@@ -1,6 +1,3 @@
-// Package project says who works together. A project is a kept node below /project. Its people
-// hold roles of the project, which are kept nodes below /role/in, so that clauses can name
-// them. Only the commands of this package make and remove these nodes, and give these roles.
 package project
 
 import (

@@ -1,5 +1,3 @@
-// Package request keeps commands that somebody asked for, until somebody else who may do them
-// approves them. It runs them as the machine runs any command, with the approver as the caller.
 package request
 
 import (

@@ -1,6 +1,3 @@
-// Package source stores identity sources, and keeps principals in line with the accounts that they
-// report. It knows no protocol: the server reads LDAP, OpenID and SAML, and proposes the state that
-// it wants for each user.
 package source
 
 import (

@@ -1,5 +1,3 @@
-// Package tree holds the nodes of the one tree, and their clauses and annotations. Package acl
-// says what clauses mean.
 package tree
 
 import (

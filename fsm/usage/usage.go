@@ -1,21 +1,3 @@
-// Package usage is billing: it meters the usage of projects, prices it, and charges their funds.
-//
-// The work is done by the packages below internal/, whose layers docs/contribute/billing.md shows. This
-// package has the names that other domains use (api_*.go), and what concerns all layers: expiry, hooks,
-// audit facts, restores and verification.
-//
-// Prices are in the plans of a resource, and nowhere else. A version that has started never changes,
-// so another domain that promises a price keeps the PlanID:
-//
-//	plan, err := usage.FindPlan(tx, "/resource/cluster", "basic", tx.Time) // at submission
-//	keep(plan.ID)
-//	...
-//	plan := keptID.Find(tx)                                                // when it has run
-//	cost, err := plan.Cost("USD", measures, usage.Down)                    // in 10^-9 cents
-//
-//	funds, ok := usage.FundsOf(tx, of, resource, "basic", tx.Time)         // allocations and payer
-//	reservation.Reserve(tx, &funds, of, resource, amount, description)     // and later Pay
-//	(&usage.Paid{...}).Record(tx)                                          // so that reports have it
 package usage
 
 import "acquired/fsm/usage/internal/schema"

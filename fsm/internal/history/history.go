@@ -1,8 +1,3 @@
-// Package history answers questions about permissions in the past.
-//
-// The tables that decide permissions keep an undo log (kv.Table.KeepHistory), so the evaluator of
-// package acl can run on the state as it was. This package saves that log after each command, knows
-// which times it covers, and prunes it. See docs/adr/0043-history.md.
 package history
 
 import (

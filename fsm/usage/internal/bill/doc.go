@@ -5,4 +5,14 @@
 //
 // Formats 2 and 3 kept payments in the Bill itself. Their settlement is in the format*.go files, and
 // runs for old logs and until a cluster is upgraded.
+//
+// # Files
+//
+//   - Usage: record*.go, series.go, total.go, gauge.go
+//   - Lines and their cost: line*.go, adjustment.go, cost.go
+//   - Bills: bill.go, find.go, schedule.go, summary.go
+//   - Payments and waivers: movement.go, purpose.go, waiver.go
+//   - Corrections: correction.go, price_correction.go
+//   - Auditing and personal data: facts.go, personal.go
+//   - Older formats: format*.go
 package bill

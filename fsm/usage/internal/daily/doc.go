@@ -10,6 +10,15 @@
 // record by record.
 //
 // Rows name a consumer only by a number. The names are stored once, in the tables of consumer.go.
+//
+// # Files
+//
+//   - Rows and their encoding: row.go, place.go, packed.go, used_plan.go
+//   - Writing: count.go, backfill.go
+//   - Reading: scan.go, tally.go
+//   - Consumers and people: consumer.go, names.go, person.go
+//   - Usage that the sums do not cover: exception.go, incomplete.go
+//   - Auditing, personal data and verification: facts.go, personal.go, verify.go
 package daily
 
 // Format is the first format that keeps the sums.

@@ -3,4 +3,11 @@
 //
 // A bill's [Breakdown] divides its usage into one [FundedPart] for each set of funds. A part's [Coverage]
 // lists the payments, credits and write-offs that cover its cost, in the order of the usage.
+//
+// # Files
+//
+//   - A bill's parts: breakdown.go, segment.go, state.go, inherit.go
+//   - Payments: collect.go, coverage*.go, allowance.go, overdue.go
+//   - Corrections: recount.go, reassign.go, waiver.go
+//   - Reading: summary.go, export.go
 package format4

@@ -21,4 +21,14 @@
 //
 // The void releases the allocation's 6.00, of which 4.00 take over from the payer on 3 March. The ledger
 // sees only the differences: 2.00 return to the allocation, and the payer pays 1.00.
+//
+// # Files
+//
+//   - Records: item.go, bill.go, header.go, source.go
+//   - Adding usage: counter*.go, stretch.go, maximum.go
+//   - Pricing: price.go, tariff.go, rounding.go, negative.go
+//   - Moving money: settle.go, transfer.go, prepay.go, budget.go, post.go
+//   - Corrections: credit*.go, waiver.go, reassign.go, explanation.go
+//   - Totals: summary.go, totals.go
+//   - Personal data and verification: personal.go, verify.go
 package item

@@ -2,4 +2,12 @@
 //
 // A plan is a list of [Versions]. A [Version] never changes once it has started. Each of its metrics
 // turns the measures of a record into a quantity, and has a price for each [Tariff].
+//
+// # Files
+//
+//   - Plans and versions: id.go, version*.go, change.go
+//   - Metrics: metric.go, term.go, measures.go, number.go, window.go
+//   - Prices: cost.go, class.go, corrected.go
+//   - Auditing: facts.go
+//   - Older formats: format2.go
 package plan

@@ -1,0 +1,23 @@
+// Package identity manages principals: their roles, their credentials, who may vouch for them, and the
+// keys that sign credentials. [Standing] checks that a credential is still valid.
+//
+// A principal is a leaf below /user or /workload. Roles can also be applied to the directories above it.
+//
+// # Files
+//
+//   - Checking a credential (start here): standing.go, proof.go, lasting.go, origin.go
+//   - Roles: role.go, held.go
+//   - Logins: password.go, lockout.go, device.go, asked_login.go, own_ssh_key.go, managed.go,
+//     last_login.go
+//   - Issuing credentials: issue.go, vouch.go, record_vouch.go, access_key.go, service_key.go,
+//     key_pair.go, renewal.go, signature_versions.go
+//   - Revoking and disabling: revoke.go, disable.go, end.go, vacate.go, operator.go
+//   - The cluster's keys: key.go, root_key.go, seed.go
+//   - External token issuers: issuer.go, bearer.go, scope_pattern.go
+//   - The OpenID provider: client*.go, consent.go, grant.go, provider_keys.go, plain_name.go
+//   - Names and their former holders: renames.go, tenure.go, unix_name.go, erased_path.go
+//   - Declarations and statistics: identity.go, count.go
+//   - Hooks, auditing and history: hooks.go, facts.go, note.go, history.go
+//   - Personal data and restores: personal.go, restore*.go
+//   - Older formats: format5.go, upgrade.go
+package identity
