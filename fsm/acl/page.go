@@ -2,8 +2,8 @@ package acl
 
 import (
 	"acquired/fsm/command"
+	"acquired/fsm/internal/input"
 	"acquired/fsm/path"
-	"acquired/proto/fault"
 )
 
 // The default and maximum number of items in one page of a list.
@@ -13,15 +13,7 @@ const (
 )
 
 // pageLimit returns the page size for a request's limit.
-func pageLimit(asked uint32) (int, error) {
-	switch {
-	case asked == 0:
-		return DefaultPage, nil
-	case asked > MaxPage:
-		return 0, fault.Invalid.New("limit %d: a page has 1 to %d lines, and %d when none is named", asked, MaxPage, DefaultPage)
-	}
-	return int(asked), nil
-}
+func pageLimit(asked uint32) (int, error) { return input.PageSize(asked, DefaultPage, MaxPage) }
 
 // cursorPath parses a cursor that holds the last path of the previous page.
 func cursorPath(cursor string) (path.Path, error) {

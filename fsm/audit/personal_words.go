@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"acquired/fsm/internal/input"
 	"acquired/fsm/internal/personal"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
@@ -202,7 +203,7 @@ func (f *wordFinder) markName(found marks, text, searched, name string) {
 	for _, start := range personal.FindWord(searched, name) {
 		end := start + len(name)
 		isAsset := strings.HasPrefix(text[end:], ", scale ")
-		isAmount := isDigits(name) && strings.HasSuffix(text[:start], "amount ")
+		isAmount := input.IsDigits(name) && strings.HasSuffix(text[:start], "amount ")
 		if !isAsset && !isAmount && !f.namesOtherNode(text, start) {
 			found.set(start, len(name))
 		}

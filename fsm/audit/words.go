@@ -3,6 +3,8 @@ package audit
 import (
 	"strings"
 	"unicode/utf8"
+
+	"acquired/fsm/internal/input"
 )
 
 // The rules of this file are part of the hashed format: see docs/reference/audit-format.md.
@@ -63,18 +65,9 @@ func isPermanent(word string) bool {
 		return true
 	}
 	if whole, fraction, hasPoint := strings.Cut(word, "."); hasPoint {
-		return isDigits(whole) && isDigits(fraction)
+		return input.IsDigits(whole) && input.IsDigits(fraction)
 	}
-	return len(word) <= maxPlainDigits && isDigits(word)
-}
-
-func isDigits(text string) bool {
-	for i := range len(text) {
-		if text[i] < '0' || text[i] > '9' {
-			return false
-		}
-	}
-	return text != ""
+	return len(word) <= maxPlainDigits && input.IsDigits(word)
 }
 
 // maxPartWords is how many erasable words of a summary, and of details, are in one line. After an

@@ -1,6 +1,9 @@
 package command
 
-import "acquired/proto/fault"
+import (
+	"acquired/fsm/internal/input"
+	"acquired/proto/fault"
+)
 
 // The default and maximum number of items in one page of a list.
 const (
@@ -9,15 +12,7 @@ const (
 )
 
 // Lines returns the page size for a request's limit. Zero selects DefaultLines.
-func Lines(limit uint32) (int, error) {
-	switch {
-	case limit == 0:
-		return DefaultLines, nil
-	case limit > MaxLines:
-		return 0, fault.Invalid.New("limit %d: a page has 1 to %d lines, and %d when none is named", limit, MaxLines, DefaultLines)
-	}
-	return int(limit), nil
-}
+func Lines(limit uint32) (int, error) { return input.PageSize(limit, DefaultLines, MaxLines) }
 
 // BadCursor returns the fault for an invalid page cursor.
 func BadCursor(cursor string) error {

@@ -10,6 +10,7 @@ import (
 
 	"acquired/fsm/audit"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/input"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
@@ -200,7 +201,7 @@ func endOfText(s string) int {
 
 func isWord(s string) bool {
 	for i := range len(s) {
-		if !inID(s[i]) {
+		if !input.IsIDByte(s[i]) {
 			return false
 		}
 	}

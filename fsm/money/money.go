@@ -8,6 +8,7 @@ import (
 	"math/bits"
 	"strings"
 
+	"acquired/fsm/internal/input"
 	"acquired/proto/fault"
 )
 
@@ -62,7 +63,7 @@ func splitAmount(s string, scale uint8) (whole, fraction string, err error) {
 		return "", "", fault.Invalid.New("amount is %d bytes long, at most %d are allowed", len(s), maxText)
 	case s[0] == '-':
 		return "", "", fault.Invalid.New("amount %q: amounts are not negative", s)
-	case !onlyDigits(whole), pointed && !onlyDigits(fraction):
+	case !input.IsDigits(whole), pointed && !input.IsDigits(fraction):
 		return "", "", fault.Invalid.New(`amount %q must be digits 0-9 with at most one ".", and a digit on both sides of it`, s)
 	case len(whole) > 1 && whole[0] == '0':
 		return "", "", fault.Invalid.New("amount %q must not have leading zeros", s)
@@ -77,16 +78,6 @@ func splitAmount(s string, scale uint8) (whole, fraction string, err error) {
 func Check(s string) error {
 	_, _, err := splitAmount(s, maxText)
 	return err
-}
-
-// onlyDigits is false for the empty string.
-func onlyDigits(s string) bool {
-	for i := range len(s) {
-		if s[i] < '0' || s[i] > '9' {
-			return false
-		}
-	}
-	return s != ""
 }
 
 // shift gives 10a + digit. It is not ok above most.

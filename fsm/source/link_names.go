@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"acquired/fsm/internal/input"
 	"acquired/fsm/kv"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
@@ -62,14 +63,7 @@ func describeLinkRules(c *pb.SourceConfig) (text string) {
 
 // LowerASCII returns the text with A to Z in lower case. It leaves other letters alone, because some
 // of them have an ASCII letter as their lower case.
-func LowerASCII(text string) string {
-	return strings.Map(func(r rune) rune {
-		if 'A' <= r && r <= 'Z' {
-			return r + 'a' - 'A'
-		}
-		return r
-	}, text)
-}
+func LowerASCII(text string) string { return input.LowerASCII(text) }
 
 // splitDomain returns the parts of rosa, rosa@example.org or UNI\rosa, in lower case.
 func splitDomain(name string) (word, domain string) {

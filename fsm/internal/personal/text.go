@@ -154,7 +154,8 @@ func continuesName(c rune) bool {
 	return strings.ContainsRune("-_~@+", c)
 }
 
-// Fold returns a text with A to Z in lower case.
+// Fold returns a text with A to Z in lower case. Unlike input.LowerASCII, it preserves invalid UTF-8, so
+// offsets in the result are valid in the original.
 func Fold(text string) string { return string(FoldBytes([]byte(text))) }
 
 // FoldBytes is Fold in place.

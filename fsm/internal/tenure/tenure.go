@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/internal/facts"
+	"acquired/fsm/internal/input"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 )
@@ -39,12 +40,7 @@ func Normalize(name string) string {
 	if IsPath(name) {
 		return name
 	}
-	return strings.Map(func(r rune) rune {
-		if 'A' <= r && r <= 'Z' {
-			return r + 'a' - 'A'
-		}
-		return r
-	}, name)
+	return input.LowerASCII(name)
 }
 
 // Period is a time in which a name did not change hands.

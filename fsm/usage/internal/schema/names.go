@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"acquired/fsm/internal/input"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/proto/fault"
@@ -18,24 +19,12 @@ func ParseResource(s string) (path.Path, error) {
 func CheckName(what, s string) error {
 	ok := len(s) >= 1 && len(s) <= MaxName
 	for i := range len(s) {
-		ok = ok && isNameByte(s[i])
+		ok = ok && input.IsIDByte(s[i])
 	}
 	if !ok {
 		return fault.Invalid.New("%s %s: a name is 1 to %d bytes of A-Z, a-z, 0-9 and ._~:/@+-", what, fault.Quote(s), MaxName)
 	}
 	return nil
-}
-
-func isNameByte(c byte) bool {
-	switch {
-	case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9':
-		return true
-	}
-	switch c {
-	case '.', '_', '~', ':', '/', '@', '+', '-':
-		return true
-	}
-	return false
 }
 
 // CheckLabel refuses texts that are too short or too long, or that no terminal should be shown.
