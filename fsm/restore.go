@@ -100,7 +100,7 @@ func Restore(backup kv.Engine, cluster kv.Reader, options RestoreOptions) (Resto
 			d.Restore(tx, r)
 		}
 	}
-	keepFormat3OnRestore(tx, r)
+	migrateBackup(tx, r)
 	if format >= recordedRestoreFormat {
 		finishRestore(tx, r)
 	}

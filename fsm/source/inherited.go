@@ -2,13 +2,11 @@ package source
 
 import (
 	"acquired/fsm/command"
+	"acquired/fsm/internal/migration"
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 )
-
-// inheritFormat is the first format in which a provider of format 3 keeps its behaviour.
-const inheritFormat = 5
 
 // inherited is what a provider keeps from format 3, which had no settings for it. It survives a put,
 // because a script of that time cannot ask for it.
@@ -45,7 +43,7 @@ func inheritFromFormat3(tx *command.Tx, s Source) {
 // inheritOnRestore treats a backup of format 3 like an upgrade, but revives no passwords that the
 // cluster has ended.
 func inheritOnRestore(tx *command.Tx, r *command.Restore, saved Source) {
-	if tx.Format < inheritFormat || system.CurrentFormat(r.Backup) != 3 {
+	if !migration.KeepsFormat3(system.CurrentFormat(r.Backup), tx.Format) {
 		return
 	}
 	current, exists := sources.Get(r.Cluster, kv.StringKey(saved.Name))
@@ -57,7 +55,7 @@ func inheritOnRestore(tx *command.Tx, r *command.Restore, saved Source) {
 
 // inheritOnPut passes on what the stored source of the same name has inherited.
 func (s *Source) inheritOnPut(tx *command.Tx, req *statev1.RecordSourceRequest) {
-	if tx.Format < inheritFormat {
+	if tx.Format < migration.InheritFormat {
 		return
 	}
 	stored, _ := sources.Get(tx, kv.StringKey(s.Name))

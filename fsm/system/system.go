@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/migration"
 	"acquired/fsm/internal/userlimit"
 	"acquired/fsm/kv"
 	statev1 "acquired/proto/acquired/state/v1"
@@ -108,13 +109,7 @@ func raiseFormat(tx *command.Tx, req *statev1.RaiseFormatRequest) (*statev1.Rais
 			}
 		}
 	}
-	if now == 3 && req.Format >= defaultsFormat {
-		for _, hooks := range tx.Hooks {
-			if hooks.KeepFormat3 != nil {
-				hooks.KeepFormat3(tx)
-			}
-		}
-	}
+	migration.Run(tx, tx.Hooks, now, req.Format)
 	return &statev1.RaiseFormatResponse{}, nil
 }
 
