@@ -63,6 +63,7 @@ type Hooks struct {
 	// other defaults. It is called when a cluster goes from format 3 straight to format 5 or later.
 	KeepFormat3 func(tx *Tx)
 	// Upgraded is called from format 6, after a principal has upgraded the cluster from an older format.
+	// Concurrent upgrades each call it with that format, so it must record that it has run.
 	Upgraded func(tx *Tx, from uint32, by path.Path)
 	// PayClaim is called when a ledger step has paid or refunded a claim.
 	PayClaim func(tx *Tx, p ClaimPayment)

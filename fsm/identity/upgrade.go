@@ -28,9 +28,10 @@ func upgradedAt(r kv.Reader) int64 {
 }
 
 // onUpgraded ends the credentials of those who were removed or renamed before. It locks out neither the
-// principal who upgrades nor the last operator.
+// principal who upgrades nor the last operator. It runs only once, although two concurrent upgrades can
+// both report the old format.
 func onUpgraded(tx *command.Tx, from uint32, by path.Path) {
-	if from >= StandingFormat {
+	if from >= StandingFormat || upgradedAt(tx) != 0 {
 		return
 	}
 	upgrades.Put(tx.Tx, upgrade{tx.Time})

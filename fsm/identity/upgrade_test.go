@@ -41,6 +41,25 @@ func TestUpgradeEndsTheCertificatesOfRemovedUsers(t *testing.T) {
 	wantStanding(t, rebuilt, "a removed operator after a rebuild", left, false)
 }
 
+func TestARepeatedUpgradeChangesNothing(t *testing.T) {
+	t.Parallel()
+	const alice = "/user/team/alice"
+	m := newPrincipalsAt(t, identity.StandingFormat-1)
+	upgrader := backdated(m, "/user/imke", true)
+	m.Leaf("/user/imke")
+	m.Remove("/user/imke")
+	upgradeAs(m, "/user/imke")
+	revoke(m, alice, "")
+
+	upgradeAs(m, "/user/operator")
+	wantStanding(t, m, "the operator who upgraded first", upgrader, true)
+	m.View(func(v *command.Reading) {
+		if identity.Backs(v, tree.RefTo(v, alice), 0) {
+			t.Error("the second upgrade undid a revocation")
+		}
+	})
+}
+
 func TestRevocationAfterTheUpgradeEndsWhatHasNoDate(t *testing.T) {
 	t.Parallel()
 	const alice = "/user/team/alice"
