@@ -20,14 +20,14 @@ type knownOperator struct {
 func (o *knownOperator) fields(f kv.Fields) kv.Fields { return f.Path(&o.path).Int(&o.issued) }
 
 var operators = kv.NewHashed(&Schema, "identity/operator", (*knownOperator).fields,
-	func(o knownOperator) path.Path { return o.path }, 0)
+	func(o knownOperator) path.Path { return o.path }, 0).Since(StandingFormat)
 
 // firstOperator is the one that "cluster init" creates.
 const firstOperator = tree.Users + "/operator"
 
 // NoteOperator remembers the caller of a successful command, if it is an operator.
 func NoteOperator(tx *command.Tx) {
-	if tx.Format >= StandingFormat && showsOperatorCertificate(&tx.Caller) {
+	if showsOperatorCertificate(&tx.Caller) {
 		knownOperator{tx.Caller.Principal, tx.Caller.Issued}.remember(tx)
 	}
 }

@@ -31,5 +31,6 @@
 //   - In-memory structures: root.go, cell.go, trie.go
 //   - Avoiding reads of the engine: filter.go, floor.go, recent.go, scans.go, session.go, kept.go
 //   - The cost of reads and writes: cost.go
+//   - Tables that a later format adds: since.go
 //   - History: history*.go, undo.go, past.go, timeline.go
 package kv

@@ -14,7 +14,8 @@ func (r *format) fields(f kv.Fields) kv.Fields { return f.Uint32(&r.number) }
 const theFormat = kv.StringKey("format")
 
 var formats = kv.NewHashed(&Schema, "system/format", (*format).fields,
-	func(format) kv.StringKey { return theFormat }, kv.Resident)
+	func(format) kv.StringKey { return theFormat }, kv.Resident).
+	HoldsFormat(func(f *format) uint32 { return f.number })
 
 type removedNode struct {
 	id string

@@ -63,11 +63,11 @@ func (n Note) key() Key {
 	return Key{n.Month, n.Project, [16]byte(hash[:])}
 }
 
-var notes = kv.NewTable(&schema.Tables, "usage/correction_note", (*Note).fields, Note.key, 0)
+var notes = kv.NewTable(&schema.Tables, "usage/correction_note", (*Note).fields, Note.key, 0).Since(NoteFormat)
 
 // Record stores the note, or adds it to one that differs only in its amount.
 func (n Note) Record(tx *command.Tx) {
-	if tx.Format < NoteFormat || n.Project == 0 || n.Amount.Sign() == 0 {
+	if n.Project == 0 || n.Amount.Sign() == 0 {
 		return
 	}
 	n.MadeIn, _ = calendar.Month(tx.Time)
