@@ -34,9 +34,9 @@ const maxAnswersPerPage = 1 << 16
 // the response or refusal.
 type encodedAnswer []byte
 
-func (r *encodedAnswer) fields(f kv.Fields) kv.Fields {
-	f = f.Bytes((*[]byte)(r))
-	if f.Reading() && len(*r) <= answerHeaderSize {
+func (encoded *encodedAnswer) fields(f kv.Fields) kv.Fields {
+	f = f.Bytes((*[]byte)(encoded))
+	if f.Reading() && len(*encoded) <= answerHeaderSize {
 		return f.Damaged()
 	}
 	return f

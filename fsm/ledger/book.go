@@ -44,7 +44,7 @@ type stepContext struct {
 	first       command.ID
 	effective   int64
 	description string
-	// The ids of the hold, the document and the earlier step that the entries refer to, if any.
+	// The ids of the hold, the document and the refunded step that the entries refer to, if any.
 	hold, document, of string
 }
 

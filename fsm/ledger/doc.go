@@ -23,6 +23,6 @@
 //   - Balances and statements: balance.go, rollup*.go, statement*.go, paging.go
 //   - Deciding what a caller may see: names.go, seen.go, related.go, concerned.go, party.go
 //   - The interface for other domains: do.go, domain_account.go, escrow*.go, charge.go, expense.go
-//   - Audit notes, and queries of the audit log: audit*.go
-//   - Auditing, personal data, restores and verification: facts.go, personal*.go, restore.go, verify*.go
+//   - Audit notes, and queries of the audit log: audit*.go, facts.go
+//   - Personal data, restores and verification: personal*.go, restore.go, verify*.go
 package ledger
