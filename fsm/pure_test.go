@@ -135,7 +135,7 @@ func TestTheMachineImportsNothingImpure(t *testing.T) {
 }
 
 // base is what every domain may import.
-const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/facts fsm/internal/partial fsm/internal/past fsm/internal/pause fsm/internal/tenure fsm/internal/personal fsm/internal/userlimit "
+const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/facts fsm/internal/input fsm/internal/migration fsm/internal/partial fsm/internal/past fsm/internal/pause fsm/internal/tenure fsm/internal/personal fsm/internal/userlimit "
 
 // billingBase is what every package of billing may import.
 const billingBase = base + "fsm/internal/pool fsm/internal/admission fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project "
@@ -160,10 +160,12 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/internal/budget", "", "it only counts"},
 	{"fsm/kv", "proto/... fsm/internal/budget fsm/path fsm/money", "tables know the types of fields, and no records"},
 	{"fsm/kv/kvtest", "fsm/kv", "it tests engines and layouts, and nothing else"},
-	{"fsm/money", "proto/fault", "all domains count in it"},
+	{"fsm/internal/input", "proto/fault", "all domains read requests with it"},
+	{"fsm/internal/migration", "fsm/command", "domains take part through their hooks"},
+	{"fsm/money", "proto/fault fsm/internal/input", "all domains count in it"},
 	{"fsm/unit", "proto/fault", "the state machine, the console and the command line all write numbers with it"},
 	{"fsm/calendar", "", "all domains tell time by it"},
-	{"fsm/command", "proto/... fsm/kv fsm/path", "what a command is does not depend on what commands there are"},
+	{"fsm/command", "proto/... fsm/kv fsm/path fsm/internal/input", "what a command is does not depend on what commands there are"},
 	{"fsm/internal/logged", "proto/... fsm/path fsm/command", "it only decodes"},
 	{"fsm/internal/facts", "fsm/kv fsm/path fsm/calendar", "every domain describes its records in it, the tree included"},
 	{"fsm/internal/personal", base, "every domain describes its personal data in it, the tree included"},

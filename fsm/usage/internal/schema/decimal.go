@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math/big"
 	"strings"
+
+	"acquired/fsm/internal/input"
 )
 
 // FormatSigned formats minor units with all digits of their asset, such as "-12.50".
@@ -35,17 +37,7 @@ const MaxQuantityLength = 50
 // IsDecimal reports whether a text is a number such as "-12.5".
 func IsDecimal(s string) bool {
 	whole, fraction, pointed := strings.Cut(strings.TrimPrefix(s, "-"), ".")
-	return len(s) <= MaxQuantityLength && onlyDigits(whole) && (!pointed || onlyDigits(fraction))
-}
-
-// onlyDigits is false for the empty string.
-func onlyDigits(s string) bool {
-	for i := range len(s) {
-		if s[i] < '0' || s[i] > '9' {
-			return false
-		}
-	}
-	return s != ""
+	return len(s) <= MaxQuantityLength && input.IsDigits(whole) && (!pointed || input.IsDigits(fraction))
 }
 
 // ParseMinorUnits reads an amount that was formatted with all digits of its asset. The empty text is 0.
