@@ -1,85 +1,89 @@
-# The access tree of a new cluster. It decides who may do what, and is yours to
-# change: "acquired acl" does it in small steps, a file such as this at once.
+# The starter access rules of a new cluster. Edit this file to suit your site, and
+# load it with "acquired acl load FILE". Add --dry-run to preview the changes.
+# After that, use --merge to load additions, or change single rules with
+# "acquired acl allow" and "acquired role grant".
 #
-# Three things to know:
+# Users, roles, accounts and projects are paths in one tree. A clause is an access
+# rule: it allows operations to the holders of a role. It applies to its own path and
+# to everything below, or only to its own path if it has "local: true".
 #
-# - What no clause allows is refused. A clause is looked for on the way from "/"
-#   to the path in question.
-# - All clauses for an operation on that way must be met. A clause further down
-#   so only narrows: if Write on /data is for one role, nobody without that role
-#   writes anything below /data, whatever a clause there says.
-# - What somebody may not View is to them as if it did not exist.
+# - Access is denied unless a clause allows it.
+# - A caller must satisfy every clause that applies to the operation, from "/" down
+#   to the path. A lower clause can therefore restrict a higher one, but never widen
+#   it: if Write on /data requires a role, so does Write on everything below /data.
+# - Every operation also requires View. Without it, the path appears not to exist.
 #
-# An operator, who shows a certificate of that role, may do everything, with or
-# without clauses. Everybody else is a user or a workload of this tree.
+# These rules apply to users and workloads. An operator's certificate, such as the
+# one in operator.context, bypasses them.
 nodes:
   /:
     clauses:
-      # Names are no secret here. To hide a part, hang a narrower clause on it,
-      # such as {allow: View, to: /role/hpe/user} on /user/hpe.
+      # Everyone can see names by default. To hide a directory, add a stricter clause
+      # to it, such as {allow: View, to: /role/physics} on /user/physics.
       - {allow: View, to: everyone}
-      # On "/" alone, so that the folders below say themselves who reads, writes and
-      # administers there. Admin is to change clauses, roles and other annotations;
-      # Read on "/" is to list whom the cluster trusts: its keys and issuers.
+      # This clause is local, so that each directory below can have its own rules.
+      # Admin allows changing clauses, roles and other annotations. Read on "/" allows
+      # listing the keys and token issuers that the cluster trusts.
       - {allow: [Read, Write, Admin], to: /role/admin, local: true}
-      # Auditors read the books, usage, projects, the history of permissions and the
-      # audit log, whatever the clauses below say. They read no datasets or files, and
-      # change nothing.
+      # Auditors can read the ledger, usage, projects, the history of permissions and
+      # the audit log, regardless of the clauses below. The role does not let them
+      # read datasets or files, or change anything.
       - {allow: Audit, to: /role/auditor}
 
-  # Roles. To make one is Write, to name one in a clause is UseRole, to give it
-  # to somebody or to take it is ApplyRole.
+  # Roles. Creating a role requires Write, naming it in a clause requires UseRole,
+  # and granting or revoking it requires ApplyRole.
   /role:
     clauses:
       - {allow: [Read, Write, Admin, UseRole, ApplyRole], to: /role/admin}
-  # Administers all of the tree but projects.
+  # Site administrators. They administer the whole tree except projects.
   /role/admin:
-  # For auditors and the centre's director.
+  # Auditors, and the centre's director.
   /role/auditor:
-  # See all projects. Who has the first administers them too.
+  # Both of these roles can see all projects. cloudadmin can also administer them.
   /role/cloudadmin:
   /role/itsec:
-  # Count in the projects in which a principal has them as well.
+  # Roles for service actions. A user needs both the role here and the project role
+  # of the same name ("acquired project role give").
   /role/developer:
   /role/netadmin:
   /role/sysadmin:
-  # May read data. Apply it to a user, or to a directory of users for all in it.
+  # Members can read /data. Grant this role to a user, or to a directory of users
+  # to cover everyone in it.
   /role/member:
 
-  # People. Read is to ask what somebody else may do, VouchFor is to obtain a
-  # credential in somebody else's name.
+  # People. Read allows checking another user's permissions. VouchFor allows getting
+  # a credential in that user's name, so grant it with care.
   /user:
     clauses:
       - {allow: [Read, Write, Admin, VouchFor], to: /role/admin}
-  # The first user. It can do what admins can, as soon as it can prove who it is:
-  # give it an ssh key with the annotation ssh-pubkey, or a certificate.
+  # The first administrator. To log in as this user, first set a password:
+  #   acquired identity password set /user/admin
   /user/admin:
     roles: [/role/admin, /role/cloudadmin]
 
-  # Programs: the same.
+  # Service accounts for programs. The operations mean the same as on /user.
   /workload:
     clauses:
       - {allow: [Read, Write, Admin, VouchFor], to: /role/admin}
 
-  # Data. Members read what nobody narrowed; admins alone write. To let others
-  # write, take the clause for Write off here, and hang one on each part. So it is
-  # with Admin.
+  # Data. Members can read it unless a lower clause restricts them, and only admins
+  # can write. To give Write or Admin to other roles, remove that operation here, and
+  # add a clause for it to each subdirectory.
   /data:
     clauses:
       - {allow: Read, to: [/role/admin, /role/member]}
       - {allow: [Write, Admin], to: /role/admin}
 
-  # Money. Admins open accounts. Who may read one or spend from it is said on the
-  # account, or on the directory it is in, by an admin, who is no exception:
-  #   {allow: [Read, Spend], to: /role/hpe/payer}
-  # Until then nobody but an operator does either. Read on /account alone is for
-  # the totals of all.
+  # Ledger accounts. Admins can create accounts, but even they need a clause to read
+  # one or spend from it. Add it to the account or to its directory:
+  #   {allow: [Read, Spend], to: /role/physics-payer}
+  # The local Read on /account allows reading only the totals of all accounts.
   /account:
     clauses:
       - {allow: [Write, Admin], to: /role/admin}
       - {allow: Read, to: /role/admin, local: true}
-  # The exception: the centre's own accounts, which issue money, fund allocations
-  # and receive revenue.
+  # Admins can read and spend from the centre's own accounts, which issue money, fund
+  # allocations and receive revenue.
   /account/centre/issued/:
     clauses:
       - {allow: [Read, Spend], to: /role/admin}
@@ -90,20 +94,21 @@ nodes:
     clauses:
       - {allow: [Read, Spend], to: /role/admin}
 
-  # Queues. Admins make them. Who may submit jobs and who may work on them is said
-  # on each queue: {allow: Submit, to: /role/member}.
+  # Job queues. Admins create them. Clauses on each queue decide who can submit jobs
+  # and who can run workers, for example {allow: Submit, to: /role/member}.
   /queue:
     clauses:
       - {allow: [Write, Admin], to: /role/admin}
 
-  # Projects. Admins make those at the top. Each project has clauses of its own, for
-  # its members and managers, so those here are for "/project" alone.
+  # Projects. Admins create the top-level ones. This clause is local, because each
+  # project gets its own clauses for its members and managers.
   /project:
     clauses:
       - {allow: [Read, Write, Admin], to: /role/admin, local: true}
 
-  # What projects can have. Admins make resources. Who provides one is said on it:
-  # {allow: Meter, to: /role/provider}.
+  # Resources that projects use, such as a Slurm cluster or storage. Admins create
+  # them. To let a service report usage, add a clause to its resource:
+  #   {allow: Meter, to: /role/provider}
   /resource:
     clauses:
       - {allow: [Write, Admin], to: /role/admin}
