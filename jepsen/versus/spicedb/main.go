@@ -1,5 +1,5 @@
 // Spicedb measures permission checks and listings beside SpiceDB on PostgreSQL, and prints a Markdown
-// table. docs/operate/performance.md describes the method. It is a separate module, so that no other module
+// table. docs/contribute/benchmarks.md describes the method. It is a separate module, so that no other module
 // needs SpiceDB's client.
 package main
 
