@@ -49,6 +49,7 @@ func TestBrokenLinksAreFound(t *testing.T) {
 func TestReleasedLinks(t *testing.T) {
 	t.Parallel()
 	for _, link := range []string{
+		"docs/operate/upgrade.md",
 		"docs/operations.md#backups",
 		"docs/operations.md#rolling-restart-and-upgrade",
 		"docs/runbooks/disk-full.md",

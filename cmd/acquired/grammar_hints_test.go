@@ -158,7 +158,7 @@ func TestGrammarHelpNamesRealCommands(t *testing.T) {
 func TestGrammarManualUsesPreferredNames(t *testing.T) {
 	root := commandTree()
 	for _, page := range documents(t) {
-		if name := filepath.Base(page); strings.HasPrefix(name, "upgrade-from-") || name == "older-command-lines.md" {
+		if filepath.Base(filepath.Dir(page)) == "upgrade" {
 			continue // they are about the commands of earlier releases
 		}
 		text := clitest.ReadFile(t, page)
