@@ -52,7 +52,7 @@ help:
 ### Everyday
 .PHONY: demo build cluster test check check-full vet generate docs-site package clean
 
-demo: build ## a project gets an allocation, runs out, and asks for more
+demo: build ## a project spends its allocation, and three nodes lose their leader but no charge
 	sh cmd/acquired/demo.sh bin/acquired
 
 # The first build counts packages to show its progress. The last line reports any errors.
@@ -207,7 +207,7 @@ bin/spicedb:
 	module=$$(mktemp -d) && trap 'rm -r "$$module"' EXIT && cd "$$module" && go mod init peer && \
 		go get -tool github.com/authzed/spicedb/cmd/spicedb@v1.56.2 && go build -o $(CURDIR)/$@ github.com/authzed/spicedb/cmd/spicedb
 
-bench-plots: build ## measure the program and draw the plots of docs/operate/performance.md
+bench-plots: build ## measure the program and draw the plots in docs/operate/performance
 	cd jepsen/versus && go run ./figures -acquired ../../bin/acquired
 
 bench-file-transfers: ## uploads and downloads beside rclone, on MinIO
