@@ -87,8 +87,9 @@ type node struct {
 	down    bool // the last call failed for want of a connection, or the node was stale
 }
 
-// ready waits until the connection stands, or is known not to: then the call
-// that is made on it says why. What fails before was not sent.
+// ready waits until the connection is established or has failed. It returns nil in both cases, because a
+// call on a failed connection reports the cause. It returns an error only if ctx is done first, and then
+// nothing was sent.
 func (n *node) ready(ctx context.Context) error {
 	conn := n.connFor(ctx)
 	for {
@@ -197,7 +198,7 @@ func (s *nodes) release(n *node) {
 		return
 	}
 	// gRPC would try to connect for ever, though calls now go to another node. Thousands of clients
-	// would keep the node busy, and then take places there that they do not need.
+	// would keep the node busy, and then use up its connection limit with idle connections.
 	if hasState(n.anonymous.Load(), connectivity.TransientFailure) {
 		n.closeAnonymous()
 	}
@@ -214,8 +215,8 @@ func hasState(conn *grpc.ClientConn, state connectivity.State) bool {
 	return conn != nil && conn.GetState() == state
 }
 
-// leads notes that the node at the address leads, and connects to it.
-func (s *nodes) leads(address string) {
+// setLeader records the leader's address, and connects to it.
+func (s *nodes) setLeader(address string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n, err := s.learn(address); err == nil && !s.closed {
@@ -224,9 +225,9 @@ func (s *nodes) leads(address string) {
 	}
 }
 
-// leading gives the address of the leader, or empty if writes had to wait for a
-// connection to it: any other node forwards them.
-func (s *nodes) leading() string {
+// leaderAddress returns the address of the leader, or "" if it is unknown or not connected. A write then
+// goes to another node, which forwards it, instead of waiting for the connection.
+func (s *nodes) leaderAddress() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.leader == nil || s.leader.conn.GetState() != connectivity.Ready {
@@ -235,7 +236,8 @@ func (s *nodes) leading() string {
 	return s.leader.address
 }
 
-// answered makes the node the preferred one. Reads do not follow the writes to the leader.
+// answered marks the node as up, and makes it the preferred one unless it is the leader. Otherwise every
+// write would draw the following reads to the leader.
 func (s *nodes) answered(n *node) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
