@@ -37,7 +37,8 @@ func (m *acknowledgedMark) beginProbe() {
 	m.sinceProbe = 0
 }
 
-// endProbe lowers a mark that came from a lost restore, for which reads would wait in vain.
+// endProbe lowers a mark that is beyond the leader's log, because reads would wait for it in vain. That
+// happens after a restore that no later leader has in its history: see lostrestore.go.
 func (m *acknowledgedMark) endProbe(committed uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -101,5 +102,5 @@ func (s *Store) acknowledgedBeforeRestart(ctx context.Context) uint64 {
 func (s *Store) isUnconfirmedSinceStart() bool {
 	s.fresh.mu.Lock()
 	defer s.fresh.mu.Unlock()
-	return s.fresh.holds.IsZero() && !s.fresh.incomplete
+	return s.fresh.asOf.IsZero() && !s.fresh.incomplete
 }

@@ -212,8 +212,8 @@ func (s *Store) checkTarget(ctx context.Context, r *raft.Raft, id string) error 
 	if err != nil {
 		return fault.Conflict.New("node %s does not answer", id)
 	}
-	if lag := s.machine.Position().Index - min(answer.Applied, s.machine.Position().Index); lag > promotionLag {
-		return fault.Conflict.New("node %s is %d entries behind; at most %d are allowed", id, lag, promotionLag)
+	if lag := s.machine.Position().Index - min(answer.Applied, s.machine.Position().Index); lag > caughtUpLag {
+		return fault.Conflict.New("node %s is %d entries behind; at most %d are allowed", id, lag, caughtUpLag)
 	}
 	return nil
 }

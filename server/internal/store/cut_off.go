@@ -55,7 +55,7 @@ func (s *Store) maxUnconfirmed() time.Duration {
 // confirmedWithin reports whether a quorum has confirmed the state so recently, and since the node started.
 func (s *Store) confirmedWithin(limit time.Duration) bool {
 	s.fresh.mu.Lock()
-	confirmed := s.fresh.holds
+	confirmed := s.fresh.asOf
 	s.fresh.mu.Unlock()
 	// The monotonic clock stops while the machine is suspended, and the wall clock can be set back.
 	now := time.Now()

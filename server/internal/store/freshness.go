@@ -18,17 +18,16 @@ import (
 	"acquired/server/internal/datadir"
 )
 
-// A node knows how old its state may be by asking, as a latest read does, for an
-// index that holds every write answered so far. When the state has come to that
-// index, it is as new as the question. Nothing else would do: a follower hears its
-// leader while it lacks minutes of the log, and how much it lacks raft does not say.
+// To bound the age of its state, a node sends a probe: like a latest read, it asks the leader for an
+// index that covers every acknowledged write. Once the node has applied that index, its state is no
+// older than the probe. Heartbeats are not enough: a follower receives them even when it is minutes
+// behind, and Raft does not report that lag.
 
 const (
 	// ageUnknownInterval is how often a node asks how new its state is as long as it
 	// does not know. After that it asks twice in the time of Timing.Heartbeat.
 	ageUnknownInterval = 50 * time.Millisecond
-	// maxReadyAge is how old the state of a node may be that is ready, in a cluster
-	// with a leader.
+	// maxReadyAge is the maximum age of a ready node's state. It only applies while there is a leader.
 	maxReadyAge = 10 * time.Second
 )
 
@@ -42,10 +41,10 @@ type freshness struct {
 	started time.Time
 
 	mu sync.Mutex
-	// holds is when the question was asked that the state has come to; zero is not
-	// since the start.
-	holds time.Time
-	// incomplete: the state is none to serve.
+	// asOf is the start time of the newest probe whose index has been applied. It is zero until the first
+	// probe of this process succeeds.
+	asOf time.Time
+	// incomplete is set while the state must not be served. See incompleteFile.
 	incomplete bool
 	// epoch is odd while a snapshot replaces the state. A confirmation counts only in the epoch
 	// in which it was requested.
@@ -83,8 +82,8 @@ func (s *Store) whileUnconfirmed(replace func() error) error {
 	return err
 }
 
-// openAge finds out whether the node has a state to serve.
-func (s *Store) openAge() error {
+// initFreshness loads the incomplete marker at startup, or creates it if the state is empty.
+func (s *Store) initFreshness() error {
 	s.fresh.started = time.Now()
 	s.fresh.replaced = make(chan struct{}, 1)
 	if s.machine.Position().Index == 0 {
@@ -162,12 +161,13 @@ func (s *Store) markFresh(q *freshnessProbe) {
 		return
 	}
 	if s.fresh.incomplete {
-		// A mark that stays is looked at after a start, and taken away then.
+		// A failed removal is only logged. After a restart, the leftover file makes the node wait for another
+		// confirmation, which retries the removal.
 		err := errors.Join(os.Remove(s.data.Join(incompleteFile)), durable.SyncFolder(s.data.Path))
 		s.log.LogAttrs(s.life, slog.LevelInfo, "the state has caught up with the cluster",
 			slog.Uint64("index", s.machine.Position().Index), slog.Any("error", err))
 	}
-	s.fresh.holds, s.fresh.incomplete = q.asked, false
+	s.fresh.asOf, s.fresh.incomplete = q.asked, false
 	if s.fresh.confirmed != nil {
 		close(s.fresh.confirmed)
 		s.fresh.confirmed = nil
@@ -189,17 +189,17 @@ func (s *Store) awaitConfirmation(ctx context.Context) {
 	}
 }
 
-// age says how old the state may be; not ok is that there is none to serve. A node
-// that has not heard of the cluster since it started goes by the newest entry.
+// age returns an upper bound on the state's age, or false if the state must not be served. Until the
+// first probe succeeds, it uses the time of the newest applied entry.
 func (s *Store) age() (age time.Duration, ok bool) {
 	s.fresh.mu.Lock()
-	holds, incomplete := s.fresh.holds, s.fresh.incomplete
+	asOf, incomplete := s.fresh.asOf, s.fresh.incomplete
 	s.fresh.mu.Unlock()
 	switch {
 	case incomplete:
 		return 0, false
-	case !holds.IsZero():
-		return time.Since(holds), true
+	case !asOf.IsZero():
+		return time.Since(asOf), true
 	}
 	v := s.machine.View(command.Caller{})
 	defer v.Close()
@@ -229,8 +229,9 @@ func (s *Store) StaleReason() string {
 	return ""
 }
 
-// canServe refuses a read that another node answers sooner: any without a state,
-// and on a node that is far behind those that would wait for it.
+// canServe refuses a read that another node could answer sooner. A node with an incomplete state refuses
+// reads of every level. A node that is far behind refuses those that would have to wait for it to catch
+// up.
 func (s *Store) canServe(ctx context.Context, c *call.Info) error {
 	if err := s.CheckCurrentForRead(c); err != nil {
 		return err
@@ -245,7 +246,8 @@ func (s *Store) canServe(ctx context.Context, c *call.Info) error {
 	return nil
 }
 
-// reportHealth sets the gRPC health status. Without a leader, every node still answers reads.
+// reportHealth sets the gRPC health status. Losing the leader does not make a node unhealthy: if its
+// state is complete, it can still serve the reads that need no leader.
 func (s *Store) reportHealth() {
 	s.config.Hooks.Health(s.serving.Err() == nil && s.CheckCurrent() == nil && s.StaleReason() == "")
 }

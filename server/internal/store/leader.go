@@ -21,8 +21,9 @@ const (
 	membershipTimeout = 10 * time.Second
 	// leaderInterval is the time between two rounds of leaderLoop.
 	leaderInterval = 500 * time.Millisecond
-	// A non-voter is promoted when it is at most this many entries behind.
-	promotionLag = 256
+	// caughtUpLag is how many entries a node may be behind and still count as caught up: for promotion to
+	// voter, for a leadership transfer, and for its rank in an election.
+	caughtUpLag = 256
 	// stepDownInterval is how often a leader with a wrong clock tries to hand over. Each attempt blocks
 	// writes.
 	stepDownInterval = 10 * time.Second

@@ -26,7 +26,7 @@ func (s *Store) promoteNonvoters(ctx context.Context) {
 		ask, cancel := context.WithTimeout(ctx, helloTimeout)
 		answer, err := s.peers.hello(ask, string(member.ID))
 		cancel()
-		if err != nil || answer.Unsound || answer.Standby || answer.Applied+promotionLag < applied {
+		if err != nil || answer.Unsound || answer.Standby || answer.Applied+caughtUpLag < applied {
 			continue
 		}
 		if answer.Phase != phaseFresh && s.isDiskRemembered(ctx, string(member.ID), answer.Disks) {

@@ -130,7 +130,7 @@ func (s *Store) Open() error {
 	if err := s.openOwnDisk(); err != nil {
 		return err
 	}
-	if err := s.openAge(); err != nil {
+	if err := s.initFreshness(); err != nil {
 		return err
 	}
 	s.measureDisk()

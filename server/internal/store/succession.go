@@ -51,7 +51,7 @@ func (s *Store) watchForLeaderExit() {
 		}
 		fast := false
 		if mayHurry && refusedAt.After(lastContact) {
-			stagger := s.electionRank(r, leader) * timeout / 20
+			stagger := time.Duration(s.electionRank(r, leader)) * timeout / 20
 			fast = silence >= timeout/2+stagger
 		}
 		if err := s.setFastElection(fast); err != nil {
@@ -71,11 +71,13 @@ func (s *Store) refusesConnections(id string) bool {
 	return errors.Is(err, syscall.ECONNREFUSED)
 }
 
-// electionRank returns this node's position in the order in which voters start elections.
-// Simultaneous candidates split the vote. The first candidate gets no votes, because the others
-// still trust the leader, and then votes for a later one. So a node that could serve immediately
-// goes last.
-func (s *Store) electionRank(r *raft.Raft, leader string) time.Duration {
+// electionRank returns this node's position in the order in which voters start elections. They take
+// turns because simultaneous candidates split the vote.
+//
+// The first candidate usually loses: the other voters still trust the old leader, and reject it. But it
+// has now given up on that leader, so it will vote for a later candidate. Going later is therefore an
+// advantage, which is given to the nodes that could serve immediately.
+func (s *Store) electionRank(r *raft.Raft, leader string) int {
 	voters, err := s.voters(r)
 	if err != nil {
 		return 0
@@ -83,10 +85,10 @@ func (s *Store) electionRank(r *raft.Raft, leader string) time.Duration {
 	voters = slices.DeleteFunc(voters, func(id string) bool { return id == leader })
 	slices.Sort(voters)
 	rank := max(0, slices.Index(voters, s.config.Node))
-	if s.clock.IsKnown() && s.machine.Position().Index+promotionLag >= r.LastIndex() {
+	if s.clock.IsKnown() && s.machine.Position().Index+caughtUpLag >= r.LastIndex() {
 		rank += len(voters)
 	}
-	return time.Duration(rank)
+	return rank
 }
 
 // setFastElection switches between the configured timeouts and half the heartbeat timeout. That is the

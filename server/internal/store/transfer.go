@@ -62,7 +62,7 @@ func (s *Store) successor(ctx context.Context) (best string) {
 	applied := s.machine.Position().Index
 	for _, id := range voters {
 		answer := answers[id]
-		if answer == nil || answer.Unsound || answer.Applied+promotionLag < applied || answer.Applied < furthest {
+		if answer == nil || answer.Unsound || answer.Applied+caughtUpLag < applied || answer.Applied < furthest {
 			continue
 		}
 		best, furthest = id, answer.Applied
