@@ -28,8 +28,8 @@ var accessReads = map[string]bool{
 // and would spin while no node has a quorum.
 const staleStreamPause = 500 * time.Millisecond
 
-// checkMayVouch refuses an access read if the node's state may be old, unless the caller accepts any state.
-func (s *Server) checkMayVouch(ctx context.Context) error {
+// checkAccessFreshness refuses an access read if the node's state may be old, unless the caller accepts any state.
+func (s *Server) checkAccessFreshness(ctx context.Context) error {
 	if call.Of(ctx).Consistency == call.ReadAny {
 		return nil
 	}
@@ -42,7 +42,7 @@ func (s *Server) CheckAccessStream(ctx context.Context) error {
 	if err := s.CheckStream(ctx); err != nil {
 		return err
 	}
-	err := s.checkMayVouch(ctx)
+	err := s.checkAccessFreshness(ctx)
 	if err != nil {
 		select {
 		case <-time.After(staleStreamPause):

@@ -100,9 +100,9 @@ func (s *batchService) Read(ctx context.Context, req *pb.BatchRequest) (*pb.Batc
 	}
 	res := &pb.BatchResponse{Answers: make([]*pb.BatchAnswer, len(req.Calls))}
 	var newest uint64
-	checkMayVouch := sync.OnceValue(func() error { return s.server.checkMayVouch(ctx) })
+	checkAccessFreshness := sync.OnceValue(func() error { return s.server.checkAccessFreshness(ctx) })
 	for i, c := range req.Calls {
-		body, index, err := s.readOne(ctx, c, checkMayVouch)
+		body, index, err := s.readOne(ctx, c, checkAccessFreshness)
 		if fault.KindOf(err) == fault.Unauthenticated {
 			return nil, err // the calls share one credential, so the others would fail too
 		}
@@ -114,13 +114,13 @@ func (s *batchService) Read(ctx context.Context, req *pb.BatchRequest) (*pb.Batc
 }
 
 // readOne runs one query of a batch, and returns the encoded response and the index of the state.
-func (s *batchService) readOne(ctx context.Context, c *pb.BatchCall, checkMayVouch func() error) (body []byte, index uint64, err error) {
+func (s *batchService) readOne(ctx context.Context, c *pb.BatchCall, checkAccessFreshness func() error) (body []byte, index uint64, err error) {
 	query, ok := s.server.batchQueries[c.Command]
 	if !ok {
 		return nil, 0, fault.Invalid.New("no query %q that can be in a batch", call.Truncate(c.Command))
 	}
 	if query.isAccessCheck {
-		if err := checkMayVouch(); err != nil {
+		if err := checkAccessFreshness(); err != nil {
 			return nil, 0, err
 		}
 	}

@@ -22,7 +22,7 @@ import (
 // forward sends a write to the leader and returns its response. If possible, the write shares a batch
 // with those of other callers.
 func (s *Server) forward(ctx context.Context, name string, req proto.Message) (any, error) {
-	c := s.batchable(ctx, name, req)
+	c := s.commandForBatch(ctx, name, req)
 	if c == nil {
 		return s.forwardWhole(ctx, call.Of(ctx), name, req)
 	}
@@ -53,8 +53,8 @@ func (s *Server) forward(ctx context.Context, name string, req proto.Message) (a
 // forwardBatchFormat is the cluster format from which every leader accepts forwarded commands in batches.
 const forwardBatchFormat = 4
 
-// batchable returns the call as a command for a forwarded batch, or nil if it must be forwarded whole.
-func (s *Server) batchable(ctx context.Context, name string, req proto.Message) *statev1.Command {
+// commandForBatch returns the call as a command for a forwarded batch, or nil if it must be forwarded whole.
+func (s *Server) commandForBatch(ctx context.Context, name string, req proto.Message) *statev1.Command {
 	d := s.commands[name]
 	switch {
 	case d == nil, s.guards[d.Name] != nil:

@@ -177,7 +177,7 @@ func (s *Server) forwardOrServe(ctx context.Context, req any, info *grpc.UnarySe
 		return s.forward(ctx, info.FullMethod, req.(proto.Message))
 	}
 	if accessReads[info.FullMethod] {
-		if err := s.checkMayVouch(ctx); err != nil {
+		if err := s.checkAccessFreshness(ctx); err != nil {
 			return nil, err
 		}
 	}

@@ -65,6 +65,8 @@ func (s *Server) Submit(ctx context.Context, d *command.Definition, req proto.Me
 		return fsm.Result{}, err
 	}
 	result := s.store.SubmitAll(ctx, []*statev1.Command{c})[0]
+	// Every result of the state machine has an index, even a refusal. Without one, the command was
+	// rejected before the log or its outcome is unknown.
 	if result.Index == 0 {
 		return fsm.Result{}, result.Err
 	}
