@@ -135,8 +135,8 @@ func closeAccount(tx *command.Tx, req *pb.CloseAccountRequest) (*pb.CloseAccount
 	return &pb.CloseAccountResponse{Index: tx.Index}, nil
 }
 
-// leave takes an ephemeral account away that is empty. The journal still names it.
-func leave(tx *command.Tx, a account) {
+// removeEphemeral removes an empty ephemeral account. The journal still names it.
+func removeEphemeral(tx *command.Tx, a account) {
 	accounts.Delete(tx.Tx, a.id)
 	metadata.Delete(tx.Tx, a.id)
 	gone.Insert(tx.Tx, a)

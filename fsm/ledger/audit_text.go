@@ -208,9 +208,9 @@ func isWord(s string) bool {
 	return s != ""
 }
 
-// foremost gives the first of some of a list, the one that was refused before the others,
-// so that nothing put in front hides it from those whose account it was about.
-func foremost[S any](all, some []S, refusal *fault.Fault) []S {
+// refusedFirst returns the refused item of all, if any, followed by up to maxAuditRefused items of some.
+// Padding a request therefore cannot hide the refused item from its account's audit log.
+func refusedFirst[S any](all, some []S, refusal *fault.Fault) []S {
 	some = some[:min(len(some), maxAuditRefused)]
 	if at, ok := positionOf(refusal, len(all)); ok {
 		return append([]S{all[at]}, some...)

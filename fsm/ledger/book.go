@@ -369,7 +369,7 @@ func (b *book) mustLeaveEmpty() error {
 func (b *book) storeAccount(acct *bookAccount) {
 	acct.version++
 	if acct.kind == ephemeral && acct.empty() && acct.counters != acct.before.counters {
-		leave(b.tx, acct.account)
+		removeEphemeral(b.tx, acct.account)
 		acct.bookAsset.accounts--
 		return
 	}

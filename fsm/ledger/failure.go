@@ -22,17 +22,18 @@ type identified interface {
 // id.
 func mustBeSame(retry identified, storedKind, kind, storedBody, body string) error {
 	if storedKind != kind {
-		return used("kind")
+		return idConflict("kind")
 	}
 	if field := differing(retry.ProtoReflect().Descriptor(), storedBody, body); field != "" {
-		return used(field)
+		return idConflict(field)
 	}
 	return nil
 }
 
-// failedBefore returns the stored refusal of a step, or nil if there is none. A refused id stays
-// refused, so that a delayed retry cannot move money after the caller was told that it failed. To try
-// again, for example after a top-up, the caller must use a new id.
+// failedBefore returns the stored refusal of a step, or nil if there is none. An id with a stored
+// refusal (see shouldStoreRefusal) stays refused, so that a delayed retry cannot move money after the
+// caller was told that it failed. To try again, for example after a top-up, the caller must use a new
+// id.
 //
 // body is a function because the encoding is only needed if a refusal is found.
 func failedBefore(tx *command.Tx, kind string, retry identified, body func() string) error {
@@ -56,10 +57,10 @@ func (f *failure) refusalFor(tx *command.Tx) *fault.Fault {
 }
 
 // storeFailure stores a refusal under the step's id, and returns it with that id as a detail. It only
-// stores refusals that depend on the state, such as insufficient funds (see isKept), and never replaces
+// stores refusals that depend on the state, such as insufficient funds (see shouldStoreRefusal), and never replaces
 // one.
 func storeFailure(tx *command.Tx, refusal *fault.Fault, kind, name, body string) *fault.Fault {
-	if !isKept(refusal) {
+	if !shouldStoreRefusal(refusal) {
 		return refusal
 	}
 	if _, kept := failures.Get(tx, kv.StringKey(name)); kept {
@@ -96,7 +97,7 @@ func transferRefused(tx *command.Tx, req *pb.TransferRequest, refusal *fault.Fau
 	}
 	line := &command.Note{
 		What:     describeTransfers(req.Transfers),
-		Accounts: accountsOfRefused(foremost(req.Transfers, req.Transfers, refusal), refusal),
+		Accounts: accountsOfRefused(refusedFirst(req.Transfers, req.Transfers, refusal), refusal),
 	}
 	if tx.Format >= fullAuditFormat {
 		line.Details = wholeDetails("", req.Transfers)

@@ -293,7 +293,7 @@ func opRefused(tx *command.Tx, req *pb.OpRequest, refusal *fault.Fault) *fault.F
 		refusal = storeFailure(tx, refusal, kind.name, body.GetId(), canonical(body.ProtoReflect()))
 	}
 	line := noteOnSteps(tx, req.Steps)
-	auditedSteps := foremost(req.Steps, withoutGuards(req.Steps), refusal)
+	auditedSteps := refusedFirst(req.Steps, withoutGuards(req.Steps), refusal)
 	line.Accounts = joined(named(refusal.Details["path"]), accountsOfSteps(tx, auditedSteps))
 	if tx.Format >= fullAuditFormat && len(req.Steps) > maxAuditRefused {
 		line.Accounts = atMostRefused(line.Accounts, accountsOfSteps(tx, req.Steps))
@@ -308,7 +308,7 @@ func opRefused(tx *command.Tx, req *pb.OpRequest, refusal *fault.Fault) *fault.F
 // with an id, provided that the caller has access to that step. Otherwise anyone could block other
 // people's ids. A missed deadline is never stored, because a retry misses it too.
 func stepToBlame(tx *command.Tx, all []*pb.Step, refusal *fault.Fault) *pb.Step {
-	if !isKept(refusal) {
+	if !shouldStoreRefusal(refusal) {
 		return nil
 	}
 	if at, ok := positionOf(refusal, len(all)); ok {
