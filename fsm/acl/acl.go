@@ -63,16 +63,19 @@ type subject struct {
 	principal path.Path
 	// operator grants every permission on every existing path.
 	operator bool
-	// disabled denies every permission. It is only set when a query asks about another principal,
-	// because identity.Standing has already rejected a disabled caller.
+	// disabled makes check and checkNode deny every permission; wouldAllow ignores it. It is only set when
+	// a query asks about another principal, because identity.Standing has already rejected a disabled
+	// caller.
 	disabled bool
 	// querying is set in a query. An auditor's permissions only apply there.
 	querying bool
-	// second is Caller.Second.
+	// second is the requester whose command the subject is approving, for two-person rules.
 	second path.Path
-	// permitted is Caller.Permitted.
+	// permitted, if not nil, records that the subject passed a check, which identifies a valid approver.
+	// See Caller.Permitted.
 	permitted *bool
-	// supposing is Caller.Supposing.
+	// supposing, if not nil, makes a dry run assume every permission on visible paths. See Caller.Supposing
+	// for when it is called.
 	supposing func(path.Path, bool)
 	// closure is the set of roles that the subject holds.
 	closure *policy.Closure

@@ -44,7 +44,7 @@ func (s *subject) mayView(p path.Path) bool {
 }
 
 // wouldAllow is like check, but the path need not exist: a missing path is judged by the clauses that it
-// would inherit. A clause can name a role that has no node, for example.
+// would inherit. A clause can name a role that has no node, for example. It ignores s.disabled.
 func (s *subject) wouldAllow(o command.Operation, p path.Path) bool {
 	if s.operator {
 		return true

@@ -7,8 +7,12 @@ import (
 	"acquired/proto/fault"
 )
 
-// Perform runs a command if the cluster has its format, and the caller all that its rule asks
-// for.
+// hiddenAncestorFormat is the first format that honours Need.Above. Before it, the refusal to create a
+// node distinguished a hidden ancestor from a missing one.
+const hiddenAncestorFormat = 2
+
+// Perform authorizes and runs a command. The cluster's format must support the command, and the caller
+// must have every permission that its rule requires.
 func Perform(tx *command.Tx, d *command.Definition, req proto.Message) (proto.Message, error) {
 	if tx.Format < d.Since {
 		return nil, fault.Unserved(fault.Definite, "%s needs format %d, the cluster is at %d: upgrade it", d.Name, d.Since, tx.Format)
@@ -17,7 +21,7 @@ func Perform(tx *command.Tx, d *command.Definition, req proto.Message) (proto.Me
 	if err != nil {
 		return nil, err
 	}
-	if tx.Format < 2 { // which told what is hidden from what is not there
+	if tx.Format < hiddenAncestorFormat {
 		for i := range needs {
 			needs[i].Above = false
 		}

@@ -38,8 +38,9 @@ type Caller struct {
 	Actors []Actor
 	// Second is the requester, when the caller runs a command by approving somebody else's request.
 	Second path.Path
-	// Permitted, if not nil, is set to true when the caller passes a check for a permission other than
-	// View and Read. This identifies a valid approver even if the command then fails for another reason.
+	// Permitted, if not nil, is set to true when the caller passes a check for a permission other than View
+	// and Read. Audit only counts if the check bypasses the clauses, as for an operator. This identifies a
+	// valid approver even if the command then fails for another reason.
 	Permitted *bool
 	// Supposing, if not nil, makes a dry run assume that the caller has every permission on the paths
 	// that it may View. It is called for each operation other than View that the caller really lacks, or
