@@ -5,6 +5,9 @@ import "iter"
 // EncodedBetween is Table.Between without decoding, for queries that need a few fields of many records.
 // Each slice is valid until the next, and must not be changed.
 func EncodedBetween[K Key, V any](v *View, t *Table[K, V], from, to K) iter.Seq[[]byte] {
+	if t.t.isTooNew(v) {
+		return func(func([]byte) bool) {}
+	}
 	return v.encoded(from.AppendKey(t.t.newKey()), to.AppendKey(t.t.newKey()))
 }
 

@@ -2,7 +2,8 @@ package kv
 
 // Since declares the first format that has the table. Below it, the table and its indexes are empty, writes
 // are skipped, and neither reads nor writes cost work. Existing commands can therefore use a new table
-// without a format check, and old logs still replay unchanged.
+// without a format check, and old logs still replay unchanged. The format stored in the state decides,
+// not command.Tx.Format, which still has the old value during an upgrade.
 //
 // Skipping a write is only right for derived data. A request to store something in the table must still be
 // refused below the format. Call Since in the table's declaration, and never add it to a released table.
