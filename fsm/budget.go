@@ -155,7 +155,8 @@ func longestList(req proto.Message) (name string, length int) {
 	return name, length
 }
 
-// runQueryUnlessCancelled runs a query, and interrupts it if the call is cancelled or times out.
+// runQueryUnlessCancelled runs a query, and interrupts it once v.Cancelled reports that the client has
+// stopped waiting. The node's own timeout does not interrupt it.
 func runQueryUnlessCancelled(v *command.Reading, d *command.Definition, req proto.Message) (res proto.Message, err error) {
 	counted := *v
 	counted.View = v.CountingWork()

@@ -7,7 +7,7 @@ import (
 	"acquired/fsm/system"
 )
 
-// migrateBackup runs the same migrations on an older backup as an upgrade would.
+// migrateBackup calls migration.Run for a restored backup, after all restore hooks.
 func migrateBackup(tx *command.Tx, r *command.Restore) {
 	hooks := make([]command.Hooks, len(Domains))
 	for i, d := range Domains {

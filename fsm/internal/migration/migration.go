@@ -1,5 +1,9 @@
 // Package migration brings stored data from an older format to a newer one. That happens in two ways: a
-// cluster is upgraded, or it restores an older backup. Both call [Run].
+// cluster is upgraded, or it restores an older backup. Both call [Run], which reaches the domains
+// through command.Hooks, because importing them would be a cycle.
+//
+// Some migrations are elsewhere. The system domain's raiseFormat calls SetOrigin, createSite and
+// userlimit.Backfill itself. The identity domain migrates to format 6 in Hooks.Upgraded and restoreUpgrade.
 package migration
 
 import "acquired/fsm/command"
@@ -9,6 +13,8 @@ const InheritFormat = 5
 
 // Run applies the migrations between two formats. The caller must take the old format from the state,
 // and store the new one in the same transaction. A repeated upgrade then does nothing.
+//
+// A hook must not depend on tx.Format: it is the old format in an upgrade, but the new one in a restore.
 func Run(tx *command.Tx, domains []command.Hooks, from, to uint32) {
 	if KeepsFormat3(from, to) {
 		for _, hooks := range domains {

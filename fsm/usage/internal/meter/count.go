@@ -157,7 +157,9 @@ func (batch *Batch) apply(s *bill.Series, version *plan.Version, r *bill.Record)
 	} else if batch.chargesImport {
 		batch.saveClosed(s, r.BillMonth())
 	}
-	r.Item = 1 // non-zero even without an item, because zero marks the records of earlier formats
+	// Item is the serial number of the record's item, and zero marks a record from before format 5. So
+	// even a record without an item gets the first number. joinItems may choose a later one.
+	r.Item = 1
 	if batch.hasItems(s) && !r.Paid {
 		batch.joinItems(s, version, r)
 	}
