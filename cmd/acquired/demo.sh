@@ -34,9 +34,11 @@ stop() {
 	done 2>/dev/null
 }
 
-# await COMMAND... repeats a command until it succeeds, and fails if a background process has exited.
+# await COMMAND... repeats a command until it succeeds. It fails if a background process has exited, or after 10 minutes.
 await() {
+	deadline=$(($(date +%s) + 600))
 	until "$@"; do
+		[ "$(date +%s)" -lt $deadline ] || fail "timed out waiting for: $*"
 		for file in *.pid; do
 			kill -0 "$(cat "$file")" 2>/dev/null && continue
 			grep -v '^hint:' "${file%.pid}.log" >&2 || true
@@ -111,12 +113,15 @@ seq -f charge-%02g 20 >sent
 		{ read -r _ && kill -s KILL "$(cat "$leader.pid")" && cat >/dev/null; } || true
 	stop KILL "$leader"
 } 2>calls
+if grep '^acquired:' calls >&2; then
+	fail "a client gave up"
+fi
 killed=$leader
 await find_leader
 echo "Killed $killed with SIGKILL, and $leader took over. Attempts that the clients had to repeat: $(grep '(ledger.transfer)' calls | grep -vc ': ok ')"
 
 "$acquired" ledger statement /account/centre -o csv | grep -o 'charge-[0-9]*' | sort >booked
-diff sent booked >&2 || fail "the ledger does not have every charge exactly once. $(grep "^acquired:" calls)"
+diff sent booked >&2 || fail "the ledger does not have every charge exactly once"
 "$acquired" ledger verify >verified || fail "$(cat verified)"
 echo "The ledger has each of the 20 charges exactly once, and its balances add up."
 echo "# To explore the sample centre in a browser: $1 agent --dev --sample"
