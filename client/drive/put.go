@@ -232,7 +232,7 @@ func (c *putter) begin(ctx context.Context, files []*source) error {
 		res, err = c.api.Begin(ctx, req)
 		return err
 	})
-	if withModes && isOlderCluster(err) {
+	if withModes && (fault.IsOlderFormat(err) || fault.IsOlderRelease(err)) {
 		c.withoutModes.Store(true)
 		return c.begin(ctx, files)
 	}
@@ -240,12 +240,6 @@ func (c *putter) begin(ctx context.Context, files []*source) error {
 		asked[i].begun = begun
 	}
 	return err
-}
-
-// isOlderCluster reports whether a request was refused for a field that the cluster's format, or the
-// release of its leader, does not have.
-func isOlderCluster(err error) bool {
-	return detailOf(err, "cluster_format") != "" || errors.Is(err, fault.Invalid) && strings.Contains(err.Error(), "that this release does not know")
 }
 
 // commit creates the folders, and makes the uploads files.

@@ -36,7 +36,7 @@ func detailOf(err error, key string) string {
 
 // isOutage reports whether an error may end when a store or a node has restarted.
 func isOutage(err error) bool {
-	needsOperator := detailOf(err, "needs_format") != "" || detailOf(err, "low_disk") != "" || detailOf(err, "outside") == "drill"
+	needsOperator := fault.NeedsUpgrade(err) || detailOf(err, "low_disk") != "" || detailOf(err, "outside") == "drill"
 	return errors.Is(err, fault.Unavailable) && !needsOperator && detailOf(err, detailTransfer) != transferFailed
 }
 

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -121,11 +120,11 @@ func (s *session) join(ctx context.Context) error {
 	withoutFormat4 := false
 	res, err := insist(ctx, func(ctx context.Context) (*pb.JoinWorkersResponse, error) {
 		res, err := s.client.Job.Join(ctx, req)
-		if (req.Partner != "" || req.UntilUnixNanos != 0 || len(req.Kept) > 0) && refusesNewFields(err) {
+		if (req.Partner != "" || req.UntilUnixNanos != 0 || len(req.Kept) > 0) && fault.IsUnsupported(err) {
 			withoutFormat4, req.Partner, req.UntilUnixNanos, req.Kept = true, "", 0, nil
 			return nil, fault.Unavailable.New("the cluster does not have format 4 yet")
 		}
-		if req.Host != "" && !req.Forwards && !s.format3.Load() && refusesNewFields(err) {
+		if req.Host != "" && !req.Forwards && !s.format3.Load() && fault.IsUnsupported(err) {
 			req.Host = ""
 			return nil, fault.Unavailable.New("the cluster does not know host names yet")
 		}
@@ -144,12 +143,6 @@ func (s *session) join(ctx context.Context) error {
 	defer s.mu.Unlock()
 	s.number, s.heard, s.reportedFault = res.Worker, time.Time{}, ""
 	return nil
-}
-
-// refusesNewFields reports whether an error is how a cluster refuses a field of a newer format.
-func refusesNewFields(err error) bool {
-	f, ok := errors.AsType[*fault.Fault](err)
-	return ok && (f.Details["needs_format"] != "" || f.Kind == fault.Invalid && !strings.Contains(f.Message, "host name") && !strings.Contains(f.Message, "partner"))
 }
 
 // hasFormat3 reports whether the cluster has format 3. Unless that is known, it asks with a Take

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -74,10 +73,7 @@ func ignoreHidden(err error) error {
 // ordinary new version. The response says when the plan starts.
 func Put(ctx context.Context, api pb.UsageClient, plan *pb.UsagePlan) (*pb.PutPlanResponse, error) {
 	res, err := api.PutPlan(ctx, &pb.PutPlanRequest{Plan: plan, ReplaceUnused: true})
-	refusal, isRefused := errors.AsType[*fault.Fault](err)
-	// Released nodes have no detail for an unknown field.
-	isOlder := isRefused && (refusal.Details["needs_format"] != "" || strings.Contains(refusal.Message, "fields that this release does not know"))
-	if !isOlder {
+	if !fault.IsUnsupported(err) {
 		return res, err
 	}
 	for _, m := range plan.Metrics {

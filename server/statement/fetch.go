@@ -29,7 +29,7 @@ func Pages(ctx context.Context, usage pb.UsageClient, project string, month time
 		req := proto.CloneOf(plain)
 		req.WithoutPayments = withoutPayments
 		for page, err := range pagesOf(ctx, usage, req) {
-			if needsNewerFormat(err) {
+			if fault.NeedsUpgrade(err) {
 				yield(usage.Statement(ctx, plain))
 				return
 			}
@@ -53,11 +53,6 @@ func pagesOf(ctx context.Context, usage pb.UsageClient, req *pb.UsageStatementRe
 			req.MonthUnixNanos, req.Cursor = month.UnixNano(), page.Cursor
 		}
 	}
-}
-
-func needsNewerFormat(err error) bool {
-	f, ok := errors.AsType[*fault.Fault](err)
-	return ok && f.Details["needs_format"] != ""
 }
 
 // Fetch returns a project's whole statement from the month of first through that of last, whatever its
@@ -91,7 +86,7 @@ func FetchPosted(ctx context.Context, usage pb.UsageClient, project string, firs
 		})
 	}
 	// An older node refuses the field or ignores it. If the request is invalid in another way, Fetch fails too.
-	if needsNewerFormat(err) || errors.Is(err, fault.Invalid) || err == nil && !whole.FromPostings {
+	if fault.NeedsUpgrade(err) || errors.Is(err, fault.Invalid) || err == nil && !whole.FromPostings {
 		return Fetch(ctx, usage, project, first, last)
 	}
 	return whole, err
@@ -121,7 +116,7 @@ func fetch(ctx context.Context, usage pb.UsageClient, project string, first, las
 	req := &pb.UsageStatementRequest{Project: project, MonthUnixNanos: first.UnixNano(), LastMonthUnixNanos: last.UnixNano(), WithoutPayments: withoutPayments}
 	whole, err := merge(pagesOf(ctx, usage, req))
 	// One project may have too many lines for a range, and an older node ignores the last month.
-	if needsNewerFormat(err) || errors.Is(err, fault.Exhausted) || errors.Is(err, fault.Invalid) || err == nil && whole.LastMonth == "" {
+	if fault.NeedsUpgrade(err) || errors.Is(err, fault.Exhausted) || errors.Is(err, fault.Invalid) || err == nil && whole.LastMonth == "" {
 		return fetchByMonth(first, last, func(month time.Time) (*pb.UsageStatementResponse, error) {
 			return merge(Pages(ctx, usage, project, month, false))
 		})

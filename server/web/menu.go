@@ -1,7 +1,6 @@
 package web
 
 import (
-	"errors"
 	"slices"
 	"strings"
 
@@ -60,17 +59,11 @@ type need struct{ operation, path string }
 func (v *visit) canAny(needs ...need) (bool, error) {
 	for _, n := range needs {
 		allowed, err := v.can(n.operation, n.path)
-		if allowed || err != nil && !isHidden(err) && !isInvalid(err) && !needsUpgrade(err) {
+		if allowed || err != nil && !isHidden(err) && !isInvalid(err) && !fault.NeedsUpgrade(err) {
 			return allowed, err
 		}
 	}
 	return false, nil
-}
-
-// needsUpgrade reports whether the cluster's format is too old for a call.
-func needsUpgrade(err error) bool {
-	f, ok := errors.AsType[*fault.Fault](err)
-	return ok && f.Details["needs_format"] != ""
 }
 
 // hasItems reports whether a list has, or may have, an item for the user.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // fieldPrefix and the name of a project's field are the name of its input.
@@ -14,7 +15,7 @@ const fieldPrefix = "field-"
 // fieldDefinitions returns the fields that projects can have. An older format has none.
 func (v *visit) fieldDefinitions() ([]*pb.ProjectFieldDefinition, error) {
 	res, err := v.project.Fields(v.Context(), &pb.FieldsRequest{})
-	if needsUpgrade(err) {
+	if fault.NeedsUpgrade(err) {
 		return nil, nil
 	}
 	return res.GetFields(), err

@@ -89,7 +89,7 @@ func (v *visit) standingOf(p *pb.ProjectDescription) (s standing, err error) {
 
 func (v *visit) allocationsWithMonths(project string) ([]*pb.ProjectAllocation, error) {
 	all, err := fetchAll("allocations", v.allocationsIn(&pb.ListAllocationsRequest{Project: project, ByMonth: true}))
-	if needsUpgrade(err) {
+	if fault.NeedsUpgrade(err) {
 		return fetchAll("allocations", v.allocationsOf(project))
 	}
 	return all, err
@@ -104,7 +104,7 @@ func (v *visit) overdueBills(project string) ([]*pb.UsageBill, error) {
 		return res.GetBills(), res.GetCursor(), err
 	}
 	bills, err := fetchAll("unpaid bills", fetch)
-	if needsUpgrade(err) { // these include the usage of the last hour
+	if fault.NeedsUpgrade(err) { // these include the usage of the last hour
 		req = &pb.UsageBillsRequest{Project: project, Unpaid: true}
 		bills, err = fetchAll("unpaid bills", fetch)
 	}
@@ -243,7 +243,7 @@ func (s *standing) addCap(v *visit) error {
 		return nil
 	}
 	res, err := v.usage.MemberCaps(v.Context(), &pb.MemberCapsRequest{Project: s.Path, Member: v.Me.Principal})
-	if isHidden(err) || isInvalid(err) || needsUpgrade(err) || fault.KindOf(err) == fault.Conflict { // not a member, for example
+	if isHidden(err) || isInvalid(err) || fault.NeedsUpgrade(err) || fault.KindOf(err) == fault.Conflict { // not a member, for example
 		return nil
 	}
 	for _, own := range res.GetMembers() {

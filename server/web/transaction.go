@@ -22,7 +22,7 @@ func (v *visit) commit(tx *client.Transaction) error {
 	if !ok {
 		return err
 	}
-	if refusal.Details["cluster_format"] != "" {
+	if fault.IsOlderFormat(err) {
 		return errNoTransactions
 	}
 	if refusal.Details["step"] == "" {

@@ -99,7 +99,7 @@ func FailureOf(err error) Failure {
 		f.Kind, f.Status = "usage", StatusUsage
 	case errors.As(err, &refused):
 		f.Kind, f.Details = string(refused.Kind), refused.Details
-		if fault.OutcomeOf(err) == fault.Unknown || refused.Kind == fault.Unavailable && !needsUpgrade(err) {
+		if fault.OutcomeOf(err) == fault.Unknown || refused.Kind == fault.Unavailable && !fault.IsOlderFormat(err) {
 			f.Status = statusUnavailable
 		}
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
@@ -133,7 +133,7 @@ func HintOf(err error) string {
 		return hinted.hint
 	}
 	switch {
-	case needsUpgrade(err):
+	case fault.IsOlderFormat(err) && fault.OutcomeOf(err) == fault.Definite:
 		return "to see which release each node runs: acquired cluster status"
 	case isLowDisk(err):
 		return "an operator can check the disks with: acquired cluster doctor"
@@ -176,12 +176,6 @@ func isLeaderless(err error) bool {
 func isOutsideOutage(err error) bool {
 	f, ok := errors.AsType[*fault.Fault](err)
 	return ok && f.Kind == fault.Unavailable && (f.Details["outside"] != "" || f.Details["store"] != "")
-}
-
-// needsUpgrade reports whether a node refused the call because the cluster's format is too old.
-func needsUpgrade(err error) bool {
-	f, ok := errors.AsType[*fault.Fault](err)
-	return ok && f.Details["cluster_format"] != "" && fault.OutcomeOf(err) == fault.Definite
 }
 
 // print writes the failure as text, or, where the output is for programs, as

@@ -132,7 +132,7 @@ func putLocalStore(ctx context.Context, operator cli.ContextFile) error {
 		local := &pb.StoreSettings{Name: "local", Folder: true, Tiers: []*pb.StorageTier{{Name: "hot"}}}
 		_, err = c.Bucket.PutStore(ctx, &pb.PutStoreRequest{Store: local, TakeOver: true})
 	}
-	if f, ok := errors.AsType[*fault.Fault](err); ok && f.Details["needs_format"] != "" {
+	if fault.NeedsUpgrade(err) {
 		return nil // the data of an older release has no drives until it is upgraded
 	}
 	return err

@@ -177,7 +177,7 @@ func findPaused(ctx context.Context, c *client.Client, leader string) (found []f
 	ctx, cancel := context.WithTimeout(client.WithRead(ctx, client.Latest), 3*doctorTimeout) // a store may be slow too
 	defer cancel()
 	res, err := c.Cluster.Paused(ctx, &pb.PausedRequest{})
-	if err != nil && !isOlderNode(err) {
+	if err != nil && !fault.IsOlderRelease(err) {
 		return []finding{{"", "answer", "it does not say what is paused or read-only: " + err.Error(), "fix the other findings, and run doctor again"}}
 	}
 	for _, p := range res.GetPaused() {

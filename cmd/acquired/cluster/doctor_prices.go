@@ -34,7 +34,7 @@ func findWrongPrices(ctx context.Context, c *client.Client) (found []finding) {
 }
 
 func pricesUnchecked(err error) []finding {
-	if errors.Is(err, fault.NotFound) || errors.Is(err, fault.Denied) || isOlderNode(err) {
+	if errors.Is(err, fault.NotFound) || errors.Is(err, fault.Denied) || fault.IsOlderRelease(err) {
 		return nil
 	}
 	return []finding{{"", "price", "not all prices were checked: " + err.Error(), "fix the other findings, and run doctor again"}}

@@ -2,10 +2,8 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -77,7 +75,7 @@ func announceRevocations(cmd *cobra.Command, c *client.Client, req *pb.ReplaceRo
 	notes := cmd.ErrOrStderr()
 	preview, err := previewRootKey(cmd.Context(), c, req)
 	switch {
-	case isOlderNode(err):
+	case fault.IsOlderRelease(err):
 		fmt.Fprintln(notes, "This revokes passwords, access keys, links and the other secrets that --help lists. The node's release cannot count them.")
 	case err != nil:
 		return err
@@ -92,11 +90,6 @@ func announceRevocations(cmd *cobra.Command, c *client.Client, req *pb.ReplaceRo
 		return nil
 	}
 	return cli.Confirm(cmd.Context(), cmd.InOrStdin(), notes, "nothing was changed")
-}
-
-// isOlderNode reports whether a node refused a call because its release does not have it.
-func isOlderNode(err error) bool {
-	return errors.Is(err, fault.Internal) && strings.Contains(err.Error(), "older release")
 }
 
 func printPreview(w io.Writer, answer proto.Message) {

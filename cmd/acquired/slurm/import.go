@@ -260,7 +260,7 @@ func (im *importer) importAccounts(ctx context.Context, cluster string, accounts
 // readOriginals does without them if the cluster is too old to answer, or the caller may not ask.
 func (im *importer) readOriginals(ctx context.Context, cluster string) (connector.OriginalLimits, error) {
 	originals, err := connector.ReadOriginalLimits(ctx, im.client, cluster)
-	if errors.Is(err, fault.Invalid) || errors.Is(err, fault.Denied) || accountmap.IsBeforeFormat4(err) {
+	if errors.Is(err, fault.Invalid) || errors.Is(err, fault.Denied) || fault.IsUnsupported(err) {
 		fmt.Fprintf(im.warnings, "warning: cannot read the limits that a connector has replaced, so the balance of an account above an enforced one may be wrong: %v\n", err)
 		return originals, nil
 	}
@@ -376,7 +376,7 @@ func (im *importer) addDeputy(ctx context.Context, project, user string) error {
 
 func (im *importer) bind(ctx context.Context, project, account string) error {
 	_, err := im.client.Usage.BindAccount(ctx, &pb.BindAccountRequest{Project: project, Account: account, Cluster: im.cluster})
-	if !accountmap.IsBeforeFormat4(err) {
+	if !fault.IsUnsupported(err) {
 		return err
 	}
 	im.beforeFormat4 = true

@@ -2,7 +2,6 @@ package slurm
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -16,9 +15,7 @@ import (
 // older release would ignore them.
 func requireFilters(ctx context.Context, c *client.Client, flags string) error {
 	res, err := c.Usage.SlurmJobs(ctx, &pb.SlurmJobsRequest{All: true, State: "refunded", FromUnixNanos: time.Now().UnixNano(), Limit: 1})
-	f, isFault := errors.AsType[*fault.Fault](err)
-	needsUpgrade := isFault && f.Details["needs_format"] != ""
-	if err != nil && !needsUpgrade {
+	if err != nil && !fault.NeedsUpgrade(err) {
 		return err
 	}
 	if !res.GetFiltersAccepted() {

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/accountmap"
 	"acquired/cmd/acquired/internal/connector"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -77,7 +76,7 @@ func putSettingsBack(cmd *cobra.Command, g *cli.Globals, config connector.Config
 	defer c.Close()
 	err = connector.Release(cmd.Context(), c, config, forget, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)))
 	switch {
-	case accountmap.IsBeforeFormat4(err):
+	case fault.IsUnsupported(err):
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the cluster is not upgraded, so it has saved no settings: clear the connector's limits in Slurm by hand, "+
 			"and charge the last jobs with acquired slurm run --observe --once")
 	case !forget && (errors.Is(err, connector.ErrNotHere) || errors.Is(err, fault.Denied)):

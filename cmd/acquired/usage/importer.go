@@ -103,7 +103,7 @@ func (im *importer) chooseLabel(ctx context.Context, c *client.Client, file stri
 		return nil
 	}
 	known, err := c.Usage.Imports(ctx, &pb.UsageImportsRequest{Resource: im.resource, Limit: 1})
-	if err != nil && !errors.Is(err, fault.Internal) { // which a node of an older release answers
+	if err != nil && !fault.IsOlderRelease(err) {
 		return err
 	}
 	im.sendTasks = known.GetSlurmTasksAccepted()

@@ -5,7 +5,6 @@ package accountmap
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -47,7 +46,7 @@ func Read(ctx context.Context, c *client.Client, cluster string) (*Map, error) {
 	}
 	req := &pb.SchedulerAccountsRequest{Cluster: cluster, Limit: 1000}
 	for page, err := range client.Pages(ctx, c.Usage.SchedulerAccounts, req) {
-		if IsBeforeFormat4(err) {
+		if fault.IsUnsupported(err) {
 			break
 		}
 		if err != nil {
@@ -113,10 +112,4 @@ func (m *Map) ResourceOf(cluster string) string {
 		}
 	}
 	return "/resource/" + cluster
-}
-
-// IsBeforeFormat4 reports whether a call failed because the cluster, or the node, does not have it yet.
-func IsBeforeFormat4(err error) bool {
-	f, ok := errors.AsType[*fault.Fault](err)
-	return ok && (f.Details["needs_format"] != "" || f.Kind == fault.Internal && strings.Contains(f.Message, "older release"))
 }

@@ -6,10 +6,8 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"acquired/client"
-	"acquired/cmd/acquired/internal/accountmap"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -37,7 +35,7 @@ func AddMember(ctx context.Context, c *client.Client, req *pb.AddMemberRequest) 
 func callMarked(imported, quiet *bool, call func() error) error {
 	*imported, *quiet = true, true
 	for _, newest := range []*bool{imported, quiet} {
-		if err := call(); !needsUpgrade(err) {
+		if err := call(); !fault.IsUnsupported(err) {
 			return err
 		}
 		*newest = false
@@ -56,12 +54,6 @@ func EnsurePrincipal(ctx context.Context, c *client.Client, principal string) er
 	return err
 }
 
-// needsUpgrade reports whether a field was refused by a cluster of an older format, or by a node of an older release.
-func needsUpgrade(err error) bool {
-	f, ok := errors.AsType[*fault.Fault](err)
-	return ok && (f.Details["needs_format"] != "" || strings.Contains(f.Message, "fields that this release does not know"))
-}
-
 // Leavers lists, for each principal, the projects that it lost by leaving a directory's group. Other
 // systems often keep such members, and an import must not bring them back.
 type Leavers map[string][]string
@@ -74,7 +66,7 @@ func (l Leavers) HasLeft(principal, project string) bool {
 // ReadLeavers returns nobody if the caller may not list identity sources.
 func ReadLeavers(ctx context.Context, c *client.Client) (Leavers, error) {
 	listed, err := c.Source.List(ctx, &pb.SourcesRequest{})
-	if errors.Is(err, fault.Denied) || errors.Is(err, fault.NotFound) || accountmap.IsBeforeFormat4(err) {
+	if errors.Is(err, fault.Denied) || errors.Is(err, fault.NotFound) || fault.IsUnsupported(err) {
 		return nil, nil
 	}
 	if err != nil {
@@ -86,7 +78,7 @@ func ReadLeavers(ctx context.Context, c *client.Client) (Leavers, error) {
 			continue
 		}
 		for page, err := range client.Pages(ctx, c.Source.Links, &pb.SourceLinksRequest{Name: status.Source.Name, Limit: 1000}) {
-			if accountmap.IsBeforeFormat4(err) {
+			if fault.IsUnsupported(err) {
 				return nil, nil
 			}
 			if err != nil {

@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"acquired/client"
-	"acquired/cmd/acquired/internal/accountmap"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // PastMembers returns everybody whom the history of permissions shows as a member of a project, by their
 // paths then and now. It requires Audit on the project. Below format 4 there is no history.
 func PastMembers(ctx context.Context, c *client.Client, project *pb.ProjectDescription) (members []string, _ error) {
 	status, err := c.History.Status(ctx, &pb.HistoryStatusRequest{})
-	if err != nil && !accountmap.IsBeforeFormat4(err) {
+	if err != nil && !fault.IsUnsupported(err) {
 		return nil, err
 	}
 	if status.GetStartUnixNanos() == 0 {
