@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
@@ -89,23 +90,37 @@ it admits guests. You may leave out --secret-file if the URL, the CA and the bin
 				if err != nil {
 					return nil, request.Explain(err)
 				}
-				if answer.KeptLocalPasswords {
-					fmt.Fprintln(cmd.ErrOrStderr(), "warning: the source's users keep their local passwords, as before the upgrade; choose --local-passwords or --end-local-passwords")
-				}
-				for _, warning := range sourceWarnings(ctx, cluster, c, answer.Register) {
-					cli.Warn(cmd, warning)
-				}
-				next := map[string]string{
-					"ldap":   "Preview its first sync with: acquired identity source sync " + c.Name + " --dry-run",
-					"openid": "Register this redirect URI with the provider: ",
-					"saml":   "Register this metadata with the provider or federation: ",
-				}[c.Kind]
-				return cli.Say(cli.Answer{Message: answer.ProtoReflect()}, "Saved source %s. %s%s", c.Name, next, answer.Register), nil
+				return reportSavedSource(ctx, cmd, cluster, c, answer), nil
 			})
 		},
 	}
 	flags := cmd.Flags()
 	request.Register(flags)
+	f.registerCommon(flags, c)
+	f.registerLDAP(flags, c)
+	f.registerProvider(flags, c)
+	f.rules.register(flags, c)
+	cli.RequireFlag(cmd, "into")
+	return waitLonger(g, cmd)
+}
+
+// reportSavedSource prints the warnings about a source, and returns the result with the next step.
+func reportSavedSource(ctx context.Context, cmd *cobra.Command, cluster *client.Client, c *pb.SourceConfig, answer *pb.PutSourceResponse) cli.Shape {
+	if answer.KeptLocalPasswords {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the source's users keep their local passwords, as before the upgrade; choose --local-passwords or --end-local-passwords")
+	}
+	for _, warning := range sourceWarnings(ctx, cluster, c, answer.Register) {
+		cli.Warn(cmd, warning)
+	}
+	next := map[string]string{
+		"ldap":   "Preview its first sync with: acquired identity source sync " + c.Name + " --dry-run",
+		"openid": "Register this redirect URI with the provider: ",
+		"saml":   "Register this metadata with the provider or federation: ",
+	}[c.Kind]
+	return cli.Say(cli.Answer{Message: answer.ProtoReflect()}, "Saved source %s. %s%s", c.Name, next, answer.Register)
+}
+
+func (f *sourceFlags) registerCommon(flags *pflag.FlagSet, c *pb.SourceConfig) {
 	flags.StringVar(&f.ldap, "ldap", "", "URL of an LDAP server: ldaps://HOST, or ldap://HOST for StartTLS; separate several replicas with commas")
 	flags.StringVar(&f.openID, "openid", "", "issuer URL of an OpenID provider")
 	flags.StringVar(&f.saml, "saml", "", "URL of the metadata of a SAML provider or federation")
@@ -118,6 +133,9 @@ it admits guests. You may leave out --secret-file if the URL, the CA and the bin
 	flags.StringArrayVar(&c.LinkDomains, "link-domain", nil, "domain in which NAME@DOMAIN is the same as NAME, besides that of an LDAP base; may be repeated")
 	flags.StringVar(&f.secretFile, "secret-file", "", `file with the bind password or client secret; "-" is standard input`)
 	flags.StringVar(&f.caFile, "ca-file", "", "PEM file of the CAs to trust for the URL (default: the system's CAs on each node)")
+}
+
+func (f *sourceFlags) registerLDAP(flags *pflag.FlagSet, c *pb.SourceConfig) {
 	flags.StringVar(&c.BindDn, "bind-dn", "", "LDAP: DN of the account that searches (default: anonymous)")
 	flags.StringVar(&c.Base, "base", "", "LDAP: DN below which users and groups are searched")
 	flags.StringVar(&c.UserBase, "user-base", "", "LDAP: DN below which users are searched (default: --base)")
@@ -129,6 +147,9 @@ it admits guests. You may leave out --secret-file if the URL, the CA and the bin
 	flags.StringVar(&c.UserFilter, "user-filter", "", "LDAP: filter for users (default: the usual object classes)")
 	flags.StringVar(&c.GroupFilter, "group-filter", "", "LDAP: filter for groups (default: the usual object classes)")
 	cli.DurationVar(flags, &f.interval, "interval", 0, "LDAP: time between syncs (default: 5m)")
+}
+
+func (f *sourceFlags) registerProvider(flags *pflag.FlagSet, c *pb.SourceConfig) {
 	flags.BoolVar(&c.Create, "create", false, "OpenID, SAML: create unknown users at their first login")
 	flags.BoolVar(&f.guests, "guests", false, "OpenID, SAML: create accounts in /user/NAME-guests for people who are invited to a project (default for a new source)")
 	flags.BoolVar(&c.NoGuests, "no-guests", false, "OpenID, SAML: do not create accounts for people who are invited to a project")
@@ -140,9 +161,6 @@ it admits guests. You may leave out --secret-file if the URL, the CA and the bin
 	flags.StringArrayVar(&c.Scopes, "scope", nil, "OpenID: scope to request besides openid, profile, email and groups; may be repeated")
 	flags.StringVar(&f.signedBy, "signed-by", "", "SAML: PEM file of the certificate that signs the metadata; required for a federation")
 	flags.StringArrayVar(&c.Providers, "provider", nil, "SAML: entity id of a provider to accept; may be repeated (default: all in the metadata)")
-	f.rules.register(flags, c)
-	cli.RequireFlag(cmd, "into")
-	return waitLonger(g, cmd)
 }
 
 func (f *sourceFlags) request(in io.Reader, c *pb.SourceConfig) (req *pb.PutSourceRequest, err error) {

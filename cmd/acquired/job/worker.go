@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"acquired/client/drive"
 	"acquired/cmd/acquired/cli"
@@ -29,13 +30,7 @@ func WorkerCommand(g *cli.Globals) *cobra.Command {
 }
 
 func runCommand(g *cli.Globals) *cobra.Command {
-	var (
-		config worker.Config
-		size   sizeFlags
-		until  untilFlag
-		login  cli.ServiceLogin
-	)
-	var scratchSize string
+	var f workerFlags
 	cmd := &cobra.Command{
 		Use:   "run QUEUE... [-- COMMAND...]",
 		Short: "Take jobs from queues and run them, until interrupted",
@@ -61,61 +56,85 @@ lease expires or, with --state, as soon as it restarts. Results that it could no
   acquired worker run /queue/short --as-submitter --principal /workload/node7 --key /etc/acquired/node7.key
   acquired worker run /queue/thumbnails --cores 4 -- ./thumbnail`,
 		Args: cli.ArgumentsThenCommand(1, 1024, "QUEUE..."),
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			config.Queues = args
-			if at := cmd.ArgsLenAtDash(); at >= 0 {
-				config.Queues, config.Command = args[:at], args[at:]
-			}
-			if len(config.Queues) == 0 {
-				return cli.Usage("name at least one queue before --")
-			}
-			if config.Size, err = size.size(); err != nil {
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.complete(cmd, args); err != nil {
 				return err
 			}
-			if scratchSize != "" {
-				mebibytes, err := parseMebibytes("scratch-size", scratchSize)
-				if err != nil {
-					return err
-				}
-				config.ScratchSize = mebibytes * mebibyte
-				if config.ScratchSize == 0 {
-					return cli.Usage("--scratch-size %q is not a positive size, such as 10G", scratchSize)
-				}
-			}
-			log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
-			ctx, stop, err := until.apply(cmd.Context(), &config, log)
-			if err != nil {
-				return err
-			}
-			defer stop()
-			connect := func(ctx context.Context) (worker.Connection, error) { return connectWorker(ctx, g, &login, log) }
-			err = worker.Run(ctx, config, connect, log)
-			if ctx.Err() == context.DeadlineExceeded { // --until passed, perhaps before it had connected
-				return nil
-			}
-			return cli.HintVisible(err)
+			return runWorker(g, cmd, &f)
 		},
 	}
-	flags := cmd.Flags()
-	size.register(flags, "the worker offers", strconv.Itoa(runtime.NumCPU()))
-	flags.Lookup("cores").DefValue = "all" // so that the help is the same on every machine
-	cli.DurationVar(flags, &config.Lease, "lease", time.Minute, "how long the worker may be unreachable before its jobs are requeued, 15s to 7d")
-	cli.DurationVar(flags, &config.Grace, "grace", 0, "how long jobs may continue after the worker is interrupted")
-	flags.StringVar(&config.State, "state", "", "file for the worker's number, so that its jobs are requeued as soon as it restarts after a crash")
-	flags.StringVar(&config.Logs, "logs", "", "directory for the complete output of jobs (default: only the last 2 KiB of each stream are kept)")
-	flags.StringVar(&config.Host, "host", "", "the name under which the worker is listed and drained (default: the host name)")
-	flags.StringVar(&config.Scratch, "scratch", "", "directory for the scratch directories of jobs; every job then starts in its own (default: the temporary directory)")
-	flags.StringVar(&scratchSize, "scratch-size", "", "stop a job whose inputs, results and temporary files exceed this size, such as 100G (default: no limit)")
-	flags.BoolVar(&config.AsSubmitter, "as-submitter", false, "run each job as its submitter's Unix user, but never as a system user; requires root")
-	flags.StringVar(&config.UIDRange, "uid-range", "", "FIRST-LAST: give each running job its own user id; with --as-submitter, only if the submitter has no Unix name; requires root")
-	flags.BoolVar(&config.NoLimits, "no-limits", false, "do not enforce the cores and memory of jobs with cgroups")
-	flags.StringVar(&config.User, "user", "", "one Unix user who runs all jobs; requires root (default: the worker's user)")
-	flags.StringArrayVar(&config.PassEnv, "pass-env", nil, "NAME of a variable to pass on to jobs, or NAME=VALUE to set one; may be repeated")
-	flags.StringArrayVar(&config.AllowEnv, "allow-env", nil, "NAME of a variable that jobs may set for COMMAND; may be repeated")
-	flags.BoolVar(&config.MayRefuse, "may-refuse", false, "COMMAND declines a job, free of charge, by exiting with 69; a brokered job then moves on")
-	until.register(flags)
-	login.Register(flags, "worker")
+	f.register(cmd.Flags())
 	return cmd
+}
+
+// workerFlags are the flags of "worker run".
+type workerFlags struct {
+	config      worker.Config
+	size        sizeFlags
+	until       untilFlag
+	login       cli.ServiceLogin
+	scratchSize string
+}
+
+func (f *workerFlags) register(flags *pflag.FlagSet) {
+	f.size.register(flags, "the worker offers", strconv.Itoa(runtime.NumCPU()))
+	flags.Lookup("cores").DefValue = "all" // so that the help is the same on every machine
+	cli.DurationVar(flags, &f.config.Lease, "lease", time.Minute, "how long the worker may be unreachable before its jobs are requeued, 15s to 7d")
+	cli.DurationVar(flags, &f.config.Grace, "grace", 0, "how long jobs may continue after the worker is interrupted")
+	flags.StringVar(&f.config.State, "state", "", "file for the worker's number, so that its jobs are requeued as soon as it restarts after a crash")
+	flags.StringVar(&f.config.Logs, "logs", "", "directory for the complete output of jobs (default: only the last 2 KiB of each stream are kept)")
+	flags.StringVar(&f.config.Host, "host", "", "the name under which the worker is listed and drained (default: the host name)")
+	flags.StringVar(&f.config.Scratch, "scratch", "", "directory for the scratch directories of jobs; every job then starts in its own (default: the temporary directory)")
+	flags.StringVar(&f.scratchSize, "scratch-size", "", "stop a job whose inputs, results and temporary files exceed this size, such as 100G (default: no limit)")
+	flags.BoolVar(&f.config.AsSubmitter, "as-submitter", false, "run each job as its submitter's Unix user, but never as a system user; requires root")
+	flags.StringVar(&f.config.UIDRange, "uid-range", "", "FIRST-LAST: give each running job its own user id; with --as-submitter, only if the submitter has no Unix name; requires root")
+	flags.BoolVar(&f.config.NoLimits, "no-limits", false, "do not enforce the cores and memory of jobs with cgroups")
+	flags.StringVar(&f.config.User, "user", "", "one Unix user who runs all jobs; requires root (default: the worker's user)")
+	flags.StringArrayVar(&f.config.PassEnv, "pass-env", nil, "NAME of a variable to pass on to jobs, or NAME=VALUE to set one; may be repeated")
+	flags.StringArrayVar(&f.config.AllowEnv, "allow-env", nil, "NAME of a variable that jobs may set for COMMAND; may be repeated")
+	flags.BoolVar(&f.config.MayRefuse, "may-refuse", false, "COMMAND declines a job, free of charge, by exiting with 69; a brokered job then moves on")
+	f.until.register(flags)
+	f.login.Register(flags, "worker")
+}
+
+// complete parses the arguments and sizes into f.config.
+func (f *workerFlags) complete(cmd *cobra.Command, args []string) (err error) {
+	f.config.Queues = args
+	if at := cmd.ArgsLenAtDash(); at >= 0 {
+		f.config.Queues, f.config.Command = args[:at], args[at:]
+	}
+	if len(f.config.Queues) == 0 {
+		return cli.Usage("name at least one queue before --")
+	}
+	if f.config.Size, err = f.size.size(); err != nil {
+		return err
+	}
+	if f.scratchSize != "" {
+		mebibytes, err := parseMebibytes("scratch-size", f.scratchSize)
+		if err != nil {
+			return err
+		}
+		f.config.ScratchSize = mebibytes * mebibyte
+		if f.config.ScratchSize == 0 {
+			return cli.Usage("--scratch-size %q is not a positive size, such as 10G", f.scratchSize)
+		}
+	}
+	return nil
+}
+
+func runWorker(g *cli.Globals, cmd *cobra.Command, f *workerFlags) error {
+	log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
+	ctx, stop, err := f.until.apply(cmd.Context(), &f.config, log)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	connect := func(ctx context.Context) (worker.Connection, error) { return connectWorker(ctx, g, &f.login, log) }
+	err = worker.Run(ctx, f.config, connect, log)
+	if ctx.Err() == context.DeadlineExceeded { // --until passed, perhaps before it had connected
+		return nil
+	}
+	return cli.HintVisible(err)
 }
 
 func connectWorker(ctx context.Context, g *cli.Globals, login *cli.ServiceLogin, log *slog.Logger) (worker.Connection, error) {

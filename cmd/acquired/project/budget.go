@@ -44,68 +44,77 @@ Allocations are outside the budget. For periods and shares, see "acquired projec
 			"keep-others":        "keep the payers of other resources, and those that start later",
 		},
 		Print: func(w io.Writer, answer proto.Message) {
-			present, _, _ := ownPayers(cmd, g, req.Project) // without them, only the asset is missing
-			stored, _ := choosePayer(req.Project, present, req.Resources, true)
-			said := &pb.SetPayerRequest{Project: req.Project, Accounts: req.Accounts, Resources: req.Resources}
-			if req.Most != "" {
-				said.Most = strings.TrimSpace(req.Most + " " + stored.GetAsset())
-			}
-			fmt.Fprintln(w, cli.Expand("{project} is paid from {accounts} for {resources}[, with a monthly budget of {most}]", said.ProtoReflect()))
-			replaced := answer.(*pb.SetPayerResponse).Replaced
-			printReplaced(w, replaced)
-			adviseOnReplaced(w, req, replaced)
+			printNewBudget(w, cmd, g, req, answer.(*pb.SetPayerResponse))
 		},
 		Hint:    cli.HintVisible,
 		Warning: warnOfOverdraft,
 	}.With(g, req)
 	cli.Check(cmd, func(cmd *cobra.Command, args []string) error {
-		amount := args[1]
-		if amount == "unlimited" {
-			args[1] = ""
-		}
-		present, later, err := ownPayers(cmd, g, args[0])
-		if err != nil {
-			return err
-		}
-		keepOthers, _ := cmd.Flags().GetBool("keep-others")
-		req.KeepOthers = keepOthers || len(present) > 1
-		if len(later) > 0 && !req.KeepOthers {
-			return cli.WithHint(cli.Usage("%s has a payer that starts at %s, which a new budget would replace", later[0].Project, cli.FormatNanos(later[0].FromUnixNanos)),
-				"to change only the present budget, add --keep-others")
-		}
-		resourceFlag := cmd.Flags().Lookup("resource").Value.(pflag.SliceValue)
-		resources := resourceFlag.GetSlice()
-		payer, err := choosePayer(args[0], present, resources, req.KeepOthers)
-		if err != nil {
-			return err
-		}
-		if !cmd.Flags().Changed("account") {
-			if payer == nil && len(present) > 0 {
-				return cli.WithHint(cli.Usage("%s has no payer that was set for %s", args[0], strings.Join(resources, ", ")),
-					"to add one, name its --account; to see the payers, run acquired budget list %s", args[0])
-			}
-			if payer == nil {
-				return cli.WithHint(cli.Usage("%s has no payer of its own", args[0]),
-					"name the account that pays: acquired budget set %s %s --account ACCOUNT", args[0], amount)
-			}
-			req.Accounts, req.Shares = payer.Accounts, payer.Shares
-		}
-		if !cmd.Flags().Changed("resource") {
-			if req.Resources = payer.GetResources(); payer == nil {
-				req.Resources = []string{"/resource"}
-			}
-		}
-		req.EndUnixNanos = payer.GetUntilUnixNanos()
-		next := payersNaming(later, slices.Concat(resources, req.Resources))
-		if payer == nil && len(next) > 0 {
-			req.EndUnixNanos = next[0].FromUnixNanos
-		}
-		if req.KeepOthers && len(resources) == 1 && !cmd.Flags().Changed("account") { // it only chose the payer
-			return resourceFlag.Replace(payer.Resources)
-		}
-		return nil
+		return completeBudget(cmd, g, req, args)
 	})
 	return cmd
+}
+
+// completeBudget fills in the settings that the command line leaves out, from the current payer.
+// It also rewrites the amount in args and --resource, which the verb copies into req afterwards.
+func completeBudget(cmd *cobra.Command, g *cli.Globals, req *pb.SetPayerRequest, args []string) error {
+	amount := args[1]
+	if amount == "unlimited" {
+		args[1] = ""
+	}
+	present, later, err := ownPayers(cmd, g, args[0])
+	if err != nil {
+		return err
+	}
+	keepOthers, _ := cmd.Flags().GetBool("keep-others")
+	req.KeepOthers = keepOthers || len(present) > 1
+	if len(later) > 0 && !req.KeepOthers {
+		return cli.WithHint(cli.Usage("%s has a payer that starts at %s, which a new budget would replace", later[0].Project, cli.FormatNanos(later[0].FromUnixNanos)),
+			"to change only the present budget, add --keep-others")
+	}
+	resourceFlag := cmd.Flags().Lookup("resource").Value.(pflag.SliceValue)
+	resources := resourceFlag.GetSlice()
+	payer, err := choosePayer(args[0], present, resources, req.KeepOthers)
+	if err != nil {
+		return err
+	}
+	if !cmd.Flags().Changed("account") {
+		if payer == nil && len(present) > 0 {
+			return cli.WithHint(cli.Usage("%s has no payer that was set for %s", args[0], strings.Join(resources, ", ")),
+				"to add one, name its --account; to see the payers, run acquired budget list %s", args[0])
+		}
+		if payer == nil {
+			return cli.WithHint(cli.Usage("%s has no payer of its own", args[0]),
+				"name the account that pays: acquired budget set %s %s --account ACCOUNT", args[0], amount)
+		}
+		req.Accounts, req.Shares = payer.Accounts, payer.Shares
+	}
+	if !cmd.Flags().Changed("resource") {
+		if req.Resources = payer.GetResources(); payer == nil {
+			req.Resources = []string{"/resource"}
+		}
+	}
+	req.EndUnixNanos = payer.GetUntilUnixNanos()
+	next := payersNaming(later, slices.Concat(resources, req.Resources))
+	if payer == nil && len(next) > 0 {
+		req.EndUnixNanos = next[0].FromUnixNanos
+	}
+	if req.KeepOthers && len(resources) == 1 && !cmd.Flags().Changed("account") { // it only chose the payer
+		return resourceFlag.Replace(payer.Resources)
+	}
+	return nil
+}
+
+func printNewBudget(w io.Writer, cmd *cobra.Command, g *cli.Globals, req *pb.SetPayerRequest, answer *pb.SetPayerResponse) {
+	present, _, _ := ownPayers(cmd, g, req.Project) // without them, only the asset is missing
+	stored, _ := choosePayer(req.Project, present, req.Resources, true)
+	said := &pb.SetPayerRequest{Project: req.Project, Accounts: req.Accounts, Resources: req.Resources}
+	if req.Most != "" {
+		said.Most = strings.TrimSpace(req.Most + " " + stored.GetAsset())
+	}
+	fmt.Fprintln(w, cli.Expand("{project} is paid from {accounts} for {resources}[, with a monthly budget of {most}]", said.ProtoReflect()))
+	printReplaced(w, answer.Replaced)
+	adviseOnReplaced(w, req, answer.Replaced)
 }
 
 // choosePayer returns the present payer whose budget a request changes, or nil for a new payer.
