@@ -13,6 +13,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/acl"
 	"acquired/cmd/acquired/internal/emptyflag"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
@@ -73,9 +74,9 @@ func identityCreateCommand(g *cli.Globals) *cobra.Command {
 					return err
 				}
 			}
-			change := changesOf(createChange(p, false, parents))
+			change := acl.ChangesOf(acl.CreateChange(p, false, parents))
 			for _, role := range roles {
-				change.Changes = append(change.Changes, annotateChange(p, roleAnnotation(role), 0))
+				change.Changes = append(change.Changes, acl.AnnotateChange(p, acl.RoleAnnotation(role), 0))
 			}
 			if keyFile != "" {
 				keys, err := readPublicKeys(cmd.InOrStdin(), keyFile)
@@ -85,7 +86,7 @@ func identityCreateCommand(g *cli.Globals) *cobra.Command {
 				change.Changes = append(change.Changes, addKeys(p, keys)...)
 			}
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				answer, err := sendChange(&request, ctx, c, change)
+				answer, err := acl.SendChange(&request, ctx, c, change)
 				if err == nil {
 					cli.Warn(cmd, advice.GlobalRoles(ctx, c.Project, change))
 				}
@@ -117,13 +118,13 @@ func createOwnProject(r *cli.RequestFlag, ctx context.Context, c *client.Client,
 }
 
 func identityApplyRoleCommand(g *cli.Globals) *cobra.Command {
-	cmd := grantCommand(g)
+	cmd := acl.GrantCommand(g)
 	cmd.Use = "apply-role ROLE PRINCIPAL"
 	return help.Synonym(cmd, "role grant")
 }
 
 func identityDropRoleCommand(g *cli.Globals) *cobra.Command {
-	cmd := revokeCommand(g)
+	cmd := acl.RevokeCommand(g)
 	cmd.Use = "drop-role ROLE PRINCIPAL"
 	return help.Synonym(cmd, "role revoke")
 }
@@ -144,7 +145,7 @@ func printCaller(w io.Writer, answer proto.Message) {
 	cli.Row(w, "operator", cli.YesNo(c.Operator))
 	cli.Row(w, "session", cli.OrDash(c.Session))
 	cli.Row(w, "expires", cli.OrDash(cli.FormatUnix(c.ExpiresUnix)))
-	cli.Row(w, "roles", cli.OrDash(joinRoles(c.Roles, " ")))
+	cli.Row(w, "roles", cli.OrDash(acl.JoinRoles(c.Roles, " ")))
 	if len(c.Actors) > 0 {
 		cli.Row(w, "actors", strings.Join(c.Actors, " "))
 	}

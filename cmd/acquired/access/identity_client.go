@@ -13,6 +13,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/acl"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -71,7 +72,7 @@ func putClientAndWorkload(ctx context.Context, c *client.Client, req *pb.PutClie
 	if f, ok := errors.AsType[*fault.Fault](err); !ok || f.Kind != fault.NotFound || !strings.HasPrefix(f.Details["path"], "/workload") {
 		return res, err
 	}
-	if _, err := c.Acl.Change(ctx, changesOf(createChange(req.Client.Id, false, true))); err != nil && !errors.Is(err, fault.Exists) {
+	if _, err := c.Acl.Change(ctx, acl.ChangesOf(acl.CreateChange(req.Client.Id, false, true))); err != nil && !errors.Is(err, fault.Exists) {
 		return nil, err
 	}
 	// The first id now stands for the refusal.

@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/acl"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -185,7 +186,7 @@ data-credential-provider annotation at or above the path instead.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request := &pb.DelegateRequest{Path: args[0]}
 			for _, name := range operations {
-				operation, err := parseOperation(name)
+				operation, err := acl.ParseOperation(name)
 				if err != nil {
 					return err
 				}
@@ -204,7 +205,7 @@ data-credential-provider annotation at or above the path instead.`,
 			})
 		},
 	}
-	cmd.Flags().StringArrayVar(&operations, "operation", []string{"Read"}, "operation that the service may perform for you: "+strings.Join(operationNames(), ", ")+"; may be repeated")
+	cmd.Flags().StringArrayVar(&operations, "operation", []string{"Read"}, "operation that the service may perform for you: "+strings.Join(acl.OperationNames(), ", ")+"; may be repeated")
 	lifetime.register(cmd.Flags())
 	return cmd
 }

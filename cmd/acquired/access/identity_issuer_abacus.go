@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/acl"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
@@ -54,7 +55,7 @@ run the command again. It replaces the issuer's keys and scopes, and keeps earli
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				changes, err := abacusChanges(ctx, c, resources)
 				if err == nil && len(changes) > 0 {
-					_, err = c.Acl.Change(ctx, changesOf(changes...))
+					_, err = c.Acl.Change(ctx, acl.ChangesOf(changes...))
 				}
 				if err != nil {
 					return nil, cli.HintVisible(err)
@@ -110,7 +111,7 @@ func abacusChanges(ctx context.Context, c *client.Client, resources []string) (c
 	var created []*pb.Change
 	for _, p := range slices.Compact(nodes) {
 		if _, err := c.Acl.Describe(ctx, &pb.DescribeRequest{Path: p}); errors.Is(err, fault.NotFound) {
-			created = append(created, createChange(p, false, true))
+			created = append(created, acl.CreateChange(p, false, true))
 		} else if err != nil {
 			return nil, err
 		}
@@ -148,12 +149,12 @@ func allowRoles(node *pb.DescribeResponse, operation string, roles []string) (ch
 		}
 		version := int64(a.Version)
 		a.Version = 0
-		changes = append(changes, annotateChange(p, a, version))
+		changes = append(changes, acl.AnnotateChange(p, a, version))
 	}
 	if !applies {
 		clause := &pb.Clause{Operation: operation, Sets: []*pb.RoleSet{{}}}
 		addRoles(clause, roles)
-		changes = append(changes, annotateChange(p, &pb.Annotation{Tag: clauseTag, Content: &pb.Annotation_Clause{Clause: clause}}, 0))
+		changes = append(changes, acl.AnnotateChange(p, &pb.Annotation{Tag: acl.ClauseTag, Content: &pb.Annotation_Clause{Clause: clause}}, 0))
 	}
 	return changes, nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/acl"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
@@ -67,7 +68,7 @@ func readPublicKeys(in io.Reader, name string) ([]string, error) {
 func addKeys(principal string, keys []string) []*pb.Change {
 	changes := make([]*pb.Change, len(keys))
 	for i, line := range keys {
-		changes[i] = annotateChange(principal, &pb.Annotation{Tag: sshKeyTag, Content: &pb.Annotation_Text{Text: line}}, 0)
+		changes[i] = acl.AnnotateChange(principal, &pb.Annotation{Tag: acl.SSHKeyTag, Content: &pb.Annotation_Text{Text: line}}, 0)
 	}
 	return changes
 }
@@ -110,7 +111,7 @@ Users can add their own keys within 10 minutes of logging in. Adding those of ot
 				for _, change := range changes {
 					change.GetAnnotate().Annotation.EndUnixNanos = end
 				}
-				answer, err := sendChange(&request, ctx, c, changesOf(changes...))
+				answer, err := acl.SendChange(&request, ctx, c, acl.ChangesOf(changes...))
 				if err != nil {
 					return nil, err
 				}
@@ -156,7 +157,7 @@ func askSSHKeys(ctx context.Context, c *client.Client, principal string) ([]sshK
 	}
 	keys := []sshKey{}
 	for _, a := range answer.Annotations {
-		if a.Tag != sshKeyTag {
+		if a.Tag != acl.SSHKeyTag {
 			continue
 		}
 		k := sshKey{Unique: a.Unique, version: a.Version, Start: cli.FormatNanos(a.StartUnixNanos), End: cli.FormatNanos(a.EndUnixNanos)}
@@ -215,13 +216,13 @@ keys. Existing logins stay valid until they expire. To revoke them, run identity
 				change := &pb.ChangeRequest{}
 				for _, k := range keys {
 					if matches(k) {
-						change.Changes = append(change.Changes, unannotateChange(args[0], sshKeyTag, k.Unique, int64(k.version)))
+						change.Changes = append(change.Changes, acl.UnannotateChange(args[0], acl.SSHKeyTag, k.Unique, int64(k.version)))
 					}
 				}
 				if len(change.Changes) == 0 {
 					return nil, cli.WithHint(fault.NotFound.New("%s has no ssh key %s", args[0], args[1]), "acquired identity ssh-key list %s", args[0])
 				}
-				answer, err := sendChange(&request, ctx, c, change)
+				answer, err := acl.SendChange(&request, ctx, c, change)
 				if err != nil {
 					return nil, err
 				}

@@ -6,14 +6,6 @@ import (
 )
 
 var (
-	capabilities = cli.Verb{
-		Method:  pb.Acl_Capabilities_FullMethodName,
-		Use:     "capabilities PATH",
-		Short:   "List the operations that a principal may perform on a path",
-		Example: "  acquired acl capabilities /data/physics --principal /user/alice",
-		Flags:   map[string]string{"principal": principalHelp},
-		Hint:    cli.HintVisible,
-	}
 	listKeys = cli.Verb{
 		Method: pb.Identity_SigningKeys_FullMethodName,
 		Use:    "keys",

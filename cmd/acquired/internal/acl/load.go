@@ -1,4 +1,4 @@
-package access
+package acl
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 	"acquired/cmd/acquired/access/universe"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/help"
-	"acquired/fsm/acl"
+	fsmacl "acquired/fsm/acl"
 	"acquired/fsm/identity"
 	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
@@ -307,7 +307,7 @@ const maxPartBytes = server.MaxMessage - 1<<20
 // sendPlan makes the changes in the largest parts that the caller's budget of work allows.
 func sendPlan(ctx context.Context, c *client.Client, request *cli.RequestFlag, notes io.Writer, plan universe.Plan, last *pb.ChangeRequest) (uint64, error) {
 	done := 0
-	for most := acl.MaxChanges; ; {
+	for most := fsmacl.MaxChanges; ; {
 		parts := withoutFirst(plan.Parts(most, maxPartBytes), done)
 		index, sent, err := sendParts(ctx, c, request, notes, parts, last)
 		refusal, _ := errors.AsType[*fault.Fault](err)
@@ -346,7 +346,7 @@ func sendParts(
 	defer progress.End()
 	for n := 0; n < len(parts)-1; n++ {
 		progress.Show(n)
-		answer, err := sendChange(&cli.RequestFlag{}, ctx, c, &pb.ChangeRequest{Changes: parts[n], Force: last.Force})
+		answer, err := SendChange(&cli.RequestFlag{}, ctx, c, &pb.ChangeRequest{Changes: parts[n], Force: last.Force})
 		if err != nil {
 			return index, n, partial(err, n, len(parts))
 		}
@@ -355,7 +355,7 @@ func sendParts(
 	if len(parts) > 0 {
 		last.Changes = parts[len(parts)-1]
 	}
-	answer, err := sendChange(request, ctx, c, last)
+	answer, err := SendChange(request, ctx, c, last)
 	if err != nil {
 		return index, len(parts) - 1, partial(err, len(parts)-1, len(parts))
 	}

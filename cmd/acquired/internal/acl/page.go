@@ -1,4 +1,4 @@
-package access
+package acl
 
 import (
 	"fmt"
@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"acquired/cmd/acquired/cli"
-	"acquired/fsm/acl"
+	fsmacl "acquired/fsm/acl"
 )
 
 // limitFlag cuts a long answer. Without it, page after page is asked for.
@@ -23,7 +23,7 @@ func pages[T any](l *limitFlag, ask func(cursor string, limit uint32) ([]T, stri
 	if l.most < 0 {
 		return nil, false, cli.Usage("--limit %d is negative", l.most)
 	}
-	all, cursor, err := cli.Gather(&cli.ListFlags{Most: uint32(l.most), Page: acl.MaxPage}, ask)
+	all, cursor, err := cli.Gather(&cli.ListFlags{Most: uint32(l.most), Page: fsmacl.MaxPage}, ask)
 	return all, cursor != "", err
 }
 

@@ -1,4 +1,4 @@
-package access
+package acl
 
 import (
 	"io"
@@ -55,7 +55,7 @@ On a user or workload, a new ssh-public-key annotation is saved as ssh-pubkey, t
 			a := &pb.Annotation{
 				Tag: tag, Unique: unique, StartUnixNanos: start, EndUnixNanos: end, Content: &pb.Annotation_Text{Text: text},
 			}
-			return changeTree(g, cmd, &request, changesOf(annotateChange(args[0], a, version)), func(answer *pb.ChangeResponse) cli.Shape {
+			return changeTree(g, cmd, &request, ChangesOf(AnnotateChange(args[0], a, version)), func(answer *pb.ChangeResponse) cli.Shape {
 				saved := annotatedBy(answer)
 				return cli.Say(saved, "Saved annotation %s#%s (version %d)", args[0], annotationName(tag, saved.Unique), saved.Version)
 			})
@@ -72,7 +72,7 @@ On a user or workload, a new ssh-public-key annotation is saved as ssh-pubkey, t
 func canonicalTag(at, tag string) string {
 	_, err := identity.ParsePrincipal(at)
 	if err == nil && tag == "ssh-public-key" {
-		return sshKeyTag
+		return SSHKeyTag
 	}
 	return tag
 }

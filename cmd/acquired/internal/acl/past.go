@@ -1,4 +1,4 @@
-package access
+package acl
 
 import (
 	"context"
@@ -42,7 +42,7 @@ func pastCheckRequest(ctx context.Context, c *client.Client, about checked, peri
 }
 
 func checkPast(g *cli.Globals, when *past.Flags, question checked) (err error) {
-	if question.Operation, err = parseOperation(question.Operation); err != nil {
+	if question.Operation, err = ParseOperation(question.Operation); err != nil {
 		return err
 	}
 	err = when.Ask(g, func(ctx context.Context, c *client.Client, period *pb.HistoryPeriod) (cli.Shape, error) {
@@ -104,7 +104,7 @@ func (e pastExplanation) Table(w io.Writer) {
 }
 
 func explainPast(g *cli.Globals, when *past.Flags, about checked) (err error) {
-	if about.Operation, err = parseOperation(about.Operation); err != nil {
+	if about.Operation, err = ParseOperation(about.Operation); err != nil {
 		return err
 	}
 	return when.Ask(g, func(ctx context.Context, c *client.Client, period *pb.HistoryPeriod) (cli.Shape, error) {

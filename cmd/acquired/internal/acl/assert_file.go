@@ -1,4 +1,4 @@
-package access
+package acl
 
 import (
 	"fmt"
@@ -11,7 +11,7 @@ import (
 
 	"acquired/cmd/acquired/access/universe"
 	"acquired/fsm"
-	"acquired/fsm/acl"
+	fsmacl "acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
@@ -89,7 +89,7 @@ func (m *trialMachine) load(u universe.Universe) error {
 	}
 	kept := keptOf(u) // before it is emptied
 	err = u.Make(existing, func(changes []*pb.Change) error {
-		return applyTrial(m, acl.Change, &pb.ChangeRequest{Changes: changes, Force: true})
+		return applyTrial(m, fsmacl.Change, &pb.ChangeRequest{Changes: changes, Force: true})
 	})
 	if err != nil {
 		return err
@@ -139,7 +139,7 @@ func askTrial[Req, Res proto.Message](m *trialMachine, q command.Query[Req, Res]
 
 func (m *trialMachine) export(path string) ([]*pb.ExportedNode, error) {
 	nodes, _, err := pages(&limitFlag{}, func(cursor string, most uint32) ([]*pb.ExportedNode, string, error) {
-		answer, err := askTrial(m, acl.Export, &pb.ExportRequest{Path: path, Cursor: cursor, Limit: most})
+		answer, err := askTrial(m, fsmacl.Export, &pb.ExportRequest{Path: path, Cursor: cursor, Limit: most})
 		return answer.GetNodes(), answer.GetCursor(), err
 	})
 	return nodes, err
@@ -169,7 +169,7 @@ func (m *trialMachine) oracle() universe.Oracle {
 			return paths, err
 		},
 		Check: func(principal string, operations, paths []string) ([]uint32, error) {
-			answer, err := askTrial(m, acl.CheckMany, &pb.CheckManyRequest{Principal: principal, Paths: paths, Operations: operations})
+			answer, err := askTrial(m, fsmacl.CheckMany, &pb.CheckManyRequest{Principal: principal, Paths: paths, Operations: operations})
 			return answer.GetAllowed(), err
 		},
 	}

@@ -1,4 +1,4 @@
-package access
+package acl
 
 import (
 	"strconv"
@@ -35,7 +35,7 @@ func createCommand(g *cli.Globals, directory bool) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: cli.Arguments(1, 1, "PATH"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return changeTree(g, cmd, &request, changesOf(createChange(args[0], directory, parents)), saying("Created %s", args[0]))
+			return changeTree(g, cmd, &request, ChangesOf(CreateChange(args[0], directory, parents)), saying("Created %s", args[0]))
 		},
 	}
 	request.Register(cmd.Flags())
@@ -87,7 +87,7 @@ func removal(argument string, recursive bool) (*pb.Change, error) {
 	if !ok {
 		return nil, cli.WithHint(cli.Usage("%q is not TAG-UNIQUE, such as clause-2", name), "acquired acl describe %s", p)
 	}
-	return unannotateChange(p, tag, unique, 0), nil
+	return UnannotateChange(p, tag, unique, 0), nil
 }
 
 // annotationName is how an annotation is called on its node.
@@ -115,7 +115,7 @@ func aclMoveCommand(g *cli.Globals) *cobra.Command {
 				return cli.Usage("NAME %q is a path: mv only renames a node within its directory", args[1])
 			}
 			move := &pb.Change{Change: &pb.Change_Move{Move: &pb.MoveNode{Path: args[0], Name: args[1]}}}
-			err := changeTree(g, cmd, &request, changesOf(move), saying("Renamed %s to %s", args[0], args[1]))
+			err := changeTree(g, cmd, &request, ChangesOf(move), saying("Renamed %s to %s", args[0], args[1]))
 			if err == nil && (strings.HasPrefix(args[0], "/user/") || strings.HasPrefix(args[0], "/workload/")) {
 				cli.Warn(cmd, "certificates and login sessions issued under the name "+args[0]+" no longer work: issue new ones, or log in again")
 			}

@@ -1,4 +1,4 @@
-package access
+package acl
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/access/universe"
-	"acquired/fsm/acl"
+	fsmacl "acquired/fsm/acl"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -25,7 +25,7 @@ func warnOfLosses(ctx context.Context, c *client.Client, notes io.Writer, plan u
 	ctx, cancel := context.WithTimeout(ctx, lossCheckTimeout)
 	defer cancel()
 	change := &pb.ChangeRequest{Changes: plan.Changes, Force: force || plan.Force}
-	page, err := c.Acl.Simulate(ctx, &pb.SimulateRequest{Change: change, Limit: acl.MaxPage})
+	page, err := c.Acl.Simulate(ctx, &pb.SimulateRequest{Change: change, Limit: fsmacl.MaxPage})
 	isComplete := err == nil && page.Cursor == ""
 	losses := slices.DeleteFunc(page.GetDifferences(), (*pb.Difference).GetGained)
 
@@ -47,9 +47,9 @@ func changesExistingRules(changes []*pb.Change) bool {
 		switch {
 		case change.GetCreate() != nil:
 			isNew[change.GetCreate().Path] = true
-		case written.GetAnnotation().GetTag() == clauseTag && !isNew[written.Path]:
+		case written.GetAnnotation().GetTag() == ClauseTag && !isNew[written.Path]:
 			return true
-		case change.GetUnannotate().GetTag() == clauseTag:
+		case change.GetUnannotate().GetTag() == ClauseTag:
 			return true
 		}
 	}

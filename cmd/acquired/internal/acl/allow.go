@@ -1,4 +1,4 @@
-package access
+package acl
 
 import (
 	"context"
@@ -48,7 +48,7 @@ the role there, or repeat --to to give the permission only to those who also mee
 			}
 			wanted.Tag = "allow"
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				answer, err := sendChange(&request, ctx, c, changesOf(annotateChange(args[0], wanted, 0)))
+				answer, err := SendChange(&request, ctx, c, ChangesOf(AnnotateChange(args[0], wanted, 0)))
 				if err != nil {
 					return nil, hintAllow(err, flags.to)
 				}

@@ -1,4 +1,4 @@
-package access
+package acl
 
 import (
 	"context"
@@ -81,7 +81,7 @@ you. The exit status is then 0, whatever the answers are.`,
 				return checkBatch(g, cmd, batch)
 			case len(args) != 2:
 				return cli.WithHint(cli.Usage("%s takes OPERATION PATH, got %d arguments", cmd.CommandPath(), len(args)),
-					"%s --help; the operations are %s", cmd.CommandPath(), strings.Join(operationNames(), ", "))
+					"%s --help; the operations are %s", cmd.CommandPath(), strings.Join(OperationNames(), ", "))
 			}
 			question := checked{Principal: principal, Operation: args[0], Path: args[1]}
 			if when.Given() {
@@ -115,4 +115,13 @@ func checkOne(g *cli.Globals, cmd *cobra.Command, question checked) error {
 		return err
 	}
 	return question.verify()
+}
+
+var capabilities = cli.Verb{
+	Method:  pb.Acl_Capabilities_FullMethodName,
+	Use:     "capabilities PATH",
+	Short:   "List the operations that a principal may perform on a path",
+	Example: "  acquired acl capabilities /data/physics --principal /user/alice",
+	Flags:   map[string]string{"principal": principalHelp},
+	Hint:    cli.HintVisible,
 }

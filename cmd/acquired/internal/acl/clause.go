@@ -1,4 +1,4 @@
-package access
+package acl
 
 import (
 	"cmp"
@@ -30,7 +30,7 @@ type clauseFlags struct {
 
 // registerPermission adds --op and --to.
 func (f *clauseFlags) registerPermission(cmd *cobra.Command) {
-	choices := operationNames()
+	choices := OperationNames()
 	cmd.Flags().Var((*oneOperation)(&f.operation), "op", "the operation: "+strings.Join(choices, ", "))
 	_ = cmd.RegisterFlagCompletionFunc("op", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		return choices, cobra.ShellCompDirectiveNoFileComp
@@ -43,7 +43,7 @@ func (f *clauseFlags) annotation(now time.Time) (*pb.Annotation, error) {
 	if f.operation == "" {
 		return nil, cli.Usage("--op is missing: name the operation, or a clause to --remove")
 	}
-	operation, err := parseOperation(f.operation)
+	operation, err := ParseOperation(f.operation)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func (f *clauseFlags) annotation(now time.Time) (*pb.Annotation, error) {
 		return nil, cli.Usage("a clause with --end needs --end-widens: once it ends, more may be allowed")
 	}
 	return &pb.Annotation{
-		Tag: clauseTag, Unique: f.unique, StartUnixNanos: start, EndUnixNanos: end,
+		Tag: ClauseTag, Unique: f.unique, StartUnixNanos: start, EndUnixNanos: end,
 		Content: &pb.Annotation_Clause{Clause: &pb.Clause{Operation: operation, Local: f.local, Sets: sets, EndWidens: f.endWidens}},
 	}, nil
 }
@@ -143,7 +143,7 @@ func removeClause(g *cli.Globals, cmd *cobra.Command, request *cli.RequestFlag, 
 			return cli.Usage("--remove and --%s do not go together", name)
 		}
 	}
-	change := changesOf(unannotateChange(path, clauseTag, flags.remove, 0))
+	change := ChangesOf(UnannotateChange(path, ClauseTag, flags.remove, 0))
 	change.Force = force
 	return changeTree(g, cmd, request, change, saying("Removed clause %d from %s", flags.remove, path))
 }
@@ -161,10 +161,10 @@ func putClause(g *cli.Globals, cmd *cobra.Command, request *cli.RequestFlag, pat
 			existing := annotated{cli.Written{Index: c.Index()}, there.Annotations[same].Unique, there.Annotations[same].Version}
 			return cli.Say(existing, "%s already has this rule as clause %d", path, existing.Unique), nil
 		}
-		ifVersion := versionOf(there.Annotations, clauseTag, written.Unique)
-		change := changesOf(annotateChange(path, written, ifVersion))
+		ifVersion := versionOf(there.Annotations, ClauseTag, written.Unique)
+		change := ChangesOf(AnnotateChange(path, written, ifVersion))
 		change.Force = force
-		answer, err := sendChange(request, ctx, c, change)
+		answer, err := SendChange(request, ctx, c, change)
 		if err != nil {
 			return nil, err
 		}

@@ -1,10 +1,10 @@
-package access
+package acl
 
 import (
 	"slices"
 
 	"acquired/cmd/acquired/access/universe"
-	"acquired/fsm/acl"
+	fsmacl "acquired/fsm/acl"
 	"acquired/fsm/bucket"
 	"acquired/fsm/claim"
 	"acquired/fsm/drive"
@@ -72,7 +72,7 @@ func (k *keptNodes) load(m *trialMachine) error {
 	if err != nil || len(plan.Changes) == 0 {
 		return err
 	}
-	return applyTrial(m, acl.Change, &pb.ChangeRequest{Changes: plan.Changes, Force: true})
+	return applyTrial(m, fsmacl.Change, &pb.ChangeRequest{Changes: plan.Changes, Force: true})
 }
 
 // createDrives creates the drives of the universe, and with them the directories of their projects.

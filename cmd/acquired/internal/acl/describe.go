@@ -1,4 +1,4 @@
-package access
+package acl
 
 import (
 	"cmp"
@@ -38,7 +38,8 @@ func roleText(r *pb.RoleName) string {
 	return r.Path
 }
 
-func joinRoles(roles []*pb.RoleName, separator string) string {
+// JoinRoles formats a list of roles.
+func JoinRoles(roles []*pb.RoleName, separator string) string {
 	return strings.Join(cli.Described(roles, roleText), separator)
 }
 
@@ -48,7 +49,7 @@ func setsText(sets []*pb.RoleSet) string {
 		return "everyone"
 	}
 	return strings.Join(cli.Described(sets, func(set *pb.RoleSet) string {
-		return cmp.Or(joinRoles(set.Roles, " or "), "nobody")
+		return cmp.Or(JoinRoles(set.Roles, " or "), "nobody")
 	}), ", and ")
 }
 

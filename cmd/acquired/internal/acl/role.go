@@ -1,4 +1,4 @@
-package access
+package acl
 
 import (
 	"context"
@@ -16,20 +16,21 @@ import (
 )
 
 func aclGrantCommand(g *cli.Globals) *cobra.Command {
-	cmd := grantCommand(g)
+	cmd := GrantCommand(g)
 	cmd.Use = "grant ROLE PRINCIPAL"
 	cmd.Example = "  acquired role grant /role/physics/member /user/alice --end 2027-01-31"
 	return cmd
 }
 
 func aclRevokeCommand(g *cli.Globals) *cobra.Command {
-	cmd := revokeCommand(g)
+	cmd := RevokeCommand(g)
 	cmd.Use = "revoke ROLE PRINCIPAL"
 	cmd.Example = "  acquired role revoke /role/physics/member /user/alice"
 	return cmd
 }
 
-func grantCommand(g *cli.Globals) *cobra.Command {
+// GrantCommand returns the verb that grants a role. The caller sets its name and examples.
+func GrantCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	var times timesFlag
 	cmd := &cobra.Command{
@@ -41,10 +42,10 @@ func grantCommand(g *cli.Globals) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			applied := roleAnnotation(args[0])
+			applied := RoleAnnotation(args[0])
 			applied.StartUnixNanos, applied.EndUnixNanos = start, end
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				answer, err := sendChange(&request, ctx, c, changesOf(annotateChange(args[1], applied, 0)))
+				answer, err := SendChange(&request, ctx, c, ChangesOf(AnnotateChange(args[1], applied, 0)))
 				if err != nil {
 					return nil, err
 				}
@@ -59,11 +60,13 @@ func grantCommand(g *cli.Globals) *cobra.Command {
 	return cmd
 }
 
-func roleAnnotation(role string) *pb.Annotation {
+// RoleAnnotation returns the annotation that grants a role.
+func RoleAnnotation(role string) *pb.Annotation {
 	return &pb.Annotation{Tag: roleTag, Content: &pb.Annotation_Role{Role: &pb.RoleName{Path: role}}}
 }
 
-func revokeCommand(g *cli.Globals) *cobra.Command {
+// RevokeCommand returns the verb that revokes a role. The caller sets its name and examples.
+func RevokeCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	var force bool
 	cmd := &cobra.Command{
@@ -85,7 +88,7 @@ func revokeCommand(g *cli.Globals) *cobra.Command {
 					return nil, err
 				}
 				change.Force = force
-				changed, err := sendChange(&request, ctx, c, change)
+				changed, err := SendChange(&request, ctx, c, change)
 				if err != nil {
 					return nil, err
 				}
@@ -109,7 +112,7 @@ func withdraw(role string, described *pb.DescribeResponse) (*pb.ChangeRequest, e
 	change := &pb.ChangeRequest{}
 	for _, a := range described.Annotations {
 		if a.GetRole().GetPath() == role {
-			change.Changes = append(change.Changes, unannotateChange(p, roleTag, a.Unique, int64(a.Version)))
+			change.Changes = append(change.Changes, UnannotateChange(p, roleTag, a.Unique, int64(a.Version)))
 		}
 	}
 	if len(change.Changes) > 0 {

@@ -1,4 +1,4 @@
-package access
+package acl
 
 import (
 	"strconv"
@@ -149,7 +149,7 @@ func TestPages(t *testing.T) {
 
 func TestWithdrawTakesEveryApplication(t *testing.T) {
 	applied := func(unique, version uint64, role string) *pb.Annotation {
-		a := roleAnnotation(role)
+		a := RoleAnnotation(role)
 		a.Unique, a.Version = unique, version
 		return a
 	}

@@ -1,4 +1,4 @@
-package access
+package acl
 
 import (
 	"context"
@@ -75,7 +75,7 @@ func (e explanation) because() string {
 func isUnmet(clause cli.Answer) bool { return !clause.Interface().(*pb.ExplainedClause).Met }
 
 func printExplained(w io.Writer, c *pb.ExplainedClause) {
-	where := fmt.Sprintf("%s#%s", c.At, annotationName(clauseTag, c.Unique))
+	where := fmt.Sprintf("%s#%s", c.At, annotationName(ClauseTag, c.Unique))
 	if c.Local {
 		where += " (there only)"
 	}
@@ -101,11 +101,11 @@ func neededOf(s *pb.ExplainedSet) string {
 	case len(s.Roles) == 0:
 		return "nobody meets it"
 	case s.Met:
-		return "holds " + joinRoles(s.Held, " and ")
+		return "holds " + JoinRoles(s.Held, " and ")
 	case len(s.Roles) == 1:
 		return "needs " + roleText(s.Roles[0])
 	}
-	return "needs one of " + joinRoles(s.Roles, ", ")
+	return "needs one of " + JoinRoles(s.Roles, ", ")
 }
 
 func describeExplanation(about checked, answer *pb.ExplainResponse) explanation {

@@ -1,4 +1,4 @@
-package access
+package acl
 
 import (
 	"cmp"
@@ -65,7 +65,7 @@ those on which you have Read.`,
 		Args:              cli.Arguments(2, 2, "OPERATION PATH"),
 		ValidArgsFunction: completeOperation,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			operation, err := parseOperation(args[0])
+			operation, err := ParseOperation(args[0])
 			if err != nil {
 				return err
 			}
@@ -126,7 +126,7 @@ func aclWhatCanCommand(g *cli.Globals) *cobra.Command {
 		Args:              cli.Arguments(1, 1, "OPERATION"),
 		ValidArgsFunction: completeOperation,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			operation, err := parseOperation(args[0])
+			operation, err := ParseOperation(args[0])
 			if err != nil {
 				return err
 			}

@@ -1,4 +1,4 @@
-package access
+package acl
 
 import (
 	"bufio"
@@ -16,7 +16,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
-	"acquired/fsm/acl"
+	fsmacl "acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
@@ -191,7 +191,7 @@ func (b *batchChecker) answer(ctx context.Context, principal string, questions [
 	}
 	var allowed []uint32
 	var visible []bool
-	for part := range slices.Chunk(paths, acl.MaxChecks/len(operations)) {
+	for part := range slices.Chunk(paths, fsmacl.MaxChecks/len(operations)) {
 		answer, err := b.client.Acl.CheckMany(ctx, &pb.CheckManyRequest{Principal: principal, Paths: part, Operations: operations})
 		if err != nil {
 			return err

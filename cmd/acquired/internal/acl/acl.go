@@ -1,0 +1,181 @@
+package acl
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/datehelp"
+	"acquired/cmd/acquired/internal/past"
+	"acquired/fsm/command"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// The tags of annotations that are not free text.
+const (
+	ClauseTag = "clause"
+	roleTag   = "applied-role"
+	SSHKeyTag = "ssh-pubkey"
+)
+
+// Command is the noun "acl".
+func Command(g *cli.Globals) *cobra.Command {
+	return cli.Noun("acl", "Manage permissions: roles, access rules and the tree of names",
+		aclMkdirCommand(g),
+		aclCreateCommand(g),
+		aclRemoveCommand(g),
+		aclMoveCommand(g),
+		aclListCommand(g),
+		describe.Command(g),
+		aclGrantCommand(g),
+		aclRevokeCommand(g),
+		aclAllowCommand(g),
+		aclClauseCommand(g),
+		aclAnnotateCommand(g),
+		aclCheckCommand(g),
+		aclExplainCommand(g),
+		capabilities.Command(g),
+		aclWhoCanCommand(g),
+		aclWhatCanCommand(g),
+		past.RolesCommand(g),
+		past.ReviewCommand(g),
+		past.HistoryCommand(g),
+		aclSimulateCommand(g),
+		aclWatchCommand(g),
+		aclLoadCommand(g),
+		aclDumpCommand(g),
+		aclTestCommand(g),
+	)
+}
+
+// changeTree applies changes to the tree atomically, and prints the result of show.
+func changeTree(g *cli.Globals, cmd *cobra.Command, request *cli.RequestFlag, change *pb.ChangeRequest, show func(*pb.ChangeResponse) cli.Shape) error {
+	return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+		answer, err := SendChange(request, ctx, c, change)
+		if err != nil {
+			return nil, err
+		}
+		printWarnings(cmd, answer)
+		return show(answer), nil
+	})
+}
+
+// SendChange applies a change to the tree under the flag's request id, and adds hints to a refusal.
+func SendChange(r *cli.RequestFlag, ctx context.Context, c *client.Client, change *pb.ChangeRequest) (*pb.ChangeResponse, error) {
+	answer, err := c.Acl.Change(client.WithRequestID(ctx, r.Resolve()), change)
+	if err != nil {
+		return nil, cli.HintVisible(hintParents(change, r.Explain(err)))
+	}
+	return answer, nil
+}
+
+// saying shows a change as a sentence, or in other formats as its index.
+func saying(format string, args ...any) func(*pb.ChangeResponse) cli.Shape {
+	return func(answer *pb.ChangeResponse) cli.Shape {
+		return cli.Say(cli.Written{Index: answer.Index}, format, args...)
+	}
+}
+
+// annotated is the result of writing one annotation.
+type annotated struct {
+	cli.Written
+	// Unique is its number among those of its tag.
+	Unique  uint64 `json:"unique"`
+	Version uint64 `json:"version"`
+}
+
+// annotatedBy returns the result of a change that ends with an annotation.
+func annotatedBy(answer *pb.ChangeResponse) annotated {
+	last := &pb.Changed{}
+	if n := len(answer.Changed); n > 0 {
+		last = answer.Changed[n-1]
+	}
+	return annotated{cli.Written{Index: answer.Index}, last.Unique, last.Version}
+}
+
+// CreateChange returns the change that creates a node.
+func CreateChange(path string, directory, parents bool) *pb.Change {
+	return &pb.Change{Change: &pb.Change_Create{
+		Create: &pb.CreateNode{Path: path, Directory: directory, Parents: parents},
+	}}
+}
+
+// AnnotateChange returns the change that adds or replaces an annotation.
+func AnnotateChange(path string, a *pb.Annotation, ifVersion int64) *pb.Change {
+	return &pb.Change{Change: &pb.Change_Annotate{
+		Annotate: &pb.Annotate{Path: path, Annotation: a, IfVersion: ifVersion},
+	}}
+}
+
+// UnannotateChange returns the change that removes an annotation.
+func UnannotateChange(path, tag string, unique uint64, ifVersion int64) *pb.Change {
+	return &pb.Change{Change: &pb.Change_Unannotate{
+		Unannotate: &pb.Unannotate{Path: path, Tag: tag, Unique: unique, IfVersion: ifVersion},
+	}}
+}
+
+// ChangesOf returns a request that applies the changes atomically.
+func ChangesOf(changes ...*pb.Change) *pb.ChangeRequest { return &pb.ChangeRequest{Changes: changes} }
+
+// ParseOperation returns the canonical spelling of an operation, or a usage error.
+func ParseOperation(s string) (string, error) {
+	o, err := command.ParseOperation(s)
+	if err != nil {
+		return "", &cli.UsageError{Err: err}
+	}
+	return o.String(), nil
+}
+
+// OperationNames returns the names of all operations.
+func OperationNames() []string {
+	var names []string
+	for _, o := range command.Operations() {
+		names = append(names, o.String())
+	}
+	return names
+}
+
+// completeOperation is for commands whose first argument is an operation.
+func completeOperation(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+	if len(args) > 0 {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	return OperationNames(), cobra.ShellCompDirectiveNoFileComp
+}
+
+// timesFlag is from when to when something holds.
+type timesFlag struct{ start, end string }
+
+func (t *timesFlag) register(flags *pflag.FlagSet) {
+	flags.StringVar(&t.start, "start", "", "when it takes effect: "+cli.InstantForm+datehelp.Start+" (default: now)")
+	flags.StringVar(&t.end, "end", "", "when it expires"+datehelp.End+" (default: never)")
+}
+
+// parse gives the times in nanoseconds since 1970; 0 is none.
+func (t *timesFlag) parse(now time.Time) (start, end int64, err error) {
+	if start, err = cli.ParseInstant("start", t.start, now); err != nil {
+		return 0, 0, err
+	}
+	end, err = cli.ParseInstant("end", t.end, now)
+	return start, end, err
+}
+
+// hintParents says how to make a node whose directory is missing.
+func hintParents(change *pb.ChangeRequest, err error) error {
+	f, ok := errors.AsType[*fault.Fault](err)
+	if !ok || f.Kind != fault.NotFound || len(change.Changes) == 0 {
+		return err
+	}
+	create := change.Changes[0].GetCreate()
+	if missing := f.Details["path"]; create == nil || create.Parents || missing == "" || !strings.HasPrefix(create.Path, missing+"/") {
+		return err
+	}
+	return cli.WithHint(err, "--parents creates the missing directories")
+}
