@@ -15,8 +15,8 @@ RELEASED = $(shell cat $(lastword $(sort $(wildcard jepsen/released/testdata/*/c
 # take seconds just to link. make test leaves them out.
 END_TO_END = acquired/client/examples acquired/client/work acquired/server/servertest acquired/server/servertest/schedules \
 	$(addprefix acquired/jepsen/,accounting check cluster compute estate/% installed internal/% marks ondate released rights run scenarios) \
-	$(addprefix acquired/cmd/acquired/,bench books cluster cluster/backup conformance internal/sample internal/treesync \
-		job/forward job/scaler job/supervisor packaging)
+	$(addprefix acquired/cmd/acquired/,bench books cluster cluster/backup conformance internal/bookkeeping/% internal/sample \
+		internal/swfimport internal/treesync job/forward job/scaler job/supervisor packaging)
 # This leaves out the slow tests of the other packages.
 QUICK = -short -tags quick
 # The slowest packages start first.

@@ -1,4 +1,3 @@
-// Package books has the commands that export and import the journal, and charge logs of jobs.
 package books
 
 import (
@@ -16,6 +15,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/books/journal"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/bookkeeping"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/fsm/ledger"
 	pb "acquired/proto/acquired/v1"
@@ -25,8 +25,6 @@ import (
 const (
 	// exportPage is how many entries are asked for, and held, at a time.
 	exportPage = 5000
-	// accountCalls is how many accounts are asked for at a time.
-	accountCalls = 8
 )
 
 // exportFlags say what of the journal goes where, in which form.
@@ -326,7 +324,7 @@ func (x *exporter) describe(ctx context.Context, entries []*pb.JournalEntry) (ma
 	var found []*pb.AccountResponse
 	if x.whole || x.order != nil { // hledger wants to know their types
 		var err error
-		if found, err = askAccounts(ctx, x.client, slices.Collect(pathsOf(maps.Keys(accounts)))); err != nil {
+		if found, err = bookkeeping.AskAccounts(ctx, x.client, slices.Collect(pathsOf(maps.Keys(accounts)))); err != nil {
 			return nil, err
 		}
 	}

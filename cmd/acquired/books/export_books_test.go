@@ -210,20 +210,3 @@ func (b *randomBooks) expireOne() {
 		<-again.C
 	}
 }
-
-// allAccounts gives the accounts of the cluster.
-func allAccounts(t *testing.T, c *client.Client) (all []*pb.AccountResponse) {
-	t.Helper()
-	request := &pb.AccountsRequest{Limit: 7}
-	for {
-		page, err := c.Ledger.Accounts(client.WithRead(t.Context(), client.Latest), request)
-		if err != nil {
-			t.Fatal(err)
-		}
-		all = append(all, page.Accounts...)
-		if page.Cursor == "" {
-			return all
-		}
-		request.Cursor = page.Cursor
-	}
-}

@@ -5,6 +5,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/books/journal"
+	"acquired/cmd/acquired/internal/bookkeeping"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -13,7 +14,7 @@ func (x *exporter) holds(ctx context.Context, under string, until uint64) error 
 	open := x.open
 	if !x.hasOpen {
 		met := make(map[string]bool)
-		err := eachHold(ctx, x.client, &pb.HoldsRequest{Under: under}, func(h *pb.HoldResponse) {
+		err := bookkeeping.EachHold(ctx, x.client, &pb.HoldsRequest{Under: under}, func(h *pb.HoldResponse) {
 			if h.Index <= until && !met[h.Id] {
 				met[h.Id], open = true, append(open, h)
 			}
@@ -34,7 +35,7 @@ func (x *exporter) holds(ctx context.Context, under string, until uint64) error 
 
 // documents writes the documents, up to an index.
 func (x *exporter) documents(ctx context.Context, under string, until uint64) error {
-	request := &pb.DocumentsRequest{Under: under, Limit: restPage}
+	request := &pb.DocumentsRequest{Under: under, Limit: bookkeeping.PageSize}
 	for page, err := range client.Pages(ctx, x.client.Ledger.Documents, request) {
 		if err != nil {
 			return err

@@ -17,33 +17,15 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/books/journal"
 	"acquired/cmd/acquired/cli"
-	ledgercli "acquired/cmd/acquired/ledger"
+	"acquired/cmd/acquired/internal/bookkeeping/bookkeepingtest"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/servertest"
 )
-
-// startUSD starts a cluster with an asset and accounts of it. What is paid comes
-// from a bank that pays anything.
-func startUSD(t *testing.T, accounts ...*pb.OpenAccountRequest) (*servertest.Cluster, *client.Client) {
-	t.Helper()
-	cluster := servertest.Start(t, servertest.Options{Nodes: 1})
-	c := cluster.Operator()
-	if _, err := c.Ledger.CreateAsset(t.Context(), &pb.CreateAssetRequest{Code: "USD", Scale: 2}); err != nil {
-		t.Fatal(err)
-	}
-	bank := &pb.OpenAccountRequest{Path: "/account/bank", Overdraft: ledgercli.Unlimited, HoldOverdraft: true}
-	for _, request := range append([]*pb.OpenAccountRequest{bank}, accounts...) {
-		request.Asset = "USD"
-		openAccount(t, c, request)
-	}
-	return cluster, c
-}
 
 // captureWithReceipt captures some of a hold, and issues a receipt.
 func captureWithReceipt(t *testing.T, c *client.Client, hold, amount, receipt string) {
 	t.Helper()
-	mustOp(t, c, &pb.Step{Step: &pb.Step_Capture{Capture: &pb.CaptureHold{Id: receipt + "-end", Hold: hold, Amount: amount}}},
+	bookkeepingtest.MustOp(t, c, &pb.Step{Step: &pb.Step_Capture{Capture: &pb.CaptureHold{Id: receipt + "-end", Hold: hold, Amount: amount}}},
 		&pb.Step{Step: &pb.Step_IssueReceipt{IssueReceipt: &pb.IssueReceipt{Id: receipt, Hold: hold}}})
 }
 
@@ -131,16 +113,16 @@ func wantOpenOnce(t *testing.T, c *client.Client, under string) (holds, document
 // is shown the holds and documents of the payees.
 func TestExportByAReader(t *testing.T) {
 	t.Parallel()
-	cluster, c := startUSD(t, &pb.OpenAccountRequest{Path: "/account/a-secret"}, &pb.OpenAccountRequest{Path: "/account/centre"},
+	cluster, c := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: "/account/a-secret"}, &pb.OpenAccountRequest{Path: "/account/centre"},
 		&pb.OpenAccountRequest{Path: "/account/lab"})
-	mustOp(t, c, paying("in", "/account/bank", "/account/a-secret", "50"))
-	mustOp(t, c, holding(&pb.PlaceHold{Id: "h1", Debit: "/account/a-secret", Credit: "/account/centre", Amount: "9"}))
-	mustOp(t, c, paying("on", "/account/a-secret", "/account/lab", "5"))
-	mustOp(t, c, holding(&pb.PlaceHold{Id: "h3", Debit: "/account/lab", Credit: "/account/centre", Amount: "3"}))
+	bookkeepingtest.MustOp(t, c, paying("in", "/account/bank", "/account/a-secret", "50"))
+	bookkeepingtest.MustOp(t, c, bookkeepingtest.Holding(&pb.PlaceHold{Id: "h1", Debit: "/account/a-secret", Credit: "/account/centre", Amount: "9"}))
+	bookkeepingtest.MustOp(t, c, paying("on", "/account/a-secret", "/account/lab", "5"))
+	bookkeepingtest.MustOp(t, c, bookkeepingtest.Holding(&pb.PlaceHold{Id: "h3", Debit: "/account/lab", Credit: "/account/centre", Amount: "3"}))
 	captureWithReceipt(t, c, "h1", "2", "r1")
 	captureWithReceipt(t, c, "h3", "1", "r3")
-	openAccount(t, c, &pb.OpenAccountRequest{Path: "/account/job", Asset: "USD", Kind: "ephemeral"})
-	mustOp(t, c, paying("job-in", "/account/bank", "/account/job", "1"), paying("job-on", "/account/job", "/account/lab", "1"))
+	bookkeepingtest.OpenAccount(t, c, &pb.OpenAccountRequest{Path: "/account/job", Asset: "USD", Kind: "ephemeral"})
+	bookkeepingtest.MustOp(t, c, paying("job-in", "/account/bank", "/account/job", "1"), paying("job-on", "/account/job", "/account/lab", "1"))
 	cluster.Principal("/user/kim", "/role/kim")
 	cluster.Principal("/user/boss", "/role/boss")
 	cluster.Clause("/", "View")
@@ -179,10 +161,10 @@ func TestExportOfDocumentsOfThoseLeft(t *testing.T) {
 	job := func() *pb.OpenAccountRequest {
 		return &pb.OpenAccountRequest{Path: "/account/a-job", Asset: "USD", Kind: "ephemeral"}
 	}
-	cluster, c := startUSD(t, job(), &pb.OpenAccountRequest{Path: "/account/centre"})
+	cluster, c := bookkeepingtest.StartUSD(t, job(), &pb.OpenAccountRequest{Path: "/account/centre"})
 	end := func(n int) {
-		mustOp(t, c, paying(fmt.Sprint("in-", n), "/account/bank", "/account/a-job", "3"))
-		mustOp(t, c, holding(&pb.PlaceHold{Id: fmt.Sprint("h", n), Debit: "/account/a-job", Credit: "/account/centre", Amount: "3"}))
+		bookkeepingtest.MustOp(t, c, paying(fmt.Sprint("in-", n), "/account/bank", "/account/a-job", "3"))
+		bookkeepingtest.MustOp(t, c, bookkeepingtest.Holding(&pb.PlaceHold{Id: fmt.Sprint("h", n), Debit: "/account/a-job", Credit: "/account/centre", Amount: "3"}))
 	}
 	end(1)
 	captureWithReceipt(t, c, "h1", "3", "r1")
@@ -195,13 +177,13 @@ func TestExportOfDocumentsOfThoseLeft(t *testing.T) {
 		}
 	}
 	wantDocuments("r1")
-	openAccount(t, c, job())
+	bookkeepingtest.OpenAccount(t, c, job())
 	end(2)
 	wantDocuments("r1")
-	mustOp(t, c, &pb.Step{Step: &pb.Step_Capture{Capture: &pb.CaptureHold{Id: "c2", Hold: "h2"}}})
-	openAccount(t, c, job())
-	mustOp(t, c, paying("in-3", "/account/bank", "/account/a-job", "1"))
-	mustOp(t, c, &pb.Step{Step: &pb.Step_IssueReceipt{IssueReceipt: &pb.IssueReceipt{Id: "r2", Hold: "h2"}}})
+	bookkeepingtest.MustOp(t, c, &pb.Step{Step: &pb.Step_Capture{Capture: &pb.CaptureHold{Id: "c2", Hold: "h2"}}})
+	bookkeepingtest.OpenAccount(t, c, job())
+	bookkeepingtest.MustOp(t, c, paying("in-3", "/account/bank", "/account/a-job", "1"))
+	bookkeepingtest.MustOp(t, c, &pb.Step{Step: &pb.Step_IssueReceipt{IssueReceipt: &pb.IssueReceipt{Id: "r2", Hold: "h2"}}})
 	wantDocuments("r1", "r2")
 	cluster.Principal("/user/kim", "/role/kim")
 	cluster.Clause("/", "View")
@@ -215,7 +197,7 @@ func TestExportOfDocumentsOfThoseLeft(t *testing.T) {
 // whole, of parts of the tree, and in parts that were joined.
 func TestExportWritesWhatIsOpenOnce(t *testing.T) {
 	t.Parallel()
-	c := startLedger(t)
+	c := bookkeepingtest.StartLedger(t)
 	fillBooks(t, c, 11, 150)
 	fillOdd(t, c)
 	holds, documents := wantOpenOnce(t, c, "")
@@ -240,10 +222,10 @@ func TestExportWritesWhatIsOpenOnce(t *testing.T) {
 // with one account of it behind and one to come.
 func TestExportIsUpToAnIndex(t *testing.T) {
 	t.Parallel()
-	_, c := startUSD(t, &pb.OpenAccountRequest{Path: "/account/centre"})
-	mustOp(t, c, holding(&pb.PlaceHold{Id: "h", Debit: "/account/bank", Credit: "/account/centre", Amount: "3"}))
+	_, c := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: "/account/centre"})
+	bookkeepingtest.MustOp(t, c, bookkeepingtest.Holding(&pb.PlaceHold{Id: "h", Debit: "/account/bank", Credit: "/account/centre", Amount: "3"}))
 	w := &meddler{text: `{"type":"hold"`, meddle: func() {
-		mustOp(t, c, &pb.Step{Step: &pb.Step_IssueReceipt{IssueReceipt: &pb.IssueReceipt{Id: "late", Hold: "h"}}})
+		bookkeepingtest.MustOp(t, c, &pb.Step{Step: &pb.Step_IssueReceipt{IssueReceipt: &pb.IssueReceipt{Id: "late", Hold: "h"}}})
 	}}
 	exportTo(t, c, w, "jsonl", &pb.JournalRequest{})
 	if _, documents := openIn(t, w.String()); len(documents) != 0 || !strings.Contains(w.String(), `"now":true`) {
@@ -255,10 +237,10 @@ func TestExportIsUpToAnIndex(t *testing.T) {
 // them as they are at its end.
 func TestExportOfAccountsThatChange(t *testing.T) {
 	t.Parallel()
-	cluster, c := startUSD(t, &pb.OpenAccountRequest{Path: "/account/x"}, &pb.OpenAccountRequest{Path: "/account/job", Kind: "ephemeral"})
-	mustOp(t, c, paying("in", "/account/bank", "/account/job", "9"))
+	cluster, c := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: "/account/x"}, &pb.OpenAccountRequest{Path: "/account/job", Kind: "ephemeral"})
+	bookkeepingtest.MustOp(t, c, paying("in", "/account/bank", "/account/job", "9"))
 	for n := range 20 {
-		mustOp(t, c, paying(fmt.Sprint("p", n), "/account/bank", "/account/x", "1"))
+		bookkeepingtest.MustOp(t, c, paying(fmt.Sprint("p", n), "/account/bank", "/account/x", "1"))
 	}
 	cluster.Principal("/user/kim", "/role/kim")
 	cluster.Clause("/", "View")
@@ -267,8 +249,8 @@ func TestExportOfAccountsThatChange(t *testing.T) {
 	for _, c := range []*client.Client{c, cluster.As("/user/kim")} {
 		operator := cluster.Operator()
 		w := &meddler{text: `"id":"p0"`, meddle: func() { // while the first of several pages is written
-			mustOp(t, operator, paying(fmt.Sprint("out", ceiling), "/account/job", "/account/bank", "9"))
-			changeAccount(t, operator, &pb.ChangeAccountRequest{Path: "/account/x", Ceiling: proto.String(fmt.Sprint(ceiling)), Frozen: proto.Bool(true)})
+			bookkeepingtest.MustOp(t, operator, paying(fmt.Sprint("out", ceiling), "/account/job", "/account/bank", "9"))
+			bookkeepingtest.ChangeAccount(t, operator, &pb.ChangeAccountRequest{Path: "/account/x", Ceiling: proto.String(fmt.Sprint(ceiling)), Frozen: proto.Bool(true)})
 		}}
 		if x := exportTo(t, c, w, "jsonl", &pb.JournalRequest{}); x.moved {
 			t.Error("all entries are in the export, and it is not of now")
@@ -285,8 +267,8 @@ func TestExportOfAccountsThatChange(t *testing.T) {
 		if is := last["/account/x"]; is.State != "frozen" || is.Ceiling != fmt.Sprintf("%d.00", ceiling) {
 			t.Errorf("got %+v, want it frozen, with a ceiling of %d", is, ceiling)
 		}
-		openAccount(t, operator, &pb.OpenAccountRequest{Path: "/account/job", Asset: "USD", Kind: "ephemeral"})
-		mustOp(t, operator, paying(fmt.Sprint("in", ceiling), "/account/bank", "/account/job", "9"))
+		bookkeepingtest.OpenAccount(t, operator, &pb.OpenAccountRequest{Path: "/account/job", Asset: "USD", Kind: "ephemeral"})
+		bookkeepingtest.MustOp(t, operator, paying(fmt.Sprint("in", ceiling), "/account/bank", "/account/job", "9"))
 		ceiling++
 	}
 }
@@ -298,12 +280,12 @@ func TestExportOfAccountsOpenedAgain(t *testing.T) {
 	job := func(owner string) *pb.OpenAccountRequest {
 		return &pb.OpenAccountRequest{Path: "/account/job", Asset: "USD", Kind: "ephemeral", Owner: owner}
 	}
-	_, c := startUSD(t, job("/user/ann"))
-	mustOp(t, c, paying("in-1", "/account/bank", "/account/job", "9"))
+	_, c := bookkeepingtest.StartUSD(t, job("/user/ann"))
+	bookkeepingtest.MustOp(t, c, paying("in-1", "/account/bank", "/account/job", "9"))
 	w := &meddler{text: `"id":"in-1"`, meddle: func() {
-		mustOp(t, c, paying("out-1", "/account/job", "/account/bank", "9"))
-		openAccount(t, c, job("/user/bob"))
-		mustOp(t, c, paying("in-2", "/account/bank", "/account/job", "9"))
+		bookkeepingtest.MustOp(t, c, paying("out-1", "/account/job", "/account/bank", "9"))
+		bookkeepingtest.OpenAccount(t, c, job("/user/bob"))
+		bookkeepingtest.MustOp(t, c, paying("in-2", "/account/bank", "/account/job", "9"))
 	}}
 	x := pagedExporter(c, w, "jsonl", &pb.JournalRequest{})
 	x.request.Limit = 1
@@ -324,8 +306,8 @@ func TestExportOfAccountsOpenedAgain(t *testing.T) {
 // TestExportGoesOnWhereItWas refuses a cursor that is ahead of the journal.
 func TestExportGoesOnWhereItWas(t *testing.T) {
 	t.Parallel()
-	_, c := startUSD(t, &pb.OpenAccountRequest{Path: "/account/x"})
-	mustOp(t, c, paying("p", "/account/bank", "/account/x", "1"))
+	_, c := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: "/account/x"})
+	bookkeepingtest.MustOp(t, c, paying("p", "/account/bank", "/account/x", "1"))
 	var text bytes.Buffer
 	x := exportTo(t, c, &text, "jsonl", &pb.JournalRequest{})
 	newest := x.request.Cursor
@@ -362,8 +344,8 @@ func (l *lagging) Journal(ctx context.Context, r *pb.JournalRequest, o ...grpc.C
 // TestExportGoesOnAtANodeThatLags asks again before it refuses a cursor.
 func TestExportGoesOnAtANodeThatLags(t *testing.T) {
 	t.Parallel()
-	_, c := startUSD(t, &pb.OpenAccountRequest{Path: "/account/x"})
-	mustOp(t, c, paying("p", "/account/bank", "/account/x", "1"))
+	_, c := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: "/account/x"})
+	bookkeepingtest.MustOp(t, c, paying("p", "/account/bank", "/account/x", "1"))
 	newest := exportTo(t, c, io.Discard, "jsonl", &pb.JournalRequest{}).request.Cursor
 	c.Ledger = &lagging{LedgerClient: c.Ledger}
 	exportTo(t, c, io.Discard, "jsonl", &pb.JournalRequest{Cursor: newest})

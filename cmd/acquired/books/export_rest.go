@@ -10,13 +10,11 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/books/journal"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/bookkeeping"
 	"acquired/fsm/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
-
-// restPage is how many accounts, holds or documents are asked for at a time.
-const restPage = 1000
 
 // end writes what stands now, if the export is up to now, and the end.
 func (x *exporter) end(ctx context.Context) error {
@@ -40,7 +38,7 @@ func (x *exporter) rest(ctx context.Context) error {
 			return err
 		}
 	}
-	request := &pb.AccountsRequest{Under: x.request.Under, Limit: restPage}
+	request := &pb.AccountsRequest{Under: x.request.Under, Limit: bookkeeping.PageSize}
 	for page, err := range client.Pages(ctx, x.client.Ledger.Accounts, request) {
 		if errors.Is(err, fault.NotFound) {
 			break // all that was there is gone

@@ -17,6 +17,7 @@ import (
 	"acquired/cmd/acquired/books/journal"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/clitest"
+	"acquired/cmd/acquired/internal/bookkeeping/bookkeepingtest"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -65,18 +66,18 @@ func wantRefused(t *testing.T, c *client.Client, file, format string, request *p
 // y, and with a hold behind p5. It gives the indexes of the entries.
 func startRows(t *testing.T) (*client.Client, map[string]uint64) {
 	t.Helper()
-	_, c := startUSD(t, &pb.OpenAccountRequest{Path: "/account/x"}, &pb.OpenAccountRequest{Path: "/account/y"})
+	_, c := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: "/account/x"}, &pb.OpenAccountRequest{Path: "/account/y"})
 	at := make(map[string]uint64)
 	for n := 1; n <= 9; n++ {
 		to, id := "/account/x", fmt.Sprint("p", n)
 		if n%3 == 0 {
 			to = "/account/y"
 		}
-		at[id] = mustOp(t, c, paying(id, "/account/bank", to, "1")).Index
+		at[id] = bookkeepingtest.MustOp(t, c, paying(id, "/account/bank", to, "1")).Index
 		if n == 5 {
-			at["held"] = mustOp(t, c, holding(&pb.PlaceHold{Id: "held", Debit: "/account/bank", Credit: "/account/x", Amount: "1"})).Index
+			at["held"] = bookkeepingtest.MustOp(t, c, bookkeepingtest.Holding(&pb.PlaceHold{Id: "held", Debit: "/account/bank", Credit: "/account/x", Amount: "1"})).Index
 		}
-		openAccount(t, c, &pb.OpenAccountRequest{Path: fmt.Sprint("/account/other-", n), Asset: "USD"})
+		bookkeepingtest.OpenAccount(t, c, &pb.OpenAccountRequest{Path: fmt.Sprint("/account/other-", n), Asset: "USD"})
 	}
 	return c, at
 }

@@ -18,16 +18,10 @@ import (
 	"acquired/cmd/acquired/books/journal/journaltest"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/clitest"
+	"acquired/cmd/acquired/internal/bookkeeping/bookkeepingtest"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/servertest"
 )
-
-// startLedger starts a node for a test of the ledger alone.
-func startLedger(t *testing.T) *client.Client {
-	t.Helper()
-	return servertest.Start(t, servertest.Options{Nodes: 1}).Operator()
-}
 
 // exportTo writes the journal, in pages that no reader should notice.
 func exportTo(t *testing.T, c *client.Client, w io.Writer, format string, request *pb.JournalRequest) *exporter {
@@ -67,7 +61,7 @@ func exportFileOf(t *testing.T, c *client.Client, format string) string {
 func postedBalances(t *testing.T, c *client.Client) map[string]string {
 	t.Helper()
 	balances := make(map[string]string)
-	for _, a := range allAccounts(t, c) {
+	for _, a := range bookkeepingtest.AllAccounts(t, c) {
 		if strings.Trim(a.Balance.Balance, "-0.") != "" {
 			name := strings.ReplaceAll(strings.TrimPrefix(a.Path, "/"), "/", ":")
 			balances[name+" "+a.Asset] = a.Balance.Balance
@@ -93,7 +87,7 @@ func wantPrograms(t *testing.T, c *client.Client) {
 // against the cluster.
 func TestExport(t *testing.T) {
 	t.Parallel()
-	c := startLedger(t)
+	c := bookkeepingtest.StartLedger(t)
 	fillBooks(t, c, 1, 400)
 	wantPrograms(t, c)
 	t.Run("jsonl", func(t *testing.T) { wantWholeJournal(t, c) })
@@ -240,7 +234,7 @@ func namedOnce(format, text string) string {
 // that has its path now and holds another asset.
 func TestExportOfWhatIsGone(t *testing.T) {
 	t.Parallel()
-	c := startLedger(t)
+	c := bookkeepingtest.StartLedger(t)
 	fillBooks(t, c, 4, 0)
 	for _, asset := range []string{"USD", "CORE-HOUR"} {
 		_, err := c.Ledger.OpenAccount(t.Context(), &pb.OpenAccountRequest{Path: "/account/job", Asset: asset, Kind: "ephemeral", Owner: "/user/ann"})
@@ -274,7 +268,7 @@ func TestExportOfWhatIsGone(t *testing.T) {
 // TestExportUnder exports what an account and what a subtree has to do with.
 func TestExportUnder(t *testing.T) {
 	t.Parallel()
-	c := startLedger(t)
+	c := bookkeepingtest.StartLedger(t)
 	fillBooks(t, c, 2, 60)
 	all := wholeJournal(t, c)
 	for _, under := range []string{"/account/usd/ann", "/account/usd", "/account/x/@x"} {
@@ -355,11 +349,11 @@ func (w *meddler) Write(page []byte) (int, error) {
 // while it is written.
 func TestExportOfABusyCluster(t *testing.T) {
 	t.Parallel()
-	_, c := startUSD(t, &pb.OpenAccountRequest{Path: "/account/x"})
-	mustOp(t, c, holding(&pb.PlaceHold{Id: "held", Debit: "/account/bank", Credit: "/account/x", Amount: "5"}))
+	_, c := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: "/account/x"})
+	bookkeepingtest.MustOp(t, c, bookkeepingtest.Holding(&pb.PlaceHold{Id: "held", Debit: "/account/bank", Credit: "/account/x", Amount: "5"}))
 	w := &meddler{text: `"id":"held"`, meddle: func() {
-		mustOp(t, c, &pb.Step{Step: &pb.Step_Capture{Capture: &pb.CaptureHold{Id: "used", Hold: "held", Amount: "2", Final: true}}},
-			holding(&pb.PlaceHold{Id: "later", Debit: "/account/bank", Credit: "/account/x", Amount: "1"}))
+		bookkeepingtest.MustOp(t, c, &pb.Step{Step: &pb.Step_Capture{Capture: &pb.CaptureHold{Id: "used", Hold: "held", Amount: "2", Final: true}}},
+			bookkeepingtest.Holding(&pb.PlaceHold{Id: "later", Debit: "/account/bank", Credit: "/account/x", Amount: "1"}))
 	}}
 	exportTo(t, c, w, "jsonl", &pb.JournalRequest{})
 	books := readBooksOf(t, w.String())
@@ -372,11 +366,11 @@ func TestExportOfABusyCluster(t *testing.T) {
 // what stands open then is not what the entries come to.
 func TestExportSaysWhetherItIsOfNow(t *testing.T) {
 	t.Parallel()
-	c := startLedger(t)
+	c := bookkeepingtest.StartLedger(t)
 	fillBooks(t, c, 6, 0)
 	bank, ann := bookAccount("USD", "bank"), bookAccount("USD", "ann")
-	mustOp(t, c, holding(&pb.PlaceHold{Id: "held", Debit: bank, Credit: ann, Amount: "1"}))
-	w := &meddler{text: `{"type":"hold"`, meddle: func() { mustOp(t, c, paying("meddled", bank, ann, "1")) }}
+	bookkeepingtest.MustOp(t, c, bookkeepingtest.Holding(&pb.PlaceHold{Id: "held", Debit: bank, Credit: ann, Amount: "1"}))
+	w := &meddler{text: `{"type":"hold"`, meddle: func() { bookkeepingtest.MustOp(t, c, paying("meddled", bank, ann, "1")) }}
 	x := pagedExporter(c, w, "jsonl", &pb.JournalRequest{})
 	x.request.OpenHolds = false // as if there were too many for one answer
 	if err := x.run(client.WithRead(t.Context(), client.Latest)); err != nil {
@@ -415,7 +409,7 @@ func readBooksOf(t *testing.T, text string) *journalBooks {
 // TestExportForgetsNames bounds what an export keeps: what it forgot is named again.
 func TestExportForgetsNames(t *testing.T) {
 	t.Parallel()
-	c := startLedger(t)
+	c := bookkeepingtest.StartLedger(t)
 	fillBooks(t, c, 8, 10)
 	var whole, text bytes.Buffer
 	exportTo(t, c, &whole, "jsonl", &pb.JournalRequest{})

@@ -15,6 +15,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/books/journal"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/bookkeeping"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -154,7 +155,7 @@ func sumOf(counts map[string]uint64) (sum uint64) {
 // it again to make what it says.
 func runImport(g *cli.Globals, cmd *cobra.Command, path string, flags importJournalFlags) error {
 	if !g.Flags.Changed("timeout") {
-		g.Timeout = importTimeout
+		g.Timeout = bookkeeping.ImportTimeout
 	}
 	file, name, err := openTwice(cmd.InOrStdin(), path)
 	if err != nil {

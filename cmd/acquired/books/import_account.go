@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"acquired/cmd/acquired/books/journal"
+	"acquired/cmd/acquired/internal/bookkeeping"
 	ledgercli "acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
 )
@@ -21,8 +22,8 @@ type importedAccount struct {
 	was *pb.AccountResponse
 	// opened is set when this import opened it.
 	opened bool
-	// standing is as the import leaves it.
-	standing
+	// Standing is as the import leaves it.
+	bookkeeping.Standing
 	// holdOverdraft is as it is until the account is finished.
 	holdOverdraft bool
 }
@@ -59,12 +60,12 @@ func (a *importedAccount) bearsAnything() bool {
 // withinLimits says whether the cluster takes the limits that the file has.
 func (a *importedAccount) withinLimits(scale uint32) bool {
 	if a.Overdraft != ledgercli.Unlimited {
-		have := new(big.Int).Add(&a.own, minorOf(a.Overdraft, scale))
+		have := new(big.Int).Add(&a.Own, minorOf(a.Overdraft, scale))
 		if have.Sign() < 0 {
 			return false
 		}
 	}
-	return a.Ceiling == "" || a.top.Cmp(minorOf(a.Ceiling, scale)) <= 0
+	return a.Ceiling == "" || a.Top.Cmp(minorOf(a.Ceiling, scale)) <= 0
 }
 
 // minorOf gives an amount of a line in the minor unit of an asset of that scale.

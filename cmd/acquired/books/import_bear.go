@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/bookkeeping"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -34,11 +35,11 @@ func (i *journalImporter) bear(ctx context.Context, l *importList) error {
 // account may come back without them, and of parts that overlap the same transfers are met
 // twice.
 func (i *journalImporter) meet(a *importedAccount, answer *pb.AccountResponse) (err error) {
-	if a.standing, err = standingOf(answer); err != nil {
+	if a.Standing, err = bookkeeping.StandingOf(answer); err != nil {
 		return err
 	}
 	if a.bearsAnything() || i.rehearsal && (answer.Kind == "ephemeral" || i.books.overlap) {
-		a.overdraft, a.ceiling, a.today, a.ownHolds = nil, nil, nil, false
+		a.MaxDebt, a.MaxBalance, a.Today, a.OwnHolds = nil, nil, nil, false
 	}
 	return nil
 }
@@ -55,10 +56,10 @@ func (i *journalImporter) meetAgain(ctx context.Context, accounts ...*importedAc
 		if !asked[a.Path] && !a.bearsAnything() {
 			asked[a.Path] = true
 			paths = append(paths, a.Path)
-			a.standing = standing{} // it may have gone
+			a.Standing = bookkeeping.Standing{} // it may have gone
 		}
 	}
-	answers, err := askAccounts(ctx, i.client, paths)
+	answers, err := bookkeeping.AskAccounts(ctx, i.client, paths)
 	if err != nil {
 		return err
 	}
@@ -83,7 +84,7 @@ func (i *journalImporter) move(line int, t *pb.Transfer, hold bool) error {
 	for _, f := range []struct {
 		path    string
 		refused *fault.Fault
-	}{{t.Debit, debit.pay(amount, hold)}, {t.Credit, credit.earn(amount, hold)}} {
+	}{{t.Debit, debit.Pay(amount, hold)}, {t.Credit, credit.Earn(amount, hold)}} {
 		if f.refused != nil {
 			return f.refused.Kind.New("%s, line %d: %s %s: account %s %s", i.books.file, line, what, t.Id, f.path, f.refused.Message)
 		}

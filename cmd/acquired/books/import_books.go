@@ -11,6 +11,7 @@ import (
 
 	"acquired/cmd/acquired/books/journal"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/bookkeeping"
 	ledgercli "acquired/cmd/acquired/ledger"
 	"acquired/fsm/ledger"
 	"acquired/fsm/money"
@@ -330,7 +331,7 @@ func (b *journalBooks) checkTimes(now int64) error {
 			b.file, b.latestLine, journal.TransferID(e), cli.FormatNanos(effectiveOf(e)), cli.FormatNanos(now))
 	}
 	for _, h := range b.holds {
-		if h.Expires-now > ledger.MaxLifetime+int64(clocksDiffer) {
+		if h.Expires-now > ledger.MaxLifetime+int64(bookkeeping.MaxClockSkew) {
 			return fault.Conflict.New("%s, line %d: hold %s expires %s, and now it is %s: a hold lasts ten years at most",
 				b.file, h.line, h.ID, cli.FormatNanos(h.Expires), cli.FormatNanos(now))
 		}

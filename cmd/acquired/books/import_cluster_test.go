@@ -19,6 +19,7 @@ import (
 	"acquired/cmd/acquired/books/journal"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/clitest"
+	"acquired/cmd/acquired/internal/bookkeeping/bookkeepingtest"
 	ledgercli "acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -62,7 +63,7 @@ func mustImport(t *testing.T, c *client.Client, path string, dryRun bool) *impor
 func sameAccounts(t *testing.T, from, to *client.Client) {
 	t.Helper()
 	all := func(c *client.Client) []*pb.AccountResponse {
-		accounts := allAccounts(t, c)
+		accounts := bookkeepingtest.AllAccounts(t, c)
 		for _, a := range accounts {
 			a.Version, a.OpenedUnixNanos = 0, 0
 			if a.Kind == "ephemeral" {
@@ -93,14 +94,6 @@ func postedEntries(t *testing.T, c *client.Client, id func(*pb.JournalEntry) str
 	return all
 }
 
-// changeAccount changes an account of the test.
-func changeAccount(t *testing.T, c *client.Client, change *pb.ChangeAccountRequest) {
-	t.Helper()
-	if _, err := c.Ledger.ChangeAccount(t.Context(), change); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // cancelWriter ends a context when something is written.
 type cancelWriter context.CancelFunc
 
@@ -113,7 +106,7 @@ func (w cancelWriter) Write(p []byte) (int, error) {
 // cluster: first dry, then interrupted, then to the end, and once more.
 func TestImportMakesTheBooksAgain(t *testing.T) {
 	t.Parallel()
-	from, to := startLedger(t), startLedger(t)
+	from, to := bookkeepingtest.StartLedger(t), bookkeepingtest.StartLedger(t)
 	fillBooks(t, from, 3, 300)
 	spendAndClose(t, from)
 	path := exportFileOf(t, from, "jsonl")
@@ -178,8 +171,8 @@ func spendAndClose(t *testing.T, c *client.Client) {
 	for i := range 16 {
 		limits.Metadata = append(limits.Metadata, &pb.Metadatum{Key: cli.Number(uint64(i)), Value: "x"})
 	}
-	changeAccount(t, c, limits)
-	changeAccount(t, c, &pb.ChangeAccountRequest{Path: usd("frozen"), Frozen: proto.Bool(true)})
+	bookkeepingtest.ChangeAccount(t, c, limits)
+	bookkeepingtest.ChangeAccount(t, c, &pb.ChangeAccountRequest{Path: usd("frozen"), Frozen: proto.Bool(true)})
 	if _, err := c.Ledger.CloseAccount(t.Context(), &pb.CloseAccountRequest{Path: usd("closed")}); err != nil {
 		t.Fatal(err)
 	}
@@ -200,7 +193,7 @@ func writeBooks(t *testing.T, amount string) string {
 // the account can, the same file is imported.
 func TestImportUsesUpNoID(t *testing.T) {
 	t.Parallel()
-	c := startLedger(t)
+	c := bookkeepingtest.StartLedger(t)
 	if _, err := c.Ledger.CreateAsset(t.Context(), &pb.CreateAssetRequest{Code: "USD", Scale: 2}); err != nil {
 		t.Fatal(err)
 	}
@@ -226,7 +219,7 @@ func TestImportUsesUpNoID(t *testing.T) {
 				t.Fatalf("dry run %v: got %v, want %s: %s", dryRun, err, step.kind, step.says)
 			}
 		}
-		changeAccount(t, c, step.then)
+		bookkeepingtest.ChangeAccount(t, c, step.then)
 	}
 	if done := mustImport(t, c, path, false); done.Created != 1 {
 		t.Errorf("got %+v, want the transfer", done)
@@ -266,7 +259,7 @@ func TestImportRefuses(t *testing.T) {
 		}, fault.Conflict, ", line 1: transfer 1 is effective 2020-01-01T00:00:00Z, and what was before 2020-01-02T00:00:00Z is closed"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			c := startLedger(t)
+			c := bookkeepingtest.StartLedger(t)
 			if err := test.make(c); err != nil {
 				t.Fatal(err)
 			}
@@ -288,7 +281,7 @@ func TestImportRefuses(t *testing.T) {
 // order, before anything is made.
 func TestImportOfWhatIsToCome(t *testing.T) {
 	t.Parallel()
-	c := startLedger(t)
+	c := bookkeepingtest.StartLedger(t)
 	asset, entry := `{"type":"asset","code":"USD","scale":2}`, bookLine("1", "/account/ann", "/account/centre", "USD", "5.00")
 	period := func(name, until string) string {
 		return `{"type":"period","name":"` + name + `","until":"` + until + `T00:00:00Z"}`
@@ -328,12 +321,12 @@ func TestImportOfWhatIsToCome(t *testing.T) {
 // TestPeriodsOfJoinedExports takes those of the last: the same are in each of them.
 func TestPeriodsOfJoinedExports(t *testing.T) {
 	t.Parallel()
-	_, from := startUSD(t)
+	_, from := bookkeepingtest.StartUSD(t)
 	if _, err := from.Ledger.ClosePeriod(t.Context(), &pb.ClosePeriodRequest{UntilUnixNanos: 1577923200_000000000, Name: "2019"}); err != nil {
 		t.Fatal(err)
 	}
 	whole := clitest.ReadFile(t, exportFileOf(t, from, "jsonl"))
-	if done := mustImport(t, startLedger(t), writeLines(t, whole+whole), false); done.Periods != 1 {
+	if done := mustImport(t, bookkeepingtest.StartLedger(t), writeLines(t, whole+whole), false); done.Periods != 1 {
 		t.Errorf("got %+v, want the period", done)
 	}
 }
@@ -342,7 +335,7 @@ func TestPeriodsOfJoinedExports(t *testing.T) {
 // nothing else, and cannot have its limits.
 func TestImportOfAPart(t *testing.T) {
 	t.Parallel()
-	c := startLedger(t)
+	c := bookkeepingtest.StartLedger(t)
 	path := t.TempDir() + "/part"
 	whole := []string{
 		`{"type":"asset","code":"USD","scale":2}`,
@@ -364,7 +357,7 @@ func TestImportOfAPart(t *testing.T) {
 			t.Errorf("the notes do not say %q:\n%s", want, notes)
 		}
 	}
-	for _, a := range allAccounts(t, c) {
+	for _, a := range bookkeepingtest.AllAccounts(t, c) {
 		if len(a.Metadata) != 0 {
 			t.Errorf("account %s is not finished: %v", a.Path, a.Metadata)
 		}
@@ -385,9 +378,9 @@ func writeLines(t *testing.T, lines ...string) string {
 // sent: what comes in on the way gives nothing of it back.
 func TestImportWithinADailyLimit(t *testing.T) {
 	t.Parallel()
-	_, c := startUSD(t, &pb.OpenAccountRequest{Path: "/account/d1", DailyLimit: "10"}, &pb.OpenAccountRequest{Path: "/account/d2"})
+	_, c := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: "/account/d1", DailyLimit: "10"}, &pb.OpenAccountRequest{Path: "/account/d2"})
 	clitest.WaitForRoom()
-	mustOp(t, c, paying("seed", "/account/bank", "/account/d1", "100"), paying("spent", "/account/d1", "/account/d2", "1"))
+	bookkeepingtest.MustOp(t, c, paying("seed", "/account/bank", "/account/d1", "100"), paying("spent", "/account/d1", "/account/d2", "1"))
 	asset := `{"type":"asset","code":"USD","scale":2}`
 	in := bookLine("i-a", "/account/bank", "/account/d1", "USD", "50.00")
 	path := writeLines(t, asset, in, bookLine("i-b", "/account/d1", "/account/d2", "USD", "5.00"),
@@ -405,7 +398,7 @@ func TestImportWithinADailyLimit(t *testing.T) {
 			t.Errorf("a hold, dry run %v: got %v, want that it may spend less today", dryRun, err)
 		}
 	}
-	changeAccount(t, c, &pb.ChangeAccountRequest{Path: "/account/d1", DailyLimit: proto.String("10.01")})
+	bookkeepingtest.ChangeAccount(t, c, &pb.ChangeAccountRequest{Path: "/account/d1", DailyLimit: proto.String("10.01")})
 	if done := mustImport(t, c, path, true); done.Created != 3 {
 		t.Errorf("dry run: got %+v, want the three transfers", done)
 	}
@@ -418,8 +411,8 @@ func TestImportWithinADailyLimit(t *testing.T) {
 // asset that stays.
 func TestImportOfAPathThatWasUsedAgain(t *testing.T) {
 	t.Parallel()
-	_, from := startUSD(t, &pb.OpenAccountRequest{Path: "/account/e", Kind: "ephemeral"})
-	mustOp(t, from, paying("in", "/account/bank", "/account/e", "1"), paying("out", "/account/e", "/account/bank", "1"))
+	_, from := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: "/account/e", Kind: "ephemeral"})
+	bookkeepingtest.MustOp(t, from, paying("in", "/account/bank", "/account/e", "1"), paying("out", "/account/e", "/account/bank", "1"))
 	if _, err := from.Ledger.CreateAsset(t.Context(), &pb.CreateAssetRequest{Code: "EUR", Scale: 2}); err != nil {
 		t.Fatal(err)
 	}
@@ -429,10 +422,10 @@ func TestImportOfAPathThatWasUsedAgain(t *testing.T) {
 		}
 	}
 	unused, used := exportFileOf(t, from, "jsonl"), ""
-	mustOp(t, from, paying("later", "/account/f", "/account/e", "2"))
+	bookkeepingtest.MustOp(t, from, paying("later", "/account/f", "/account/e", "2"))
 	used = exportFileOf(t, from, "jsonl")
 	for _, path := range []string{unused, used} {
-		to := startLedger(t)
+		to := bookkeepingtest.StartLedger(t)
 		mustImport(t, to, path, true)
 		mustImport(t, to, path, false)
 		mustImport(t, to, path, false)
@@ -463,7 +456,7 @@ func TestImportOfWrongLines(t *testing.T) {
 // an import stands is of no other cluster.
 func TestExportsOfUnfinishedImports(t *testing.T) {
 	t.Parallel()
-	first, second := startLedger(t), startLedger(t)
+	first, second := bookkeepingtest.StartLedger(t), bookkeepingtest.StartLedger(t)
 	marked := `{"type":"account","path":"/account/centre","asset":"USD","kind":"normal","state":"open","overdraft":"0","metadata":{"a":"b","` + unfinishedKey + `":"yes"}}`
 	path := writeLines(t, marked, bookLine("1", "/account/ann", "/account/centre", "USD", "5.00"))
 	if _, err := importWith(t.Context(), t, first, path, io.Discard, importJournalFlags{unfinished: true}); err != nil {
@@ -476,7 +469,7 @@ func TestExportsOfUnfinishedImports(t *testing.T) {
 	mustImport(t, second, exported, false)
 	mustImport(t, first, path, false)
 	for _, c := range []*client.Client{first, second} {
-		for _, a := range allAccounts(t, c) {
+		for _, a := range bookkeepingtest.AllAccounts(t, c) {
 			if slices.ContainsFunc(a.Metadata, func(m *pb.Metadatum) bool { return m.Key == unfinishedKey }) {
 				t.Errorf("account %s is not finished: %v", a.Path, a.Metadata)
 			}
@@ -488,8 +481,8 @@ func TestExportsOfUnfinishedImports(t *testing.T) {
 // the file says of it, and sends nothing that it would refuse.
 func TestImportOverFrozenAccounts(t *testing.T) {
 	t.Parallel()
-	_, c := startUSD(t, &pb.OpenAccountRequest{Path: "/account/z", Overdraft: "5"}, &pb.OpenAccountRequest{Path: "/account/centre"})
-	changeAccount(t, c, &pb.ChangeAccountRequest{Path: "/account/z", Frozen: proto.Bool(true)})
+	_, c := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: "/account/z", Overdraft: "5"}, &pb.OpenAccountRequest{Path: "/account/centre"})
+	bookkeepingtest.ChangeAccount(t, c, &pb.ChangeAccountRequest{Path: "/account/z", Frozen: proto.Bool(true)})
 	closed := `{"type":"account","path":"/account/z","asset":"USD","kind":"normal","state":"closed","overdraft":"0"}`
 	asset := `{"type":"asset","code":"USD","scale":2}`
 	for _, dryRun := range []bool{true, false} {
@@ -509,13 +502,13 @@ func TestImportOverFrozenAccounts(t *testing.T) {
 	if err != nil || is.State != "frozen" || is.Overdraft != "5.00" {
 		t.Errorf("got %v, %v, want it as it was", is, err)
 	}
-	changeAccount(t, c, &pb.ChangeAccountRequest{Path: "/account/new", Frozen: proto.Bool(true)})
+	bookkeepingtest.ChangeAccount(t, c, &pb.ChangeAccountRequest{Path: "/account/new", Frozen: proto.Bool(true)})
 	more := writeLines(t, asset, bookLine("3", "/account/bank", "/account/new", "USD", "1.00"))
 	if _, err := importFile(t.Context(), t, c, more, io.Discard, false); !errors.Is(err, fault.Conflict) ||
 		!strings.Contains(err.Error(), ", line 2: transfer 3: account /account/new is frozen") {
 		t.Errorf("an unfinished account that was frozen: got %v, want a conflict before it is sent", err)
 	}
-	changeAccount(t, c, &pb.ChangeAccountRequest{Path: "/account/new", Frozen: proto.Bool(false)})
+	bookkeepingtest.ChangeAccount(t, c, &pb.ChangeAccountRequest{Path: "/account/new", Frozen: proto.Bool(false)})
 	if done := mustImport(t, c, more, false); done.Created != 1 {
 		t.Errorf("got %+v, want the transfer, whose id was not used up", done)
 	}
@@ -524,13 +517,13 @@ func TestImportOverFrozenAccounts(t *testing.T) {
 // TestImportSaysWhatRefundsBecome imports a refund: it counts no more.
 func TestImportSaysWhatRefundsBecome(t *testing.T) {
 	t.Parallel()
-	_, from := startUSD(t, &pb.OpenAccountRequest{Path: "/account/d", Overdraft: "9"})
-	_, to := startUSD(t)
-	mustOp(t, from, paying("r", "/account/bank", "/account/d", "4"))
+	_, from := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: "/account/d", Overdraft: "9"})
+	_, to := bookkeepingtest.StartUSD(t)
+	bookkeepingtest.MustOp(t, from, paying("r", "/account/bank", "/account/d", "4"))
 	refund := func(id, amount string) *pb.Step {
 		return &pb.Step{Step: &pb.Step_Refund{Refund: &pb.Refund{Id: id, Of: "r", Amount: amount}}}
 	}
-	mustOp(t, from, refund("back", "3"))
+	bookkeepingtest.MustOp(t, from, refund("back", "3"))
 	path := exportFileOf(t, from, "jsonl")
 	const note = "1 entries of refunds, exchanges, invoices and cheques are transfers: what was refunded does not count, and all can be refunded"
 	for _, dryRun := range []bool{true, false, false} {
@@ -538,17 +531,17 @@ func TestImportSaysWhatRefundsBecome(t *testing.T) {
 			t.Errorf("dry run %v: got the notes %q, want %q", dryRun, done.Notes, note)
 		}
 	}
-	mustOp(t, to, refund("all", "4")) // as the note says
+	bookkeepingtest.MustOp(t, to, refund("all", "4")) // as the note says
 }
 
 // TestImportOfALaterPart says that the file is not of all entries.
 func TestImportOfALaterPart(t *testing.T) {
 	t.Parallel()
-	_, from := startUSD(t, &pb.OpenAccountRequest{Path: "/account/x"})
-	to := startLedger(t)
-	mustOp(t, from, paying("1", "/account/bank", "/account/x", "4"))
+	_, from := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: "/account/x"})
+	to := bookkeepingtest.StartLedger(t)
+	bookkeepingtest.MustOp(t, from, paying("1", "/account/bank", "/account/x", "4"))
 	after := cli.Number(wholeJournal(t, from)[0].Index)
-	mustOp(t, from, paying("2", "/account/bank", "/account/x", "4"))
+	bookkeepingtest.MustOp(t, from, paying("2", "/account/bank", "/account/x", "4"))
 	var part bytes.Buffer
 	exportTo(t, from, &part, "jsonl", &pb.JournalRequest{Cursor: after})
 	done := mustImport(t, to, writeLines(t, part.String()), true)
@@ -561,7 +554,7 @@ func TestImportOfALaterPart(t *testing.T) {
 // finished, and limits of its own: they bound what is imported, and stay.
 func TestImportKeepsMarkedLimits(t *testing.T) {
 	t.Parallel()
-	_, c := startUSD(t, &pb.OpenAccountRequest{
+	_, c := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{
 		Path: "/account/m", Ceiling: "10", DailyLimit: "5", Metadata: []*pb.Metadatum{{Key: unfinishedKey, Value: "yes"}},
 	})
 	asset := `{"type":"asset","code":"USD","scale":2}`

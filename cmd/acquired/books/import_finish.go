@@ -28,7 +28,7 @@ func (i *journalImporter) finishAccounts(ctx context.Context) error {
 		if a.State == "closed" && !a.unfinished() && a.was.State == "frozen" {
 			i.note("%s is frozen, and closed where the file comes from: ledger close closes it", a.Path)
 		}
-		if !a.unfinished() || a.State == "gone" && a.empty() {
+		if !a.unfinished() || a.State == "gone" && a.Empty() {
 			continue
 		}
 		if a.Kind == "" || a.State == "gone" {
@@ -49,7 +49,7 @@ func (i *journalImporter) finishAccounts(ctx context.Context) error {
 // is to be closed is closed right after, as nothing is changed of a closed one.
 func (i *journalImporter) finishAccount(ctx context.Context, a *importedAccount) error {
 	change := &pb.ChangeAccountRequest{Path: a.Path, Metadata: a.finalMetadata(), HoldOverdraft: proto.Bool(a.HoldOverdraft)}
-	closes := a.State == "closed" && a.empty()
+	closes := a.State == "closed" && a.Empty()
 	if a.State == "frozen" || closes {
 		change.Frozen = proto.Bool(true)
 	}

@@ -14,6 +14,8 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/bookkeeping"
+	"acquired/cmd/acquired/internal/bookkeeping/bookkeepingtest"
 	"acquired/fsm/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -36,7 +38,7 @@ func bookLineAt(index int, id, debit, credit, amount string) string {
 // than one can, before anything is made.
 func TestImportOfHoldsThatCannotBe(t *testing.T) {
 	t.Parallel()
-	c := startLedger(t)
+	c := bookkeepingtest.StartLedger(t)
 	entry := bookLine("1", "/account/ann", "/account/centre", "USD", "5.00")
 	hold := func(amount string, lasts time.Duration) string {
 		return openHoldLine("h", "/account/centre", "/account/ann", amount, lasts)
@@ -47,7 +49,7 @@ func TestImportOfHoldsThatCannotBe(t *testing.T) {
 		says   string
 	}{
 		{hold("0.00", time.Hour), cli.StatusUsage, ", line 3: remaining: is 0.00, and must be above 0"},
-		{hold("1.00", ledger.MaxLifetime+2*clocksDiffer), cli.StatusRefused, ", line 3: hold h expires 20"},
+		{hold("1.00", ledger.MaxLifetime+2*bookkeeping.MaxClockSkew), cli.StatusRefused, ", line 3: hold h expires 20"},
 	} {
 		for _, dryRun := range []bool{true, false} {
 			_, err := importFile(t.Context(), t, c, writeLines(t, usdLine, entry, test.hold), io.Discard, dryRun)
@@ -62,7 +64,7 @@ func TestImportOfHoldsThatCannotBe(t *testing.T) {
 
 	// By the clock of where it comes from it was placed just before, for ten years.
 	before := time.Now()
-	path := writeLines(t, usdLine, entry, hold("1.00", ledger.MaxLifetime+clocksDiffer/2))
+	path := writeLines(t, usdLine, entry, hold("1.00", ledger.MaxLifetime+bookkeeping.MaxClockSkew/2))
 	for _, dryRun := range []bool{true, false} {
 		done := mustImport(t, c, path, dryRun)
 		if notes := strings.Join(done.Notes, "\n"); done.HoldsPlaced != 1 || !strings.Contains(notes, ": a hold lasts ten years at most") {
@@ -83,11 +85,11 @@ func TestImportOfHoldsThatCannotBe(t *testing.T) {
 func TestImportForeseesHolds(t *testing.T) {
 	t.Parallel()
 	const bank, frozen, ann, full, shop = "/account/bank", "/account/frozen", "/account/ann", "/account/full", "/account/shop"
-	_, c := startUSD(t, &pb.OpenAccountRequest{Path: frozen, Overdraft: "9"}, &pb.OpenAccountRequest{Path: ann, Overdraft: "5"},
+	_, c := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: frozen, Overdraft: "9"}, &pb.OpenAccountRequest{Path: ann, Overdraft: "5"},
 		&pb.OpenAccountRequest{Path: full, Ceiling: "8"}, &pb.OpenAccountRequest{Path: shop, DailyLimit: "10"})
-	mustOp(t, c, paying("s1", bank, ann, "20"), paying("s2", bank, shop, "100"), paying("paid", ann, bank, "1"))
-	changeAccount(t, c, &pb.ChangeAccountRequest{Path: frozen, Frozen: proto.Bool(true)})
-	accounts, entries := allAccounts(t, c), len(wholeJournal(t, c))
+	bookkeepingtest.MustOp(t, c, paying("s1", bank, ann, "20"), paying("s2", bank, shop, "100"), paying("paid", ann, bank, "1"))
+	bookkeepingtest.ChangeAccount(t, c, &pb.ChangeAccountRequest{Path: frozen, Frozen: proto.Bool(true)})
+	accounts, entries := bookkeepingtest.AllAccounts(t, c), len(wholeJournal(t, c))
 
 	hold := func(debit, credit, amount string) string { return openHoldLine("h", debit, credit, amount, time.Hour) }
 	other := bookLineAt(6, "x", bank, "/account/new", "1.00")
@@ -124,7 +126,7 @@ func TestImportForeseesHolds(t *testing.T) {
 			}
 		}
 	}
-	if diff := cmp.Diff(accounts, allAccounts(t, c), protocmp.Transform()); diff != "" {
+	if diff := cmp.Diff(accounts, bookkeepingtest.AllAccounts(t, c), protocmp.Transform()); diff != "" {
 		t.Errorf("after the refusals accounts differ (-before +after):\n%s", diff)
 	}
 	if after := len(wholeJournal(t, c)); after != entries {
@@ -136,7 +138,7 @@ func TestImportForeseesHolds(t *testing.T) {
 func TestImportForeseesNoMore(t *testing.T) {
 	t.Parallel()
 	const bank, ann, full = "/account/bank", "/account/ann", "/account/full"
-	_, c := startUSD(t, &pb.OpenAccountRequest{Path: ann}, &pb.OpenAccountRequest{Path: full, Ceiling: "8"})
+	_, c := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: ann}, &pb.OpenAccountRequest{Path: full, Ceiling: "8"})
 	first := []string{usdLine, bookLineAt(6, "in", bank, ann, "20.00"), bookLineAt(7, "out", ann, full, "8.00"), bookLineAt(8, "back", full, bank, "3.00")}
 	holds := []string{openHoldLine("h", ann, bank, "7.00", time.Hour), openHoldLine("i", ann, full, "3.00", time.Hour)}
 	tooMuch := writeLines(t, append(first, openHoldLine("left-out", ann, bank, "99.00", time.Hour))...)
@@ -172,7 +174,7 @@ func TestStandingsOfEphemeralAccounts(t *testing.T) {
 			Path: "a", Kind: kind, State: "open", Overdraft: "0.00",
 			Balance: &pb.BalanceResponse{DebitsPosted: "0.00", CreditsPosted: "0.00", DebitsPending: "0.00", CreditsPending: "0.00"},
 		})
-		if err != nil || a.state != "open" || (a.available() != nil) != limited {
+		if err != nil || a.Status != "open" || (a.Available() != nil) != limited {
 			t.Errorf("%s: got %+v, %v, want one that is limited: %v", kind, a, err, limited)
 		}
 	}

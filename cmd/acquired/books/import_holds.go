@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/books/journal"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/bookkeeping"
 	"acquired/fsm/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -28,13 +28,13 @@ func (i *journalImporter) findHolds(ctx context.Context) error {
 		if a.was == nil || strings.Trim(a.was.Balance.DebitsPending+a.was.Balance.CreditsPending, "0.") == "" {
 			continue
 		}
-		err := eachHold(ctx, i.client, &pb.HoldsRequest{Account: a.Path}, func(h *pb.HoldResponse) { i.openHere[h.Id] = true })
+		err := bookkeeping.EachHold(ctx, i.client, &pb.HoldsRequest{Account: a.Path}, func(h *pb.HoldResponse) { i.openHere[h.Id] = true })
 		if err != nil {
 			return err
 		}
 	}
 	calls, ctx := errgroup.WithContext(ctx)
-	calls.SetLimit(accountCalls)
+	calls.SetLimit(bookkeeping.ParallelCalls)
 	for _, h := range i.books.holds {
 		calls.Go(func() error { return i.findHold(ctx, h) })
 	}
@@ -91,7 +91,7 @@ func (b *journalBooks) holdsInOrder() []*importedHold {
 
 // longestHold is how long a hold may last that an import places, in nanoseconds: the
 // clock of the cluster may be behind.
-const longestHold = ledger.MaxLifetime - int64(clocksDiffer)
+const longestHold = ledger.MaxLifetime - int64(bookkeeping.MaxClockSkew)
 
 // placeHolds places what remains of the holds that were open, until they expire.
 func (i *journalImporter) placeHolds(ctx context.Context) error {
@@ -128,7 +128,7 @@ func (i *journalImporter) placeHold(ctx context.Context, h *importedHold) error 
 	if err := i.meetAgain(ctx, debit, credit); err != nil {
 		return err
 	}
-	overdraft := h.Overdraft || debit.own.Cmp(minorOf(h.Remaining, i.books.assets[h.Asset].scale)) < 0
+	overdraft := h.Overdraft || debit.Own.Cmp(minorOf(h.Remaining, i.books.assets[h.Asset].scale)) < 0
 	if err := i.move(h.line, &pb.Transfer{Id: h.ID, Debit: h.Debit, Credit: h.Credit, Asset: h.Asset, Amount: h.Remaining}, true); err != nil {
 		return err
 	}

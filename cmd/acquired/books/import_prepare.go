@@ -9,6 +9,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/bookkeeping"
 	ledgercli "acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -29,7 +30,7 @@ func (i *journalImporter) prepare(ctx context.Context) error {
 		return err
 	}
 	var err error
-	if i.closedUntil, err = closedUntil(ctx, i.client); err != nil {
+	if i.closedUntil, err = bookkeeping.ClosedUntil(ctx, i.client); err != nil {
 		return err
 	}
 	for _, period := range i.books.periods {
@@ -109,7 +110,7 @@ func (i *journalImporter) findAccounts(ctx context.Context) error {
 	if !i.hasAccounts {
 		return nil
 	}
-	found, err := askAccounts(ctx, i.client, paths)
+	found, err := bookkeeping.AskAccounts(ctx, i.client, paths)
 	if err != nil {
 		return err
 	}
@@ -138,7 +139,7 @@ func (i *journalImporter) makeMissing(ctx context.Context) error {
 		if of.exists {
 			continue
 		}
-		if err := createAsset(ctx, i.client, i.notes, code, of.scale); err != nil {
+		if err := bookkeeping.CreateAsset(ctx, i.client, i.notes, code, of.scale); err != nil {
 			return fmt.Errorf("asset %s: %w", code, err)
 		}
 	}
@@ -194,7 +195,7 @@ func (i *journalImporter) openNeeded(ctx context.Context, accounts ...*importedA
 			paths = append(paths, a.Path)
 		}
 	}
-	found, err := askAccounts(ctx, i.client, paths)
+	found, err := bookkeeping.AskAccounts(ctx, i.client, paths)
 	if err != nil {
 		return err
 	}

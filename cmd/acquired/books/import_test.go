@@ -2,7 +2,6 @@ package books
 
 import (
 	"errors"
-	"math/big"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,7 +12,6 @@ import (
 
 	"acquired/cmd/acquired/books/journal"
 	"acquired/cmd/acquired/cli"
-	ledgercli "acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -96,99 +94,6 @@ func TestReadBooksRefuses(t *testing.T) {
 				t.Errorf("got %v, want wrong usage: %s", err, test.says)
 			}
 		})
-	}
-}
-
-func TestStandings(t *testing.T) {
-	t.Parallel()
-	s, err := standingOf(&pb.AccountResponse{State: "open", Ceiling: "10.00", Overdraft: "2.00", Balance: &pb.BalanceResponse{
-		Available: "4.00", Balance: "3.00", DebitsPosted: "2.00", CreditsPosted: "5.00", DebitsPending: "1.00", CreditsPending: "1.00",
-	}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, step := range []struct {
-		debit, credit int64
-		kind          fault.Kind
-	}{
-		{debit: 401, kind: fault.Insufficient},
-		{credit: 601, kind: fault.Insufficient},
-		{debit: 400},
-		{debit: 1, kind: fault.Insufficient},
-		{credit: 1000},
-		{credit: 1, kind: fault.Insufficient},
-		{debit: 1000},
-	} {
-		refused := s.pay(big.NewInt(step.debit), false)
-		if step.credit > 0 {
-			refused = s.earn(big.NewInt(step.credit), false)
-		}
-		if got := refused != nil; got != (step.kind != "") || got && refused.Kind != step.kind {
-			t.Errorf("%+v: got %v", step, refused)
-		}
-	}
-	s.state = "frozen"
-	if refused := s.earn(big.NewInt(0), false); refused == nil || refused.Kind != fault.Conflict {
-		t.Errorf("frozen: got %v, want a conflict", refused)
-	}
-	var free standing
-	if refused := free.pay(big.NewInt(1), true); refused != nil {
-		t.Errorf("an account without limits: got %v", refused)
-	}
-	s, err = standingOf(&pb.AccountResponse{State: "open", HoldOverdraft: true, Overdraft: ledgercli.Unlimited, Balance: &pb.BalanceResponse{
-		DebitsPosted: "0", CreditsPosted: "0", DebitsPending: "0", CreditsPending: "0",
-	}})
-	if err != nil || s.available() != nil || s.room() != nil || s.pay(big.NewInt(1), true) != nil {
-		t.Errorf("unlimited: got %+v, %v, want no bounds", s, err)
-	}
-}
-
-// TestStandingsOfADay spends no more than the daily limit leaves, whatever comes in.
-func TestStandingsOfADay(t *testing.T) {
-	t.Parallel()
-	answer := &pb.AccountResponse{State: "open", Overdraft: "1.00", DailyLimit: "10.00", SpentToday: "4.00", Balance: &pb.BalanceResponse{
-		Available: "6.00", DebitsPosted: "4.00", CreditsPosted: "12.00", DebitsPending: "1.00", CreditsPending: "0.00",
-	}}
-	s, err := standingOf(answer)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if s.available().Int64() != 800 || s.own.Int64() != 700 || s.today.Int64() != 600 {
-		t.Errorf("got %s available, %s own, %s today, want 800, 700 and 600", s.available(), &s.own, s.today)
-	}
-	for _, step := range []struct {
-		do      func(*big.Int, bool) *fault.Fault
-		amount  int64
-		hold    bool
-		refused bool
-	}{
-		{s.pay, 601, false, true}, {s.earn, 1000, false, false}, {s.pay, 601, false, true}, {s.pay, 200, true, false},
-		{s.pay, 401, false, true}, {s.pay, 400, false, false}, {s.pay, 0, false, false},
-	} {
-		if refused := step.do(big.NewInt(step.amount), step.hold); (refused != nil) != step.refused {
-			t.Errorf("%d: got %v, want a refusal: %v", step.amount, refused, step.refused)
-		}
-	}
-	answer.SpentToday = "11.00"
-	if s, err = standingOf(answer); err != nil || s.today.Sign() != 0 {
-		t.Errorf("a limit that was lowered: got %s today, %v, want 0", s.today, err)
-	}
-}
-
-// TestHoldsWithoutOverdraft reserves of what an account has, not of its overdraft.
-func TestHoldsWithoutOverdraft(t *testing.T) {
-	t.Parallel()
-	s := &standing{state: "open", own: *big.NewInt(200), overdraft: big.NewInt(300), ownHolds: true}
-	for _, step := range []struct {
-		reserve int64
-		refused bool
-	}{{201, true}, {150, false}, {51, true}, {50, false}} {
-		if refused := s.pay(big.NewInt(step.reserve), true); (refused != nil) != step.refused {
-			t.Errorf("reserve %d: got %v, want a refusal: %v", step.reserve, refused, step.refused)
-		}
-	}
-	if refused := s.pay(big.NewInt(300), false); refused != nil || s.available().Sign() != 0 || s.own.Int64() != -300 {
-		t.Errorf("debit the overdraft: got %v, %s available, %s own", refused, s.available(), &s.own)
 	}
 }
 

@@ -20,26 +20,10 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/books/journal"
+	"acquired/cmd/acquired/internal/bookkeeping/bookkeepingtest"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
-
-// mustOp makes the steps, in one op.
-func mustOp(t *testing.T, c *client.Client, steps ...*pb.Step) *pb.OpResponse {
-	t.Helper()
-	answer, err := c.Ledger.Op(t.Context(), &pb.OpRequest{Steps: steps})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return answer
-}
-
-func openAccount(t *testing.T, c *client.Client, request *pb.OpenAccountRequest) {
-	t.Helper()
-	if _, err := c.Ledger.OpenAccount(t.Context(), request); err != nil {
-		t.Fatal(err)
-	}
-}
 
 // createPrincipals makes principals who can be named.
 func createPrincipals(t *testing.T, c *client.Client, paths ...string) {
@@ -56,8 +40,6 @@ func paying(id, debit, credit, amount string) *pb.Step {
 	return &pb.Step{Step: &pb.Step_Transfer{Transfer: &pb.Transfer{Id: id, Debit: debit, Credit: credit, Amount: amount}}}
 }
 
-func holding(h *pb.PlaceHold) *pb.Step { return &pb.Step{Step: &pb.Step_Hold{Hold: h}} }
-
 // fillOdd adds to books of fillBooks what is seldom: accounts of all kinds that
 // come, go and are never used, limits that are used up, holds, documents and a
 // closed period.
@@ -67,7 +49,7 @@ func fillOdd(t *testing.T, c *client.Client) {
 	bank := usd("bank")
 	createPrincipals(t, c, "/user/ann", "/user/b")
 	for _, name := range []string{"ann", "-"} {
-		changeAccount(t, c, &pb.ChangeAccountRequest{Path: usd(name), Ceiling: proto.String(""), Overdraft: proto.String("1000000")})
+		bookkeepingtest.ChangeAccount(t, c, &pb.ChangeAccountRequest{Path: usd(name), Ceiling: proto.String(""), Overdraft: proto.String("1000000")})
 	}
 	if _, err := c.Ledger.CreateAsset(t.Context(), &pb.CreateAssetRequest{Code: "NONE", Scale: 4}); err != nil {
 		t.Fatal(err)
@@ -84,37 +66,37 @@ func fillOdd(t *testing.T, c *client.Client) {
 		{Path: usd("unused-closed")},
 	} {
 		request.Asset = "USD"
-		openAccount(t, c, request)
+		bookkeepingtest.OpenAccount(t, c, request)
 	}
-	mustOp(t, c, paying("odd-1", bank, usd("job1"), "5"))
-	mustOp(t, c, holding(&pb.PlaceHold{Id: "odd-2", Debit: bank, Credit: usd("job2"), Amount: "3", Delegate: "/user/ann", Description: "a; b"}))
-	mustOp(t, c, holding(&pb.PlaceHold{Id: "import:1:odd-0", Debit: bank, Credit: usd("ann"), Amount: "1"}))
-	mustOp(t, c, &pb.Step{Step: &pb.Step_Transfer{Transfer: &pb.Transfer{Id: "odd-0", Debit: bank, Amount: "2", Shares: []*pb.Share{
+	bookkeepingtest.MustOp(t, c, paying("odd-1", bank, usd("job1"), "5"))
+	bookkeepingtest.MustOp(t, c, bookkeepingtest.Holding(&pb.PlaceHold{Id: "odd-2", Debit: bank, Credit: usd("job2"), Amount: "3", Delegate: "/user/ann", Description: "a; b"}))
+	bookkeepingtest.MustOp(t, c, bookkeepingtest.Holding(&pb.PlaceHold{Id: "import:1:odd-0", Debit: bank, Credit: usd("ann"), Amount: "1"}))
+	bookkeepingtest.MustOp(t, c, &pb.Step{Step: &pb.Step_Transfer{Transfer: &pb.Transfer{Id: "odd-0", Debit: bank, Amount: "2", Shares: []*pb.Share{
 		{Credit: usd("ann"), Weight: 1}, {Credit: usd("-"), Weight: 1},
 	}}}})
-	mustOp(t, c, holding(&pb.PlaceHold{Id: "odd-3", Debit: usd("limited"), Credit: bank, Amount: "19.99", LifetimeSeconds: 864000}))
+	bookkeepingtest.MustOp(t, c, bookkeepingtest.Holding(&pb.PlaceHold{Id: "odd-3", Debit: usd("limited"), Credit: bank, Amount: "19.99", LifetimeSeconds: 864000}))
 	for n := range 3 {
-		mustOp(t, c, paying(fmt.Sprint("odd-in-", n), bank, usd("job4"), "5"))
-		mustOp(t, c, paying(fmt.Sprint("odd-out-", n), usd("job4"), bank, "5"))
-		openAccount(t, c, &pb.OpenAccountRequest{Path: usd("job4"), Asset: "USD", Kind: "ephemeral"})
-		mustOp(t, c, paying(fmt.Sprint("odd-transit-", n), bank, usd("transit"), "5"),
+		bookkeepingtest.MustOp(t, c, paying(fmt.Sprint("odd-in-", n), bank, usd("job4"), "5"))
+		bookkeepingtest.MustOp(t, c, paying(fmt.Sprint("odd-out-", n), usd("job4"), bank, "5"))
+		bookkeepingtest.OpenAccount(t, c, &pb.OpenAccountRequest{Path: usd("job4"), Asset: "USD", Kind: "ephemeral"})
+		bookkeepingtest.MustOp(t, c, paying(fmt.Sprint("odd-transit-", n), bank, usd("transit"), "5"),
 			paying(fmt.Sprint("odd-on-", n), usd("transit"), usd("ann"), "5"))
 	}
-	mustOp(t, c, paying("odd-4", bank, usd("job4"), "1"), paying("odd-5", usd("job4"), bank, "1"))
-	mustOp(t, c, paying("odd-6", bank, "/account/job5", "1"), paying("odd-7", "/account/job5", bank, "1"))
-	openAccount(t, c, &pb.OpenAccountRequest{Path: "/account/job5", Asset: "X", Kind: "ephemeral"})
-	mustOp(t, c, paying("odd-8", bookAccount("X", "bank"), "/account/job5", "1.5"))
-	mustOp(t, c, paying("odd-14", bank, usd("-"), "100000"))
-	mustOp(t, c, holding(&pb.PlaceHold{Id: "odd-9", Debit: usd("-"), Credit: bank, Amount: "2"}))
-	mustOp(t, c, &pb.Step{Step: &pb.Step_Capture{Capture: &pb.CaptureHold{Id: "odd-10", Hold: "odd-9", Amount: "0.5"}}},
+	bookkeepingtest.MustOp(t, c, paying("odd-4", bank, usd("job4"), "1"), paying("odd-5", usd("job4"), bank, "1"))
+	bookkeepingtest.MustOp(t, c, paying("odd-6", bank, "/account/job5", "1"), paying("odd-7", "/account/job5", bank, "1"))
+	bookkeepingtest.OpenAccount(t, c, &pb.OpenAccountRequest{Path: "/account/job5", Asset: "X", Kind: "ephemeral"})
+	bookkeepingtest.MustOp(t, c, paying("odd-8", bookAccount("X", "bank"), "/account/job5", "1.5"))
+	bookkeepingtest.MustOp(t, c, paying("odd-14", bank, usd("-"), "100000"))
+	bookkeepingtest.MustOp(t, c, bookkeepingtest.Holding(&pb.PlaceHold{Id: "odd-9", Debit: usd("-"), Credit: bank, Amount: "2"}))
+	bookkeepingtest.MustOp(t, c, &pb.Step{Step: &pb.Step_Capture{Capture: &pb.CaptureHold{Id: "odd-10", Hold: "odd-9", Amount: "0.5"}}},
 		&pb.Step{Step: &pb.Step_IssueReceipt{IssueReceipt: &pb.IssueReceipt{Id: "odd-11", Hold: "odd-9"}}})
-	mustOp(t, c, &pb.Step{Step: &pb.Step_WriteCheque{WriteCheque: &pb.WriteCheque{
+	bookkeepingtest.MustOp(t, c, &pb.Step{Step: &pb.Step_WriteCheque{WriteCheque: &pb.WriteCheque{
 		Id: "odd-12", Account: usd("ann"), Recipient: "/user/b", Resource: "r", Ceiling: "5",
 	}}})
-	mustOp(t, c, &pb.Step{Step: &pb.Step_IssueInvoice{IssueInvoice: &pb.IssueInvoice{
+	bookkeepingtest.MustOp(t, c, &pb.Step{Step: &pb.Step_IssueInvoice{IssueInvoice: &pb.IssueInvoice{
 		Id: "odd-13", Receivable: bank, Revenue: usd("ann"), Lines: []*pb.InvoiceLine{{Description: "storage", Amount: "4"}},
 	}}})
-	changeAccount(t, c, &pb.ChangeAccountRequest{Path: usd("unused"), Frozen: proto.Bool(true)})
+	bookkeepingtest.ChangeAccount(t, c, &pb.ChangeAccountRequest{Path: usd("unused"), Frozen: proto.Bool(true)})
 	if _, err := c.Ledger.CloseAccount(t.Context(), &pb.CloseAccountRequest{Path: usd("unused-closed")}); err != nil {
 		t.Fatal(err)
 	}
@@ -171,7 +153,7 @@ func sameBooks(t *testing.T, from, to *client.Client) {
 func openHolds(t *testing.T, c *client.Client, id func(string) string) map[string]*pb.HoldResponse {
 	t.Helper()
 	all := make(map[string]*pb.HoldResponse)
-	for _, a := range allAccounts(t, c) {
+	for _, a := range bookkeepingtest.AllAccounts(t, c) {
 		answer, err := c.Ledger.Holds(client.WithRead(t.Context(), client.Latest), &pb.HoldsRequest{Account: a.Path, Limit: 1000})
 		if err != nil {
 			t.Fatal(err)
@@ -190,7 +172,7 @@ func openHolds(t *testing.T, c *client.Client, id func(string) string) map[strin
 // cluster, as the dry run said.
 func TestImportMakesAllAgain(t *testing.T) {
 	t.Parallel()
-	from, to := startLedger(t), startLedger(t)
+	from, to := bookkeepingtest.StartLedger(t), bookkeepingtest.StartLedger(t)
 	seed := rand.Uint64()
 	if given := os.Getenv("ACQUIRED_SEED"); given != "" {
 		var err error
@@ -297,7 +279,7 @@ func (d *dying) ClosePeriod(ctx context.Context, r *pb.ClosePeriodRequest, o ...
 // the same in the end, but for accounts that it died before it could close: it says so.
 func TestImportDiesAnywhere(t *testing.T) {
 	t.Parallel()
-	from, to := startLedger(t), startLedger(t)
+	from, to := bookkeepingtest.StartLedger(t), bookkeepingtest.StartLedger(t)
 	fillBooks(t, from, 5, 10)
 	spendAndClose(t, from)
 	fillOdd(t, from)
@@ -336,7 +318,7 @@ func TestImportDiesAnywhere(t *testing.T) {
 // since, and that stand in another way.
 func TestImportOfHolds(t *testing.T) {
 	t.Parallel()
-	c := startLedger(t)
+	c := bookkeepingtest.StartLedger(t)
 	line := func(id, credit, amount, expires string) string {
 		return `{"type":"hold","id":"` + id + `","debit":"/account/ann","credit":"` + credit + `","asset":"USD","remaining":"` + amount +
 			`","expires":"` + expires + `","overdraft":false,"delegate":"","document":"","description":""}`
@@ -393,19 +375,19 @@ func TestImportOfHolds(t *testing.T) {
 // limits of the first would refuse the second.
 func TestImportsFollow(t *testing.T) {
 	t.Parallel()
-	from, to := startLedger(t), startLedger(t)
+	from, to := bookkeepingtest.StartLedger(t), bookkeepingtest.StartLedger(t)
 	fillBooks(t, from, 9, 30)
 	path := t.TempDir() + "/parts"
 	bank, ann := bookAccount("USD", "bank"), bookAccount("USD", "ann")
 	cursor := ""
 	for part, step := range []*pb.Step{
-		holding(&pb.PlaceHold{Id: "held", Debit: ann, Credit: bank, Amount: "40"}),
+		bookkeepingtest.Holding(&pb.PlaceHold{Id: "held", Debit: ann, Credit: bank, Amount: "40"}),
 		{Step: &pb.Step_Capture{Capture: &pb.CaptureHold{Id: "captured", Hold: "held", Amount: "30"}}},
 		paying("last", ann, bank, "1"),
 	} {
-		changeAccount(t, from, &pb.ChangeAccountRequest{Path: ann, Overdraft: proto.String("1000000"), Frozen: proto.Bool(false)})
-		mustOp(t, from, step)
-		changeAccount(t, from, &pb.ChangeAccountRequest{Path: ann, Frozen: proto.Bool(true)})
+		bookkeepingtest.ChangeAccount(t, from, &pb.ChangeAccountRequest{Path: ann, Overdraft: proto.String("1000000"), Frozen: proto.Bool(false)})
+		bookkeepingtest.MustOp(t, from, step)
+		bookkeepingtest.ChangeAccount(t, from, &pb.ChangeAccountRequest{Path: ann, Frozen: proto.Bool(true)})
 		out, err := openExport(path, part > 0)
 		if err != nil {
 			t.Fatal(err)

@@ -1,4 +1,4 @@
-package books
+package swfimport
 
 import (
 	"math/big"
@@ -6,6 +6,7 @@ import (
 
 	"acquired/cmd/acquired/books/swf"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/bookkeeping"
 	"acquired/fsm/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -118,16 +119,16 @@ type bound struct {
 
 // bounds gives those of a user's account, or of the payee's.
 func (i *importer) bounds(a *pb.AccountResponse, n *need) ([]bound, error) {
-	s, err := standingOf(a)
+	s, err := bookkeeping.StandingOf(a)
 	if err != nil {
 		return nil, err
 	}
 	if a.Path == i.flags.payee {
-		return []bound{{s.room(), n.most, "of room below its ceiling", "at once"}}, nil
+		return []bound{{s.Room(), n.most, "of room below its ceiling", "at once"}}, nil
 	}
-	bounds := []bound{{s.available(), n.most, "available", "at once"}, {s.today, n.reserved, "left of its daily limit", "today"}}
-	if s.ownHolds {
-		bounds = slices.Insert(bounds, 0, bound{&s.own, n.most, "available for holds", "at once"})
+	bounds := []bound{{s.Available(), n.most, "available", "at once"}, {s.Today, n.reserved, "left of its daily limit", "today"}}
+	if s.OwnHolds {
+		bounds = slices.Insert(bounds, 0, bound{&s.Own, n.most, "available for holds", "at once"})
 	}
 	return bounds, nil
 }

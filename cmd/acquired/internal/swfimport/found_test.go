@@ -1,4 +1,4 @@
-package books
+package swfimport
 
 import (
 	"io"
@@ -10,9 +10,9 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/bookkeeping/bookkeepingtest"
 	ledgercli "acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/servertest"
 )
 
 // january is a log of January 2000, of which later ones differ.
@@ -56,9 +56,9 @@ func wantCharges(t *testing.T, done *reconciliation, notes string, created, exis
 func TestImportAfterAnEarlyRelease(t *testing.T) {
 	t.Parallel()
 	const user, centre = "/account/lab/user-7", "/account/centre"
-	_, c := startUSD(t, &pb.OpenAccountRequest{Path: user, Overdraft: ledgercli.Unlimited, HoldOverdraft: true}, &pb.OpenAccountRequest{Path: centre})
+	_, c := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: user, Overdraft: ledgercli.Unlimited, HoldOverdraft: true}, &pb.OpenAccountRequest{Path: centre})
 	charge := func(id, amount string, ended int64) {
-		mustOp(t, c, holding(&pb.PlaceHold{Id: id, Debit: user, Credit: centre, Amount: "9"}),
+		bookkeepingtest.MustOp(t, c, bookkeepingtest.Holding(&pb.PlaceHold{Id: id, Debit: user, Credit: centre, Amount: "9"}),
 			&pb.Step{Step: &pb.Step_Capture{Capture: &pb.CaptureHold{Id: id + ":use", Hold: id, Amount: amount, Final: true, EffectiveUnixNanos: ended * 1e9}}})
 	}
 	charge("swf:lab:1", "1.00", 946684800+3600)
@@ -66,7 +66,7 @@ func TestImportAfterAnEarlyRelease(t *testing.T) {
 	charge("swf:lab:3", "1.00", 0)
 	charge("swf:lab:4", "0.00", 946684800+10)
 	// The hold of job 5 is gone: it was never charged.
-	mustOp(t, c, holding(&pb.PlaceHold{Id: "swf:lab:5", Debit: user, Credit: centre, Amount: "9"}),
+	bookkeepingtest.MustOp(t, c, bookkeepingtest.Holding(&pb.PlaceHold{Id: "swf:lab:5", Debit: user, Credit: centre, Amount: "9"}),
 		&pb.Step{Step: &pb.Step_Release{Release: &pb.ReleaseHold{Id: "free", Hold: "swf:lab:5"}}})
 	log := []string{
 		january, record("1", "3600", "1", "1", "7"), record("2", "1800", "1", "1", "7"), record("3", "3600", "1", "1", "7"),
@@ -81,26 +81,6 @@ func TestImportAfterAnEarlyRelease(t *testing.T) {
 	wantCharges(t, done, notes, 3, 2, 0, "3.50")
 }
 
-// TestImportIntoMovedBooks recognises charges of which an import of the journal made
-// transfers. It made none of a charge of nothing.
-func TestImportIntoMovedBooks(t *testing.T) {
-	t.Parallel()
-	log := []string{
-		january, record("1", "18", "1", "1", "7"), record("1", "3600", "1", "1", "8"), record("1", "30", "1", "1", "7"), record("2", "30", "1", "1", "7"),
-	}
-	_, first := startUSD(t)
-	before, _ := chargedLog(t, first, "1", log...)
-	if before.Total != "1.02" {
-		t.Fatalf("total %s, want 1.02", before.Total)
-	}
-	second := servertest.Start(t, servertest.Options{Nodes: 1}).Operator()
-	mustImport(t, second, exportFileOf(t, first, "jsonl"), false)
-	done, notes := chargedLog(t, second, "1.0", append(log, record("3", "3600", "1", "1", "7"))...)
-	if done.Total != "2.02" || done.Repriced > 0 {
-		t.Errorf("%+v: total %s, want 2.02\n%s", done, done.Total, notes)
-	}
-}
-
 // TestImportOvertaken has another import charge the log after this one has looked: for the
 // first time, and with a job more.
 func TestImportOvertaken(t *testing.T) {
@@ -109,7 +89,7 @@ func TestImportOvertaken(t *testing.T) {
 	for name, before := range map[string][]string{"new accounts": nil, "a job more": log[:2]} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := startLedger(t)
+			c := bookkeepingtest.StartLedger(t)
 			if before != nil {
 				chargedLog(t, c, "1", before...)
 			}

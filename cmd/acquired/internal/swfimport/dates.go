@@ -1,4 +1,4 @@
-package books
+package swfimport
 
 import (
 	"context"
@@ -7,10 +7,8 @@ import (
 	"time"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/bookkeeping"
 )
-
-// clocksDiffer is by how much clocks may: what is younger is not back-dated.
-const clocksDiffer = time.Hour
 
 // undated is why a charge is effective now, not when its job ended; "" if that is as good as now.
 type undated string
@@ -25,11 +23,11 @@ const (
 // says when that was and the books are open for it, and otherwise now, which is 0.
 func (i *importer) effective(job *loggedJob) (nanos int64, why undated) {
 	const second = int64(time.Second)
-	ended, latest := i.log.moment(job.ended), i.began.Add(-clocksDiffer).Unix()
+	ended, latest := i.log.moment(job.ended), i.began.Add(-bookkeeping.MaxClockSkew).Unix()
 	switch {
 	case !i.log.dated:
 		return 0, noStart
-	case !ended.dated, ended.seconds > i.began.Add(clocksDiffer).Unix():
+	case !ended.dated, ended.seconds > i.began.Add(bookkeeping.MaxClockSkew).Unix():
 		return 0, inFuture
 	case ended.seconds > latest:
 		return 0, ""

@@ -1,4 +1,4 @@
-package books
+package bookkeeping
 
 import (
 	"context"
@@ -13,9 +13,9 @@ import (
 	"acquired/proto/fault"
 )
 
-// eachHold gives the holds of a request, page after page.
-func eachHold(ctx context.Context, c *client.Client, request *pb.HoldsRequest, do func(*pb.HoldResponse)) error {
-	request.Limit = restPage
+// EachHold calls do for every hold that matches the request.
+func EachHold(ctx context.Context, c *client.Client, request *pb.HoldsRequest, do func(*pb.HoldResponse)) error {
+	request.Limit = PageSize
 	for page, err := range client.Pages(ctx, c.Ledger.Holds, request) {
 		if err != nil {
 			return err
@@ -27,12 +27,11 @@ func eachHold(ctx context.Context, c *client.Client, request *pb.HoldsRequest, d
 	return nil
 }
 
-// askAccounts gives those of the accounts that there are, as far as the caller
-// may read them.
-func askAccounts(ctx context.Context, c *client.Client, paths []string) ([]*pb.AccountResponse, error) {
+// AskAccounts returns the accounts that exist and that the caller may read.
+func AskAccounts(ctx context.Context, c *client.Client, paths []string) ([]*pb.AccountResponse, error) {
 	answers := make([]*pb.AccountResponse, len(paths))
 	calls, ctx := errgroup.WithContext(ctx)
-	calls.SetLimit(accountCalls)
+	calls.SetLimit(ParallelCalls)
 	for i, path := range paths {
 		calls.Go(func() error {
 			answer, err := c.Ledger.Account(ctx, &pb.AccountRequest{Path: path})
@@ -53,8 +52,8 @@ func askAccounts(ctx context.Context, c *client.Client, paths []string) ([]*pb.A
 	return found, err
 }
 
-// closedUntil gives the instant before which nothing can be effective any more.
-func closedUntil(ctx context.Context, c *client.Client) (until int64, err error) {
+// ClosedUntil returns the end of the last closed period.
+func ClosedUntil(ctx context.Context, c *client.Client) (until int64, err error) {
 	answer, err := c.Ledger.Periods(client.WithRead(ctx, client.Latest), &pb.PeriodsRequest{})
 	for _, period := range answer.GetPeriods() {
 		until = max(until, period.UntilUnixNanos)
@@ -62,11 +61,11 @@ func closedUntil(ctx context.Context, c *client.Client) (until int64, err error)
 	return until, err
 }
 
-// createAsset takes an asset that another import created since this one looked.
-func createAsset(ctx context.Context, c *client.Client, notes io.Writer, code string, scale uint32) error {
+// CreateAsset creates an asset, or accepts an identical one that a concurrent import has created.
+func CreateAsset(ctx context.Context, c *client.Client, notes io.Writer, code string, scale uint32) error {
 	_, err := c.Ledger.CreateAsset(ctx, &pb.CreateAssetRequest{Code: code, Scale: scale})
 	if errors.Is(err, fault.Exists) {
-		if there, missing := assetOf(ctx, c, code); missing == nil && there != nil && there.Scale == scale {
+		if there, missing := AssetOf(ctx, c, code); missing == nil && there != nil && there.Scale == scale {
 			return nil
 		}
 	}
@@ -77,8 +76,8 @@ func createAsset(ctx context.Context, c *client.Client, notes io.Writer, code st
 	return nil
 }
 
-// assetOf gives the totals of an asset, nil if it does not exist.
-func assetOf(ctx context.Context, c *client.Client, code string) (*pb.AssetTotals, error) {
+// AssetOf returns the totals of an asset, or nil if it does not exist.
+func AssetOf(ctx context.Context, c *client.Client, code string) (*pb.AssetTotals, error) {
 	all, err := c.Ledger.TrialBalance(client.WithRead(ctx, client.Latest), &pb.TrialBalanceRequest{})
 	for _, totals := range all.GetAssets() {
 		if totals.Asset == code {

@@ -1,4 +1,4 @@
-package books
+package swfimport
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 
 	"acquired/cmd/acquired/books/swf"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/bookkeeping/bookkeepingtest"
 	ledgercli "acquired/cmd/acquired/ledger"
 	"acquired/fsm/ledger"
 	pb "acquired/proto/acquired/v1"
@@ -300,7 +301,7 @@ func TestImportMeans(t *testing.T) {
 func TestImportWithinTheDay(t *testing.T) {
 	t.Parallel()
 	const user = "/account/lab/user-7"
-	_, c := startUSD(t, &pb.OpenAccountRequest{Path: user, Overdraft: ledgercli.Unlimited, HoldOverdraft: true, DailyLimit: "29.99"})
+	_, c := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: user, Overdraft: ledgercli.Unlimited, HoldOverdraft: true, DailyLimit: "29.99"})
 	charge := func() error {
 		// Each is held for 15.00 and charged 10.00, one after the other.
 		i := planned(t, timedRecord("1", "0", "36000", "1", "54000", "1", "7"), timedRecord("2", "99999", "36000", "1", "54000", "1", "7"))
@@ -315,10 +316,10 @@ func TestImportWithinTheDay(t *testing.T) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
-	if accounts := allAccounts(t, c); len(accounts) != 2 {
+	if accounts := bookkeepingtest.AllAccounts(t, c); len(accounts) != 2 {
 		t.Errorf("after the refusals there are %d accounts, want 2", len(accounts))
 	}
-	changeAccount(t, c, &pb.ChangeAccountRequest{Path: user, DailyLimit: proto.String("30.00")})
+	bookkeepingtest.ChangeAccount(t, c, &pb.ChangeAccountRequest{Path: user, DailyLimit: proto.String("30.00")})
 	if err := charge(); err != nil {
 		t.Errorf("within the limit: %v", err)
 	}
@@ -329,10 +330,10 @@ func TestImportWithinTheDay(t *testing.T) {
 func TestImportOfManyJobs(t *testing.T) {
 	t.Parallel()
 	const user, centre = "/account/lab/user-7", "/account/centre"
-	_, c := startUSD(t, &pb.OpenAccountRequest{Path: user, Overdraft: ledgercli.Unlimited, HoldOverdraft: true}, &pb.OpenAccountRequest{Path: centre})
-	mustOp(t, c,
-		holding(&pb.PlaceHold{Id: "other", Debit: user, Credit: "/account/bank", Amount: "1"}),
-		holding(&pb.PlaceHold{Id: "income", Debit: "/account/bank", Credit: user, Amount: "1"}),
+	_, c := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: user, Overdraft: ledgercli.Unlimited, HoldOverdraft: true}, &pb.OpenAccountRequest{Path: centre})
+	bookkeepingtest.MustOp(t, c,
+		bookkeepingtest.Holding(&pb.PlaceHold{Id: "other", Debit: user, Credit: "/account/bank", Amount: "1"}),
+		bookkeepingtest.Holding(&pb.PlaceHold{Id: "income", Debit: "/account/bank", Credit: user, Amount: "1"}),
 	)
 	all := []string{record("0", "36", "1", "1", "8")}
 	for n := range ledger.MaxOpenHolds {
@@ -346,13 +347,13 @@ func TestImportOfManyJobs(t *testing.T) {
 	if !errors.Is(err, fault.Exhausted) || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	if accounts := allAccounts(t, c); len(accounts) != 3 {
+	if accounts := bookkeepingtest.AllAccounts(t, c); len(accounts) != 3 {
 		t.Errorf("after the refusal there are %d accounts, want 3", len(accounts))
 	}
 	if open := i.found.users[1].open; open != 1 {
 		t.Errorf("got %d open holds, want 1", open)
 	}
-	mustOp(t, c, &pb.Step{Step: &pb.Step_Release{Release: &pb.ReleaseHold{Id: "free", Hold: "other"}}})
+	bookkeepingtest.MustOp(t, c, &pb.Step{Step: &pb.Step_Release{Release: &pb.ReleaseHold{Id: "free", Hold: "other"}}})
 	if _, err := i.look(t.Context()); err != nil {
 		t.Errorf("as many as there may be: %v", err)
 	}
@@ -371,15 +372,15 @@ func (do onNote) Write(p []byte) (int, error) {
 func TestImportThatOthersOvertake(t *testing.T) {
 	t.Parallel()
 	const user, bank = "/account/lab/user-7", "/account/bank"
-	_, c := startUSD(t, &pb.OpenAccountRequest{Path: user, Overdraft: ledgercli.Unlimited, HoldOverdraft: true})
+	_, c := bookkeepingtest.StartUSD(t, &pb.OpenAccountRequest{Path: user, Overdraft: ledgercli.Unlimited, HoldOverdraft: true})
 	i := planned(t, record("1", "36", "1", "1", "7"))
 	i.notes = onNote(func() {
 		for first := range ledger.MaxOpenHolds / ledger.MaxSteps {
 			var steps []*pb.Step
 			for n := range ledger.MaxSteps {
-				steps = append(steps, holding(&pb.PlaceHold{Id: fmt.Sprintf("h-%d-%d", first, n), Debit: user, Credit: bank, Amount: "1"}))
+				steps = append(steps, bookkeepingtest.Holding(&pb.PlaceHold{Id: fmt.Sprintf("h-%d-%d", first, n), Debit: user, Credit: bank, Amount: "1"}))
 			}
-			mustOp(t, c, steps...)
+			bookkeepingtest.MustOp(t, c, steps...)
 		}
 	})
 	i.client, i.progress, i.began = c, cli.NewProgress(io.Discard, "jobs charged", 1), time.Now()

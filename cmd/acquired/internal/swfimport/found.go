@@ -1,4 +1,4 @@
-package books
+package swfimport
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/books/swf"
+	"acquired/cmd/acquired/internal/bookkeeping"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -147,7 +148,7 @@ func (u *foundUser) resume(price swf.Price) (repriced uint64) {
 // findHolds adds the open holds of the log that reserve of a user's account.
 func (i *importer) findHolds(ctx context.Context, user int, holds map[string]*pb.HoldResponse) error {
 	account := i.account(i.log.users[user])
-	err := eachHold(ctx, i.client, &pb.HoldsRequest{Account: account}, func(h *pb.HoldResponse) {
+	err := bookkeeping.EachHold(ctx, i.client, &pb.HoldsRequest{Account: account}, func(h *pb.HoldResponse) {
 		if h.Debit != account {
 			return
 		}
@@ -260,7 +261,7 @@ func newBooked(try int, step *pb.RecordedTransfer, ended bool, h *pb.HoldRespons
 		amount, description = h.Remaining, h.Description
 	}
 	b.run, b.known = parseRun(description)
-	b.amount, err = parseMinor(amount)
+	b.amount, err = bookkeeping.ParseMinor(amount)
 	return b, err
 }
 

@@ -1,4 +1,4 @@
-package books
+package swfimport
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/books/swf"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/bookkeeping"
 	ledgercli "acquired/cmd/acquired/ledger"
 	"acquired/fsm/money"
 	pb "acquired/proto/acquired/v1"
@@ -23,7 +24,7 @@ func (i *importer) look(ctx context.Context) (missing []string, err error) {
 	if i.price, err = swf.ParsePrice(i.flags.price, i.scale); err != nil {
 		return nil, err
 	}
-	if i.closedUntil, err = closedUntil(ctx, i.client); err != nil {
+	if i.closedUntil, err = bookkeeping.ClosedUntil(ctx, i.client); err != nil {
 		return nil, err
 	}
 	accounts, missing, err := i.findAccounts(ctx)
@@ -43,7 +44,7 @@ func (i *importer) look(ctx context.Context) (missing []string, err error) {
 // open makes the asset and the accounts that are missing.
 func (i *importer) open(ctx context.Context, missing []string) error {
 	if !i.assetExists {
-		if err := createAsset(ctx, i.client, i.notes, i.flags.asset, i.flags.scale); err != nil {
+		if err := bookkeeping.CreateAsset(ctx, i.client, i.notes, i.flags.asset, i.flags.scale); err != nil {
 			return err
 		}
 	}
@@ -59,7 +60,7 @@ func (i *importer) open(ctx context.Context, missing []string) error {
 // findAsset learns the scale of the asset, if it exists.
 func (i *importer) findAsset(ctx context.Context) error {
 	i.scale = uint8(i.flags.scale)
-	totals, err := assetOf(ctx, i.client, i.flags.asset)
+	totals, err := bookkeeping.AssetOf(ctx, i.client, i.flags.asset)
 	if err != nil || totals == nil {
 		return err
 	}
@@ -80,7 +81,7 @@ func (i *importer) findAccounts(ctx context.Context) (accounts []*pb.AccountResp
 		}
 		paths = append(paths, i.account(user))
 	}
-	accounts, err = askAccounts(client.WithRead(ctx, client.Latest), i.client, paths)
+	accounts, err = bookkeeping.AskAccounts(client.WithRead(ctx, client.Latest), i.client, paths)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -134,7 +135,7 @@ func (i *importer) openAccount(ctx context.Context, path string) error {
 	}
 	_, err := i.client.Ledger.OpenAccount(ctx, request)
 	if errors.Is(err, fault.Exists) {
-		found, missing := askAccounts(client.WithRead(ctx, client.Latest), i.client, []string{path})
+		found, missing := bookkeeping.AskAccounts(client.WithRead(ctx, client.Latest), i.client, []string{path})
 		if missing == nil && len(found) == 1 && found[0].Asset == i.flags.asset {
 			return nil
 		}

@@ -1,4 +1,4 @@
-package books
+package swfimport
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/books/swf"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/bookkeeping"
 	ledgercli "acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -103,7 +104,7 @@ func (i *importer) reconcile(ctx context.Context) (*reconciliation, error) {
 	if err := i.comparePayee(ctx, i.found.received); err != nil {
 		return nil, err
 	}
-	totals, err := assetOf(ctx, i.client, i.flags.asset)
+	totals, err := bookkeeping.AssetOf(ctx, i.client, i.flags.asset)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +154,7 @@ func (i *importer) comparePayee(ctx context.Context, total *big.Int) error {
 
 // compare notes a mismatch between the books and what was computed.
 func (i *importer) compare(path, what, booked string, computed *big.Int) (other bool, err error) {
-	posted, err := parseMinor(booked)
+	posted, err := bookkeeping.ParseMinor(booked)
 	if err != nil {
 		return false, fmt.Errorf("%s of %s: %w", what, path, err)
 	}
@@ -196,7 +197,7 @@ func describeTrialBalance(t *pb.AssetTotals) (string, error) {
 		amount string
 		add    bool
 	}{{t.DebitsPosted, true}, {t.DebitsPending, true}, {t.CreditsPosted, false}, {t.CreditsPending, false}} {
-		minor, err := parseMinor(part.amount)
+		minor, err := bookkeeping.ParseMinor(part.amount)
 		if err != nil {
 			return "", fmt.Errorf("totals of %s: %w", t.Asset, err)
 		}
@@ -207,14 +208,4 @@ func describeTrialBalance(t *pb.AssetTotals) (string, error) {
 		}
 	}
 	return swf.FormatMinor(difference, uint8(t.Scale)), nil
-}
-
-// parseMinor reads an amount that the cluster spelled, which has all the digits
-// of its asset's scale.
-func parseMinor(amount string) (*big.Int, error) {
-	minor, ok := new(big.Int).SetString(strings.Replace(amount, ".", "", 1), 10)
-	if !ok {
-		return nil, fmt.Errorf("%q is no amount", amount)
-	}
-	return minor, nil
 }
