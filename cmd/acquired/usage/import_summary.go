@@ -121,7 +121,7 @@ func (s *importSummary) Table(w io.Writer) {
 	}
 	fmt.Fprintf(w, "Read %s: ", cli.Count(s.Lines, "line"))
 	if s.DryRun {
-		fmt.Fprintf(w, "%d to send, %d skipped, %d refused. Nothing was sent (--dry-run)\n", s.Lines-s.Skipped-s.Refused, s.Skipped, s.Refused)
+		fmt.Fprintf(w, "%d to send, %d skipped, %d refused. Nothing was changed (--dry-run)\n", s.Lines-s.Skipped-s.Refused, s.Skipped, s.Refused)
 		return
 	}
 	fmt.Fprintf(w, "%d counted, %d duplicate, %d skipped, %d refused, %d failed\n", s.Counted, s.Duplicate, s.Skipped, s.Refused, s.Failed)
