@@ -3,6 +3,8 @@ package connector
 import (
 	"context"
 	"errors"
+	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -156,13 +158,30 @@ func ReadFailedUsage(ctx context.Context, c *client.Client, resource string, unt
 			if record.Project != unknownAccounts || !end.Before(until) || time.Since(end) > rescanDepth {
 				continue
 			}
-			for _, measure := range record.Measures {
-				if measure.Name == Measure {
-					seconds, _ := strconv.ParseInt(measure.Quantity, 10, 54)
-					usage[record.Space] = add(usage[record.Space], seconds)
-				}
+			seconds, err := billingSecondsOf(record)
+			if err != nil {
+				return usage, err
 			}
+			usage[record.Space] = add(usage[record.Space], seconds)
 		}
 	}
 	return usage, nil
+}
+
+// billingSecondsOf returns a record's billing seconds, rounded up and capped. The connector reports whole
+// seconds, but other clients may submit any decimal number.
+func billingSecondsOf(record *pb.UsageRecord) (int64, error) {
+	var total int64
+	for _, measure := range record.Measures {
+		if measure.Name != Measure {
+			continue
+		}
+		seconds, err := strconv.ParseFloat(measure.Quantity, 64)
+		if err != nil {
+			return 0, fmt.Errorf("usage record %q has an invalid quantity of %s: %w", record.Id, Measure, err)
+		}
+		capped := min(max(seconds, -maxQuantity), maxQuantity)
+		total = add(total, int64(math.Ceil(capped)))
+	}
+	return total, nil
 }
