@@ -1,4 +1,3 @@
-// Package bench measures how fast a cluster is, and proves afterwards that it kept its books.
 package bench
 
 import (

@@ -1,5 +1,3 @@
-// Package cli has what all commands share: their flags, the context and the connection,
-// what they print, and how they fail.
 package cli
 
 import (

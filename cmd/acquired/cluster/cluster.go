@@ -1,4 +1,3 @@
-// Package cluster has the commands that make, run and change a cluster.
 package cluster
 
 import (

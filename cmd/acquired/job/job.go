@@ -1,4 +1,3 @@
-// Package job has the verbs of acquired job: what is to run, and what it cost.
 package job
 
 import (

@@ -1,4 +1,3 @@
-// Package ledger has the commands about money.
 package ledger
 
 import (

@@ -1,4 +1,3 @@
-// Package project has the commands about projects.
 package project
 
 import (

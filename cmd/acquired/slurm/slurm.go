@@ -1,4 +1,3 @@
-// Package slurm has the verbs of acquired slurm. The connector itself is in internal/connector.
 package slurm
 
 import (

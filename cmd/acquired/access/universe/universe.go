@@ -1,9 +1,3 @@
-// Package universe reads and writes access trees as files, and computes the changes that make a
-// cluster match a file. It also reads and checks assertions about who may do what. It calls
-// nobody: files and exported nodes go in, changes come out.
-//
-// docs/reference/access-file.md describes the file. A file is YAML, or JSON with the same structure if it
-// begins with a brace.
 package universe
 
 import (

@@ -1,7 +1,3 @@
-// Package award compares the awards of another system with a project's allocations, by resource and period.
-// "project import" and "slurm import" share it, so that neither grants what the other has.
-//
-// An imported allocation is granted only what was left of its award. Its description records where it came from.
 package award
 
 import (

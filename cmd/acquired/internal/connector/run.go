@@ -1,5 +1,3 @@
-// Package connector keeps a Slurm cluster in step with acquired: it charges jobs, and manages accounts
-// and limits. It uses Slurm's own commands and needs no plugin or hook, so no job start waits for acquired.
 package connector
 
 import (

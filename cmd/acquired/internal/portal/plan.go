@@ -1,7 +1,3 @@
-// Package portal loads projects, members and allocations from the CSV files of another portal.
-//
-// It first compares all rows with the cluster, and collects errors and steps. The next comparison
-// recognizes the result of each write. So an import can be repeated and resumed.
 package portal
 
 import (

@@ -1,5 +1,3 @@
-// Package worker takes jobs from queues and runs them as processes, each with its own workspace,
-// environment and GPUs.
 package worker
 
 import (

@@ -1,0 +1,13 @@
+// Package worker takes jobs from queues and runs them as processes, each with its own workspace,
+// environment and GPUs.
+//
+// # Files
+//
+//   - The worker and its runs: worker.go, runner.go, state.go.
+//   - Unix users: account.go, user*.go, uid_range.go.
+//   - Preparing a run: workspace.go, stage.go, chdir.go, environment.go, gpu.go, output_files.go, disk.go.
+//   - Finding results: survey.go, harvest.go, collect.go, strays.go.
+//   - Storing results: store.go, uploads.go, backlog.go, unstored.go.
+//   - Resuming a job: resume.go, restore.go, checkpoints.go, earlier.go.
+//   - Recovering results after a crash: journal.go, rescue.go, leftovers.go.
+package worker

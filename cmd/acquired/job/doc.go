@@ -1,0 +1,12 @@
+// Package job has the verbs of acquired job and acquired worker. The worker itself is in internal/worker.
+//
+// # Files
+//
+//   - The noun and queues: job.go, queue_*.go.
+//   - Submitting: submit.go, script.go, sbatch.go, size.go.
+//   - Warnings and notes: warnings.go, too_large.go, notes.go.
+//   - Selecting and following jobs: names.go, select.go, wait.go, logs.go, follow.go.
+//   - Workers: worker.go, until.go, hosts.go.
+//   - Autoscaling and forwarding: scale.go, partner.go.
+//   - Audit questions that run as jobs: audit.go.
+package job
