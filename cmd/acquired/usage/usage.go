@@ -1,4 +1,3 @@
-// Package usage has the verbs of acquired usage: what projects used, what it costs, and who pays.
 package usage
 
 import (
