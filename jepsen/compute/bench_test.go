@@ -56,7 +56,7 @@ func runEmptyJobs(b *testing.B, nodes int, startWorker func(*cluster.Cluster)) {
 	for cl := c.Dial(); b.Loop(); {
 		id := submitArray(b, cl, jobs)
 		var array *pb.JobDescription
-		eventually(b, "all have ended", func() bool {
+		poll.Until(b, "all have ended", func() bool {
 			array, _ = cl.Job.Show(b.Context(), &pb.ShowJobRequest{Id: id})
 			return array.GetState() == "ended"
 		})

@@ -101,7 +101,7 @@ func TestForward(t *testing.T) {
 		for range n / (len(faults) + 1) {
 			permits <- struct{}{}
 		}
-		eventually(t, "half of the permitted jobs have run", func() bool { return len(permits) <= n/(len(faults)+1)/2 })
+		poll.Until(t, "half of the permitted jobs have run", func() bool { return len(permits) <= n/(len(faults)+1)/2 })
 		fault()
 	}
 	close(permits)
@@ -148,7 +148,7 @@ func TestForwardedJobIsCancelledAtThePartner(t *testing.T) {
 	background(t, there, nil, "worker", "run", "/queue/q")
 	background(t, here, nil, "worker", "forward", "/queue/q", "--partner", there.Context(), "--to", "/queue/q", "--payer", "/account/buyer")
 	here.Run("job", "submit", "/queue/q", "--payer", "/account/buyer", "--tag", "a=b", "--", "sleep", "1000")
-	eventually(t, "it runs", func() bool { return counts(t, partner, "/queue/q").GetRunning() == 1 })
+	poll.Until(t, "it runs", func() bool { return counts(t, partner, "/queue/q").GetRunning() == 1 })
 	here.Run("job", "cancel", "--tag", "a=b")
 	_ = here.Command(t.Context(), "job", "wait", "--tag", "a=b").Run() // it exits with the job's status
 	if got := here.Run("worker", "reconcile", "/queue/q", "--partner", there.Context()); counts(t, partner, "/queue/q").GetEnded() != 1 || !strings.Contains(got, "1 compared") {

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -178,7 +179,7 @@ func (s *site) startInterrupted(random *rand.Rand, name string) *interruptedJob 
 		script, j.next = "results=$ACQUIRED_SCRATCH/out\n", []string{"retry", "submit"}[random.IntN(2)]
 	}
 	if j.hasOut {
-		s.must(os.Mkdir(filepath.Join(j.spec.Directory, "out"), 0o700))
+		testutil.NoError(s.t, os.Mkdir(filepath.Join(j.spec.Directory, "out"), 0o700))
 	}
 	script += "mkdir -p __pycache__; test -e done || echo 1 >$results/first\n"
 	if j.hasCheckpoint {
@@ -190,7 +191,7 @@ func (s *site) startInterrupted(random *rand.Rand, name string) *interruptedJob 
 	script += fmt.Sprintf("test -e %s || { echo half >$results/stale; touch %[1]s; sleep 600; }; echo 2 >$results/second\n", hold)
 	j.spec.Script = []byte(script)
 	j.id = s.submit(j.spec, "")
-	eventually(s.t, "the first step is done", func() bool { return exists(hold) })
+	poll.Until(s.t, "the first step is done", func() bool { return exists(hold) })
 	return j
 }
 
@@ -208,12 +209,12 @@ func (s *site) continueInterrupted(j *interruptedJob, lostDisk bool) {
 	}
 	if j.next == "retry" {
 		_, err := s.api.Job.Retry(s.t.Context(), &pb.RetryJobsRequest{Ids: []string{j.id}})
-		s.must(err)
+		testutil.NoError(s.t, err)
 	} else {
 		j.id = s.submit(j.spec, "")
 	}
 	var mark string
-	eventually(s.t, "job "+j.id+" ends or waits", func() bool {
+	poll.Until(s.t, "job "+j.id+" ends or waits", func() bool {
 		shown := s.show(j.id)
 		mark = regexp.MustCompile(`\.acquired-unstored-\w+`).FindString(shown.WaitsFor)
 		return shown.State == "ended" || mark != ""
@@ -226,8 +227,8 @@ func (s *site) continueInterrupted(j *interruptedJob, lostDisk bool) {
 	if !lacksResults || !mayResume {
 		s.t.Errorf("%+v waits without need; disk lost: %t", j, lostDisk)
 	}
-	s.must(os.RemoveAll(filepath.Join(j.spec.Directory, "done")))
-	s.must(os.Remove(filepath.Join(j.spec.Directory, mark)))
+	testutil.NoError(s.t, os.RemoveAll(filepath.Join(j.spec.Directory, "done")))
+	testutil.NoError(s.t, os.Remove(filepath.Join(j.spec.Directory, mark)))
 }
 
 func (s *site) checkContinued(j *interruptedJob) {

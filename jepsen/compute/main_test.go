@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/jepsen/cluster"
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -72,14 +73,7 @@ func (p *process) signal(s syscall.Signal) {
 	<-p.done
 }
 
-func eventually(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(5 * time.Minute); !holds(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain until %s", what)
-		}
-	}
-}
+var poll = testutil.Poller{Timeout: 5 * time.Minute, Interval: 50 * time.Millisecond}
 
 // counts returns the job counts of a queue, or nil while the cluster does not answer.
 func counts(t testing.TB, c *client.Client, queue string) *pb.QueueDescription {

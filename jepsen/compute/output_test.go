@@ -22,7 +22,7 @@ func TestAuditScanOutlastsARestart(t *testing.T) {
 		`cat; echo; until test -e "$0"; do sleep 0.2; done; seq 30000`, gate)
 	words := strings.Fields(c.Run("audit", "ask", "/resource/instance", "open-ports"))
 	id := words[len(words)-1]
-	eventually(t, "the first answer is there", func() bool { return c.Run("audit", "answers", id) == "open-ports\n" })
+	poll.Until(t, "the first answer is there", func() bool { return c.Run("audit", "answers", id) == "open-ports\n" })
 	for _, node := range c.Nodes() {
 		node.Kill()
 	}
@@ -50,9 +50,9 @@ func TestFollowARunningJob(t *testing.T) {
 	background(t, c, nil, "worker", "run", "/queue/q")
 	words := strings.Fields(c.Run("job", "submit", "/queue/q", "--", "sh", "-c",
 		`echo first; touch "$1"; until test -e "$0"; do sleep 0.2; done; seq 20000 >&2`, gate, started))
-	eventually(t, "the job has begun", func() bool { _, err := os.Stat(started); return err == nil })
+	poll.Until(t, "the job has begun", func() bool { _, err := os.Stat(started); return err == nil })
 	follower := background(t, c, nil, "job", "logs", "-f", words[2])
-	eventually(t, "the first line arrives", func() bool { return follower.output() == "first\n" })
+	poll.Until(t, "the first line arrives", func() bool { return follower.output() == "first\n" })
 	write(t, gate, "")
 	<-follower.done
 	output, succeeded := strings.CutSuffix(follower.output(), "job "+words[2]+" succeeded\n")

@@ -17,6 +17,7 @@ import (
 
 	diff "github.com/google/go-cmp/cmp"
 
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -134,9 +135,9 @@ func TestResultsSurviveFaults(t *testing.T) {
 		go w.wire.serve(config["listen"].(string))
 	})
 	operator, err := os.ReadFile(w.Context())
-	w.must(err)
+	testutil.NoError(w.t, err)
 	w.context = filepath.Join(w.dir, "worker.context")
-	w.must(os.WriteFile(w.context, []byte(strings.ReplaceAll(string(operator), w.Node("node1").Address(), listener.Addr().String())), 0o600))
+	testutil.NoError(w.t, os.WriteFile(w.context, []byte(strings.ReplaceAll(string(operator), w.Node("node1").Address(), listener.Addr().String())), 0o600))
 	w.startWorker()
 	faults := []string{killWorker, stopStore, fillQuota, stopWorker}
 	w.runJob(0, "", "")
@@ -146,7 +147,7 @@ func TestResultsSurviveFaults(t *testing.T) {
 	for n := range max(*resultJobs, len(places)) {
 		w.runScript(n, places[n%len(places)], faults[w.random.IntN(len(faults))])
 	}
-	eventually(t, "no run has left files", func() bool { // a worker that is killed may leave an empty workspace for a minute
+	poll.Until(t, "no run has left files", func() bool { // a worker that is killed may leave an empty workspace for a minute
 		left, _ := filepath.Glob(filepath.Join(w.dir, "scratch", "*", "*", "*"))
 		return len(left) == 0
 	})
@@ -159,7 +160,7 @@ func (w *resultsWorld) startWorker() {
 	cmd.Path = cmp.Or(*workerProgram, cmd.Path)
 	before, _ := os.ReadFile(filepath.Join(w.dir, "state"))
 	w.worker = start(w.t, cmd)
-	eventually(w.t, "the worker has joined", func() bool {
+	poll.Until(w.t, "the worker has joined", func() bool {
 		now, _ := os.ReadFile(filepath.Join(w.dir, "state"))
 		return string(now) != string(before)
 	})
@@ -209,9 +210,9 @@ func (w *resultsWorld) runJob(number int, faults ...string) {
 				id = w.submit(&pb.JobSpec{Inputs: []string{path + "/input"}, Output: path + "/out"}, fmt.Sprintf(resultScript, control, deepFiles))
 				return id
 			}
-			w.must(os.Remove(filepath.Join(control, "fail")))
+			testutil.NoError(w.t, os.Remove(filepath.Join(control, "fail")))
 			_, err := w.api.Job.Retry(w.t.Context(), &pb.RetryJobsRequest{Ids: []string{id}})
-			w.must(err)
+			testutil.NoError(w.t, err)
 			return id
 		})
 		j := w.awaitEnd(id)
@@ -270,7 +271,7 @@ func (w *resultsWorld) runWithFault(control, path, fault string, begin func() (i
 		_ = os.Remove(hold)
 	}
 	id := begin()
-	eventually(w.t, "the point is reached", func() bool { return reached() || point == 0 && exists(running) || w.show(id).State == "ended" })
+	poll.Until(w.t, "the point is reached", func() bool { return reached() || point == 0 && exists(running) || w.show(id).State == "ended" })
 	before := w.show(id)
 	w.t.Logf("job %s is %s %s at point %d: %s", id, before.State, before.Reason, point, fault)
 	w.met[fmt.Sprintf("%s (%s)", fault, cmp.Or(before.Reason, before.State))]++
@@ -283,20 +284,20 @@ func (w *resultsWorld) runWithFault(control, path, fault string, begin func() (i
 		w.endWorker(id, syscall.SIGTERM, release)
 		return
 	case stopStore:
-		w.must(os.Rename(w.store, w.store+".away"))
+		testutil.NoError(w.t, os.Rename(w.store, w.store+".away"))
 		mend = func() { // like a mount, it hides what was written in its absence
-			eventually(w.t, "the store is back", func() bool { return os.RemoveAll(w.store) == nil && os.Rename(w.store+".away", w.store) == nil })
+			poll.Until(w.t, "the store is back", func() bool { return os.RemoveAll(w.store) == nil && os.Rename(w.store+".away", w.store) == nil })
 		}
 	case fillQuota:
-		eventually(w.t, "the drive is full", func() bool {
+		poll.Until(w.t, "the drive is full", func() bool {
 			info := w.describe(path)
 			return w.resize(path, info.CurrentBytes+info.OlderBytes+info.TrashBytes+info.UploadBytes) == nil
 		})
-		mend = func() { w.must(w.resize(path, 0)) }
+		mend = func() { testutil.NoError(w.t, w.resize(path, 0)) }
 	}
 	release()
 	var j *pb.JobDescription
-	eventually(w.t, "job "+id+" has ended, or shows what it waits for", func() bool {
+	poll.Until(w.t, "job "+id+" has ended, or shows what it waits for", func() bool {
 		j = w.show(id)
 		return j.State == "ended" || j.WaitsFor != "" || j.Reason == "retry"
 	})
@@ -315,7 +316,7 @@ func (w *resultsWorld) runWithFault(control, path, fault string, begin func() (i
 
 func (w *resultsWorld) describe(path string) *pb.DriveInfo {
 	info, err := w.api.Drive.Describe(w.t.Context(), &pb.DrivePathRequest{Path: path})
-	w.must(err)
+	testutil.NoError(w.t, err)
 	return info
 }
 

@@ -15,6 +15,7 @@ import (
 
 	diff "github.com/google/go-cmp/cmp"
 
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -73,7 +74,7 @@ func TestResumedJobsMatchUninterruptedOnes(t *testing.T) {
 	}
 	for i, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM} {
 		for _, j := range jobs {
-			eventually(t, "job "+j.id+" breaks", func() bool {
+			poll.Until(t, "job "+j.id+" breaks", func() bool {
 				if shown := s.show(j.id); j.fails && strings.Contains(shown.WaitsFor, "(.acquired-job-") {
 					t.Fatalf("job %s waits for stored results after %q", j.id, j.history)
 				}
@@ -110,7 +111,7 @@ func (s *site) startStepping(random *rand.Rand, number int) *steppingJob {
 		Environment: []*pb.Metadatum{{Key: "ACQUIRED_STDOUT", Value: "logs/%3a.log"}},
 	}
 	place := []func(from, to string) error{os.Rename, os.Symlink}[random.IntN(2)]
-	s.must(place(publicDir(s.t), filepath.Join(j.spec.Directory, "ckpt")))
+	testutil.NoError(s.t, place(publicDir(s.t), filepath.Join(j.spec.Directory, "ckpt")))
 	j.id, j.history = s.submit(j.spec, ""), []string{settings}
 	return j
 }
@@ -125,12 +126,12 @@ func (s *site) continueStepping(random *rand.Rand, j *steppingJob, isLast bool) 
 	case change == "edit a file" && (isLast || !j.checkpoints):
 		write(s.t, filepath.Join(j.spec.Directory, "parameters"), "")
 	case change == "remove the checkpoints":
-		s.must(os.RemoveAll(filepath.Join(j.spec.Directory, "ckpt/1")))
-		s.must(os.RemoveAll(filepath.Join(j.spec.Directory, "ckpt/2")))
+		testutil.NoError(s.t, os.RemoveAll(filepath.Join(j.spec.Directory, "ckpt/1")))
+		testutil.NoError(s.t, os.RemoveAll(filepath.Join(j.spec.Directory, "ckpt/2")))
 		write(s.t, filepath.Join(j.spec.Directory, fmt.Sprint("notes-", isLast)), "")
 	case change == "create out" && isLast:
-		s.must(os.Mkdir(filepath.Join(j.spec.Directory, "out"), 0o777))
-		s.must(os.Chmod(filepath.Join(j.spec.Directory, "out"), 0o777))
+		testutil.NoError(s.t, os.Mkdir(filepath.Join(j.spec.Directory, "out"), 0o777))
+		testutil.NoError(s.t, os.Chmod(filepath.Join(j.spec.Directory, "out"), 0o777))
 	default:
 		change = "nothing"
 	}
@@ -146,5 +147,5 @@ func (s *site) continueStepping(random *rand.Rand, j *steppingJob, isLast bool) 
 		return
 	}
 	_, err := s.api.Job.Retry(s.t.Context(), &pb.RetryJobsRequest{Ids: []string{j.id}})
-	s.must(err)
+	testutil.NoError(s.t, err)
 }

@@ -40,10 +40,10 @@ func scaleUpAndDown(t *testing.T, env []string, start, stop string, lifetime tim
 	scaler := scale()
 	gate := filepath.Join(dir, "gate")
 	c.Run("job", "submit", elastic, "--array", "1-8", "--time", "10m", "--tag", "a=b", "--", "sh", "-c", `until test -e "$0"; do sleep 0.2; done`, gate)
-	eventually(t, "a machine starts", func() bool { return machines() > 0 })
+	poll.Until(t, "a machine starts", func() bool { return machines() > 0 })
 	scaler.signal(syscall.SIGKILL)
 	scaler = scale()
-	eventually(t, "four jobs run", func() bool { return counts(t, cl, elastic).GetRunning() == 4 })
+	poll.Until(t, "four jobs run", func() bool { return counts(t, cl, elastic).GetRunning() == 4 })
 	if got := machines(); got != 4 {
 		t.Errorf("%d machines run four jobs", got)
 	}
@@ -58,10 +58,10 @@ func scaleUpAndDown(t *testing.T, env []string, start, stop string, lifetime tim
 	}
 	write(t, gate, "")
 	c.Run("job", "wait", "--tag", "a=b")
-	eventually(t, "a machine stops", func() bool { return strings.Contains(scaler.output(), "stopping a machine") })
+	poll.Until(t, "a machine stops", func() bool { return strings.Contains(scaler.output(), "stopping a machine") })
 	scaler.signal(syscall.SIGKILL)
 	scale()
-	eventually(t, "nothing is left", func() bool {
+	poll.Until(t, "nothing is left", func() bool {
 		left, err := cl.Job.Workers(t.Context(), &pb.WorkersRequest{Queue: elastic})
 		state, _ := os.ReadFile(filepath.Join(dir, "state"))
 		return err == nil && len(left.Workers)+len(left.DrainedHosts)+machines() == 0 && !livePhase.Match(state)
@@ -145,7 +145,7 @@ func TestScaleThroughGenerations(t *testing.T) {
 			t.Fatal(err)
 		}
 		var j *pb.JobDescription
-		eventually(t, "the job has ended", func() bool {
+		poll.Until(t, "the job has ended", func() bool {
 			j, _ = cl.Job.Show(t.Context(), &pb.ShowJobRequest{Id: res.Jobs[0].Id})
 			return j.GetState() == "ended"
 		})
@@ -169,7 +169,7 @@ func TestScaleBacksOffWhenStartsFail(t *testing.T) {
 	c.Run("job", "create-queue", elastic)
 	c.Run("job", "submit", elastic, "--", "true")
 	scaler := background(t, c, nil, "worker", "scale", elastic, "--start", "false", "--stop", "true", "--max", "4", "--interval", "50ms", "--state", filepath.Join(dir, "state"))
-	eventually(t, "the pause has doubled three times", func() bool { return strings.Contains(scaler.output(), "next_start_in=800ms") })
+	poll.Until(t, "the pause has doubled three times", func() bool { return strings.Contains(scaler.output(), "next_start_in=800ms") })
 	before, _, _ := strings.Cut(scaler.output(), "next_start_in=800ms")
 	if starts, stops := strings.Count(before, "starting a machine"), strings.Count(before, "stopped a machine"); starts != 4 || stops != 3 {
 		t.Errorf("%d starts and %d stops before the fourth failure", starts, stops)

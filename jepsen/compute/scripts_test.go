@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -75,7 +76,7 @@ func (w *resultsWorld) runScript(number int, at place, fault string) {
 	}
 	switch at {
 	case inSharedOut:
-		w.must(os.Mkdir(filepath.Join(spec.Directory, "out"), 0o700))
+		testutil.NoError(w.t, os.Mkdir(filepath.Join(spec.Directory, "out"), 0o700))
 		write(w.t, filepath.Join(spec.Directory, "out", "unrelated"), "private")
 	case sideBySide:
 		results = "$ACQUIRED_SCRATCH/out"
@@ -106,7 +107,7 @@ func (w *resultsWorld) runScript(number int, at place, fault string) {
 		return id
 	})
 	if w.awaitEnd(id); failsFirst {
-		w.must(os.Remove(filepath.Join(control, "fail")))
+		testutil.NoError(w.t, os.Remove(filepath.Join(control, "fail")))
 		w.Run("job", "retry", id)
 	}
 	w.checkScript(w.awaitEnd(id), spec, at, left)

@@ -10,6 +10,7 @@ import (
 	"acquired/client"
 	"acquired/client/drive"
 	"acquired/jepsen/cluster"
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -29,7 +30,7 @@ func startSite(t *testing.T, configure func(map[string]any)) *site {
 	t.Helper()
 	folder := t.TempDir()
 	s := &site{t: t, store: filepath.Join(folder, "main")}
-	s.must(os.Mkdir(s.store, 0o700))
+	testutil.NoError(t, os.Mkdir(s.store, 0o700))
 	s.Cluster = cluster.Start(t, cluster.Options{Nodes: 1, Configure: func(config map[string]any) {
 		config["files"] = map[string]any{"folder": folder}
 		configure(config)
@@ -62,21 +63,7 @@ metrics: [{name: start, unit: run, function: sum, prices: {USD: 1.00}}]}`)
 // Run is that of the cluster, but fails the site's test, which may be a subtest.
 func (s *site) Run(args ...string) string {
 	s.t.Helper()
-	var stderr strings.Builder
-	cmd := s.Command(s.t.Context(), args...)
-	cmd.Stderr = &stderr
-	output, err := cmd.Output()
-	if err != nil {
-		s.t.Fatalf("acquired %q: %v\n%s", args, err, &stderr)
-	}
-	return string(output)
-}
-
-func (s *site) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	return testutil.Run(s.t, s.Command(s.t.Context(), args...))
 }
 
 // createDrive creates a drive with the folder out, and with the files.
@@ -84,13 +71,13 @@ func (s *site) createDrive(name string, files map[string]string) (path string) {
 	s.t.Helper()
 	path = "/drive/lab/" + name
 	_, err := s.api.Drive.Create(s.t.Context(), &pb.CreateDriveRequest{Path: path})
-	s.must(err)
+	testutil.NoError(s.t, err)
 	uploads := []drive.Upload{{Path: path + "/out"}}
 	for name, content := range files {
 		uploads = append(uploads, drive.Upload{Source: write(s.t, filepath.Join(s.t.TempDir(), "file"), content), Path: path + "/" + name})
 	}
 	_, err = s.files.Put(s.t.Context(), drive.Each(uploads...))
-	s.must(err)
+	testutil.NoError(s.t, err)
 	return path
 }
 
@@ -99,8 +86,8 @@ func (s *site) read(folder string) map[string]string {
 	s.t.Helper()
 	local, files := s.t.TempDir(), make(map[string]string)
 	_, err := s.files.Get(s.t.Context(), drive.Folder(s.t.Context(), s.api.Drive, folder+"/", drive.Download{Target: local}))
-	s.must(err)
-	s.must(filepath.WalkDir(local, func(name string, entry os.DirEntry, err error) error {
+	testutil.NoError(s.t, err)
+	testutil.NoError(s.t, filepath.WalkDir(local, func(name string, entry os.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
@@ -116,20 +103,20 @@ func (s *site) submit(spec *pb.JobSpec, script string) string {
 	s.t.Helper()
 	spec.Queue, spec.Payer, spec.Tries, spec.Command = siteQueue, sitePayer, 1, []string{"sh", "-ec", script}
 	res, err := s.api.Job.Submit(s.t.Context(), &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{spec}})
-	s.must(err)
+	testutil.NoError(s.t, err)
 	return res.Jobs[0].Id
 }
 
 func (s *site) show(id string) *pb.JobDescription {
 	s.t.Helper()
 	j, err := s.api.Job.Show(s.t.Context(), &pb.ShowJobRequest{Id: id})
-	s.must(err)
+	testutil.NoError(s.t, err)
 	return j
 }
 
 func (s *site) awaitEnd(id string) (j *pb.JobDescription) {
 	s.t.Helper()
-	eventually(s.t, "job "+id+" has ended", func() bool {
+	poll.Until(s.t, "job "+id+" has ended", func() bool {
 		j = s.show(id)
 		return j.State == "ended"
 	})
@@ -140,9 +127,9 @@ func (s *site) awaitEnd(id string) (j *pb.JobDescription) {
 func (s *site) paidRuns() (runs int) {
 	s.t.Helper()
 	b, err := s.api.Ledger.Balance(s.t.Context(), &pb.BalanceRequest{Path: siteRevenue})
-	s.must(err)
+	testutil.NoError(s.t, err)
 	_, err = fmt.Sscanf(b.Balance, "%d.00", &runs)
-	s.must(err)
+	testutil.NoError(s.t, err)
 	return runs
 }
 

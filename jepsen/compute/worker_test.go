@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -91,7 +92,7 @@ func (s *site) wantResults(id, folder string, want map[string]string) {
 
 func (s *site) awaitWaiting(id, says string) {
 	s.t.Helper()
-	eventually(s.t, "job "+id+" waits for "+says, func() bool {
+	poll.Until(s.t, "job "+id+" waits for "+says, func() bool {
 		j := s.show(id)
 		if j.State == "ended" {
 			s.t.Fatalf("job %s %s: %s", id, j.Outcome, j.Tail)
@@ -121,7 +122,7 @@ func testChdir(s *site) {
 
 	// Two jobs that use the same names take turns.
 	first, firstOut := submit("first", "touch begun; until test -e go; do sleep 0.05; done; cp input out/copy; rm begun go")
-	eventually(s.t, "the first job runs", func() bool { return exists(filepath.Join(study, "begun")) })
+	poll.Until(s.t, "the first job runs", func() bool { return exists(filepath.Join(study, "begun")) })
 	second, secondOut := submit("second", "cp input out/copy")
 	s.awaitWaiting(second, "another job uses "+study)
 	write(s.t, filepath.Join(study, "go"), "")
@@ -135,9 +136,9 @@ func testChdir(s *site) {
 	abandoned := &pb.JobSpec{Directory: s.t.TempDir(), Output: s.createDrive("abandoned", nil) + "/out", FailWhenLost: true}
 	const resuming = "test -e done || { echo 1 >out/first; touch done; sleep 600; }"
 	lost := s.submit(abandoned, resuming)
-	eventually(s.t, "a step is done", func() bool { return exists(filepath.Join(abandoned.Directory, "done")) })
+	poll.Until(s.t, "a step is done", func() bool { return exists(filepath.Join(abandoned.Directory, "done")) })
 	killed, _ := submit("killed", "touch begun; sleep 600")
-	eventually(s.t, "the job runs", func() bool { return exists(filepath.Join(study, "begun")) })
+	poll.Until(s.t, "the job runs", func() bool { return exists(filepath.Join(study, "begun")) })
 	worker.signal(syscall.SIGKILL)
 	start(s.t, s.Command(context.Background(), cmd.Args[1:]...))
 	s.wantEnd(killed, "failed", "")
@@ -231,9 +232,9 @@ func testReruns(s *site) {
 	outside, checkpoints := &pb.JobSpec{Directory: publicDir(s.t), Output: s.createDrive("outside", nil) + "/out"}, publicDir(s.t)
 	outsider := s.submit(outside, "echo $ACQUIRED_RUN >>out/runs; touch "+checkpoints+"/$ACQUIRED_RUN; test $ACQUIRED_RUN = 3 || sleep 600")
 	for i, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
-		eventually(s.t, "a step is done", func() bool { return exists(fmt.Sprint(checkpoints, "/", i+1)) })
+		poll.Until(s.t, "a step is done", func() bool { return exists(fmt.Sprint(checkpoints, "/", i+1)) })
 		for _, spec := range jobs {
-			eventually(s.t, "a step is done", func() bool { return exists(fmt.Sprintf("%s/done%d", spec.Directory, i+1)) })
+			poll.Until(s.t, "a step is done", func() bool { return exists(fmt.Sprintf("%s/done%d", spec.Directory, i+1)) })
 		}
 		worker.signal(signal)
 		<-worker.done
@@ -313,7 +314,7 @@ func testLimits(s *site) {
 	large := s.submit(&pb.JobSpec{Output: small + "/out"}, "seq 1000 >out/large; echo finished")
 	s.awaitWaiting(large, "exceeds a size of 100")
 	follower := background(s.t, s.Cluster, nil, "job", "logs", "-f", large)
-	eventually(s.t, "a follower sees the output", func() bool { return strings.Contains(follower.output(), "finished\n") })
+	poll.Until(s.t, "a follower sees the output", func() bool { return strings.Contains(follower.output(), "finished\n") })
 	next := s.submit(&pb.JobSpec{Output: small + "/out"}, "true")
 	s.awaitWaiting(next, "the results of job "+large)
 	s.Run("job", "cancel", large)
@@ -343,7 +344,7 @@ func testFreeFailures(s *site) {
 
 func (s *site) awaitFault(says string) {
 	s.t.Helper()
-	eventually(s.t, "the worker is out of service with "+says, func() bool {
+	poll.Until(s.t, "the worker is out of service with "+says, func() bool {
 		res, err := s.api.Job.Workers(s.t.Context(), &pb.WorkersRequest{Queue: siteQueue})
 		return err == nil && strings.Contains(fmt.Sprint(res.Workers), says)
 	})
@@ -355,7 +356,7 @@ func testFullDisk(s *site) {
 	paid, out := s.paidRuns(), s.createDrive("full", nil)+"/out"
 	id := s.submit(&pb.JobSpec{Output: out}, "head -c 2000000 /dev/zero >out/cut || true")
 	s.awaitFault("no space left")
-	eventually(s.t, "the job is back in the queue", func() bool { return s.show(id).State == "ready" })
+	poll.Until(s.t, "the job is back in the queue", func() bool { return s.show(id).State == "ready" })
 	s.Run("job", "cancel", id)
 	if stored := s.read(out); len(stored) > 0 || s.paidRuns() != paid {
 		s.t.Errorf("%d files were stored, and %d runs paid", len(stored), s.paidRuns()-paid)
@@ -426,7 +427,7 @@ func testAsSubmitter(s *site) {
 
 	// The worker creates links only where the user could.
 	path, closed, open := s.createDrive("links", map[string]string{"input": "x"}), publicDir(s.t), publicDir(s.t)
-	s.must(os.Chmod(closed, 0o755))
+	testutil.NoError(s.t, os.Chmod(closed, 0o755))
 	s.wantEnd(s.submitAs("ada", "test ! -L input", "--chdir", closed, "--in", path+"/input"), "succeeded", "cannot create links")
 	id := s.submitAs("ada", "rm out; mkdir out; stat -c %U input >out/owner", "--chdir", open, "--in", path+"/input", "--out", path+"/out")
 	s.wantEnd(id, "succeeded", "")
@@ -439,7 +440,7 @@ func testAsSubmitter(s *site) {
 	s.Run("job", "retry", id)
 	s.wantEnd(id, "succeeded", "")
 	s.wantResults(id, path+"/out", map[string]string{"owner": "ada\n"})
-	s.must(os.Chmod(filepath.Join(open, "log"), 0o666))
+	testutil.NoError(s.t, os.Chmod(filepath.Join(open, "log"), 0o666))
 	s.wantEnd(s.submitAs("bo", "true", "--chdir", open, "--env", "ACQUIRED_STDOUT=log"), "succeeded", "belongs to another Unix user")
 }
 

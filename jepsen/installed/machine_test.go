@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"acquired/jepsen/internal/testutil"
 )
 
 var debianDir = flag.String("debian", "", "keep the result of debootstrap in this `directory`, and use it again")
@@ -65,11 +67,7 @@ func debootstrap(t *testing.T, dir string) {
 
 func onHost(t *testing.T, program string, args ...string) string {
 	t.Helper()
-	output, err := exec.CommandContext(t.Context(), program, args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s %s: %v\n%s", program, strings.Join(args, " "), err, output)
-	}
-	return string(output)
+	return testutil.Run(t, exec.CommandContext(t.Context(), program, args...))
 }
 
 // boot returns when systemd has started all units.
@@ -135,15 +133,13 @@ func (m *machine) await(t *testing.T, script string) {
 
 func await(t *testing.T, what string, try func() (string, error)) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(250 * time.Millisecond) {
-		output, err := try()
-		if err == nil {
-			return
+	poll := testutil.Poller{Timeout: patience, Interval: 250 * time.Millisecond}
+	poll.Await(t, func() error {
+		if output, err := try(); err != nil {
+			return fmt.Errorf("waiting for %s: %w\n%s", what, err, output)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("waiting for %s: %v\n%s", what, err, output)
-		}
-	}
+		return nil
+	})
 }
 
 // copyIn copies a file of the host to /root.

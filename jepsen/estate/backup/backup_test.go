@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -20,22 +21,16 @@ import (
 
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 )
 
 func TestMain(m *testing.M) { os.Exit(cluster.Main(m)) }
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 // TestRebuildFromAScheduledBackup follows docs/runbooks/restore-a-backup.md after the loss of a cluster.
 func TestRebuildFromAScheduledBackup(t *testing.T) {
 	store, dir := estate.StartStore(t, "minio"), t.TempDir()
 	id, secret := store.Getenv("AWS_ACCESS_KEY_ID"), store.Getenv("AWS_SECRET_ACCESS_KEY")
-	s3 := must(minio.New(strings.TrimPrefix(store.Getenv("S3"), "http://"), &minio.Options{Creds: credentials.NewStaticV4(id, secret, "")}))
+	s3 := testutil.Must(minio.New(strings.TrimPrefix(store.Getenv("S3"), "http://"), &minio.Options{Creds: credentials.NewStaticV4(id, secret, "")}))
 	if err := s3.MakeBucket(t.Context(), "backups", minio.MakeBucketOptions{}); err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +40,7 @@ func TestRebuildFromAScheduledBackup(t *testing.T) {
 		}
 		return filepath.Join(dir, name)
 	}
-	identity := must(age.GenerateX25519Identity())
+	identity := testutil.Must(age.GenerateX25519Identity())
 	identityFile, contextFile := write("identity", identity.String()), filepath.Join(dir, "backup.context")
 
 	lost := cluster.Start(t, cluster.Options{Nodes: 1})
@@ -73,22 +68,23 @@ func TestRebuildFromAScheduledBackup(t *testing.T) {
 	defer schedule.Wait()
 	defer schedule.Process.Signal(syscall.SIGTERM)
 	var first string
-	var names []string
-	for deadline := time.Now().Add(5 * time.Minute); len(names) != 2 || names[0] == first; time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("the bucket has %q, want the two newest backups", names)
-		}
-		names = nil
+	poll := testutil.Poller{Timeout: 5 * time.Minute, Interval: 100 * time.Millisecond}
+	poll.Await(t, func() error {
+		var names []string
 		for object := range s3.ListObjectsIter(t.Context(), "backups", minio.ListObjectsOptions{Recursive: true}) {
 			names = append(names, object.Key)
 		}
 		if first == "" && len(names) > 0 {
 			first = names[0]
 		}
-	}
-	response := must(http.Get("http://" + metrics + "/metrics"))
+		if len(names) != 2 || names[0] == first {
+			return fmt.Errorf("the bucket has %q, want the two newest backups", names)
+		}
+		return nil
+	})
+	response := testutil.Must(http.Get("http://" + metrics + "/metrics"))
 	defer response.Body.Close()
-	if text := must(io.ReadAll(response.Body)); !regexp.MustCompile(`(?m)^acquired_backup_last_success_seconds [1-9]`).Match(text) {
+	if text := testutil.Must(io.ReadAll(response.Body)); !regexp.MustCompile(`(?m)^acquired_backup_last_success_seconds [1-9]`).Match(text) {
 		t.Errorf("the metrics are %s", text)
 	}
 	plain := write("plain.tar", lost.Run("cluster", "snapshot", "save", "-"))
@@ -102,7 +98,7 @@ func TestRebuildFromAScheduledBackup(t *testing.T) {
 	for object := range s3.ListObjectsIter(t.Context(), "backups", minio.ListObjectsOptions{Recursive: true}) {
 		first = object.Key
 	}
-	content := must(io.ReadAll(must(s3.GetObject(t.Context(), "backups", first, minio.GetObjectOptions{}))))
+	content := testutil.Must(io.ReadAll(testutil.Must(s3.GetObject(t.Context(), "backups", first, minio.GetObjectOptions{}))))
 	if bytes.Contains(content, []byte("manifest.json")) {
 		t.Error("the backup is not encrypted")
 	}

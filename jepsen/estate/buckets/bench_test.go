@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 )
 
 // BenchmarkBesideRclone times the command line and rclone on the same MinIO. Both verify checksums and run 16
@@ -35,10 +36,10 @@ func BenchmarkBesideRclone(b *testing.B) {
 			random := rand.NewChaCha8([32]byte{})
 			for i := range set.files {
 				file, err := os.Create(filepath.Join(source, fmt.Sprint(i)))
-				s.check(err)
+				testutil.NoError(s.t, err)
 				_, err = io.CopyN(file, random, set.size)
-				s.check(err)
-				s.check(file.Close())
+				testutil.NoError(s.t, err)
+				testutil.NoError(s.t, file.Close())
 			}
 			for round := 0; b.Loop(); round++ {
 				name := fmt.Sprint(set.name, "-", round)
@@ -55,7 +56,7 @@ func (s *site) compare(b *testing.B, direction string, rclone, ours *exec.Cmd) {
 	measure := func(who string, cmd *exec.Cmd) float64 {
 		syscall.Sync() // so that neither pays for the writes of the other
 		begin := time.Now()
-		s.output(cmd)
+		testutil.Run(s.t, cmd)
 		seconds := time.Since(begin).Seconds()
 		b.ReportMetric(seconds, direction+"-"+who+"-s")
 		b.ReportMetric(float64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss)/1024, direction+"-"+who+"-MiB")

@@ -18,6 +18,7 @@ import (
 
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 )
 
 // On sky, everyone has Read, paul also has Write, and ada has Admin. On patients, only rosa has Read.
@@ -37,7 +38,7 @@ type key struct {
 
 func (s *site) lend(as string, args ...string) (k key, c *minio.Client) {
 	s.t.Helper()
-	s.check(json.Unmarshal([]byte(s.Run(append([]string{"--as", as, "-o", "json", "drive", "lend"}, args...)...)), &k))
+	testutil.NoError(s.t, json.Unmarshal([]byte(s.Run(append([]string{"--as", as, "-o", "json", "drive", "lend"}, args...)...)), &k))
 	return k, s.client(k.AccessKeyID, k.SecretAccessKey, k.SessionToken)
 }
 
@@ -58,7 +59,7 @@ func TestDatasets(t *testing.T) {
 	estate.EachStore(t, func(t *testing.T, kind string, store *estate.Server) {
 		s := newSite(t, store, cluster.Options{}, "sky")
 		for _, name := range []string{"survey/a", "survey2/b", "é+x/c", "é x/d"} {
-			s.check(s.upload(s.s3, "sky", name, []byte("content of "+name)))
+			testutil.NoError(s.t, s.upload(s.s3, "sky", name, []byte("content of "+name)))
 		}
 		answers := s.Run(s.putStore("lab", "--role-arn", store.Getenv("ROLE"))...)
 		s.wantRefused("store lab has no bucket typo", "drive", "place", sky, "--store", "lab", "--bucket", "typo")
@@ -72,11 +73,11 @@ func TestDatasets(t *testing.T) {
 		} else {
 			s.wantRefused("from outside its dataset", "--as", paul, "drive", "lend", sky, "--operation", "Write")
 			s.wantRefused("from outside its dataset", "--as", paul, "drive", "sign", sky, "new", "--method", "PUT")
-			s.check(s.upload(s.s3, "sky", "survey/new é", []byte("uploaded")))
+			testutil.NoError(s.t, s.upload(s.s3, "sky", "survey/new é", []byte("uploaded")))
 		}
 		s.testSignedURLs()
 		if kind == "garage" {
-			s.wantContains(answers, "no keys, signed URLs only")
+			testutil.WantContains(s.t, answers, "no keys, signed URLs only")
 			s.wantRefused("drive sign", "--as", tomas, "drive", "lend", sky)
 		} else {
 			s.testPermissions(lendsWrite)
@@ -141,7 +142,7 @@ func (s *site) testPermissions(lendsWrite bool) {
 
 // testClients reads with each client. All but s3cmd get their own key through the profile.
 func (s *site) testClients() {
-	s.output(s.isolated(s.Command(s.t.Context(), "--as", tomas, "drive", "lend", sky, "--profile", "sky")))
+	testutil.Run(s.t, s.isolated(s.Command(s.t.Context(), "--as", tomas, "drive", "lend", sky, "--profile", "sky")))
 	k, _ := s.lend(tomas, sky)
 	loans := s.Run("drive", "lent", sky)
 	host := strings.TrimPrefix(s.store.Getenv("S3"), "http://")
@@ -153,7 +154,7 @@ func (s *site) testClients() {
 		{"s3cmd", "--no-ssl", "--host", host, "--host-bucket", host, "--region", "us-east-1", "--access_key", k.AccessKeyID,
 			"--secret_key", k.SecretAccessKey, "--access_token", k.SessionToken, "get", "s3://sky/survey/a", "-"},
 	} {
-		s.wantContains(s.output(s.isolated(exec.Command(args[0], args[1:]...))), "content of survey/a")
+		testutil.WantContains(s.t, testutil.Run(s.t, s.isolated(exec.Command(args[0], args[1:]...))), "content of survey/a")
 	}
 	if after := s.Run("drive", "lent", sky); after != loans {
 		s.t.Errorf("the clients did not reuse the profile's key: the loans changed from\n%s\nto\n%s", loans, after)
@@ -164,13 +165,13 @@ func (s *site) testClients() {
 func (s *site) testVersionsAndTags() {
 	ctx := s.t.Context()
 	s.Run(s.putStore("lab", "--role-arn", "arn:aws:iam::111122223333:role/lend")...)
-	s.check(s.s3.EnableVersioning(ctx, "sky"))
+	testutil.NoError(s.t, s.s3.EnableVersioning(ctx, "sky"))
 	_, writer := s.lend(paul, sky, "--operation", "Write")
 	_, reader := s.lend(tomas, sky)
 	_, admin := s.lend(ada, sky, "--operation", "Admin")
 	first, err := writer.PutObject(ctx, "sky", "survey/v", strings.NewReader("1"), 1, minio.PutObjectOptions{UserTags: map[string]string{"night": "3"}})
 	s.wantAllowed("put with tags", err, true)
-	s.check(s.upload(writer, "sky", "survey/v", []byte("2")))
+	testutil.NoError(s.t, s.upload(writer, "sky", "survey/v", []byte("2")))
 	_, err = reader.StatObject(ctx, "sky", "survey/v", minio.StatObjectOptions{VersionID: first.VersionID})
 	s.wantAllowed("get an older version", err, true)
 	_, err = reader.GetObjectTagging(ctx, "sky", "survey/v", minio.GetObjectTaggingOptions{VersionID: first.VersionID})
@@ -198,27 +199,27 @@ func (s *site) testLostPermission() {
 		s.wantRefused("may not Read", "--context", s.ContextVia(node), "--as", tomas, "drive", "lend", patients)
 	}
 	s.wantAllowed("get with the old key", s.get(c, "é+x/c"), true)
-	s.wantContains(s.Run("--as", ada, "drive", "lent", patients), k.AccessKeyID)
+	testutil.WantContains(s.t, s.Run("--as", ada, "drive", "lent", patients), k.AccessKeyID)
 
 	s.Run("acl", "grant", "/role/patient-data", tomas, "--end", "+10m")
 	s.wantRefused("drive sign", "--as", tomas, "drive", "lend", patients)
 	output, err := s.Command(s.t.Context(), "--as", tomas, "drive", "sign", patients, "c", "--lifetime", "1h").CombinedOutput()
-	s.check(err)
-	s.wantContains(string(output), "X-Amz-Expires=5")
-	s.wantContains(string(output), "instead of 1h")
+	testutil.NoError(s.t, err)
+	testutil.WantContains(s.t, string(output), "X-Amz-Expires=5")
+	testutil.WantContains(s.t, string(output), "instead of 1h")
 }
 
 func (s *site) request(method, url, body string, header ...string) (status int, answer string) {
 	req, err := http.NewRequest(method, strings.TrimSpace(url), strings.NewReader(body))
-	s.check(err)
+	testutil.NoError(s.t, err)
 	if len(header) > 0 {
 		req.Header.Set(header[0], header[1])
 	}
 	res, err := http.DefaultClient.Do(req)
-	s.check(err)
+	testutil.NoError(s.t, err)
 	defer res.Body.Close()
 	content, err := io.ReadAll(res.Body)
-	s.check(err)
+	testutil.NoError(s.t, err)
 	return res.StatusCode, string(content)
 }
 
@@ -247,7 +248,7 @@ func (s *site) wantNoSecret(answers string) {
 	texts := [][]byte{[]byte(answers)}
 	for _, node := range s.Nodes() {
 		texts = append(texts, node.Log())
-		s.check(filepath.WalkDir(node.DataDir(), func(name string, _ fs.DirEntry, _ error) error {
+		testutil.NoError(s.t, filepath.WalkDir(node.DataDir(), func(name string, _ fs.DirEntry, _ error) error {
 			content, _ := os.ReadFile(name)
 			texts = append(texts, content)
 			return nil

@@ -15,6 +15,7 @@ import (
 
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 )
 
 func TestMain(m *testing.M) { os.Exit(cluster.Main(m)) }
@@ -36,28 +37,21 @@ func newSite(t testing.TB, store *estate.Server, options cluster.Options, bucket
 	s.keyFile = s.write("store.key", []byte(id+"\n"+secret+"\n"))
 	s.s3 = s.client(id, secret, "")
 	for _, name := range buckets {
-		s.check(s.s3.MakeBucket(t.Context(), name, minio.MakeBucketOptions{}))
+		testutil.NoError(s.t, s.s3.MakeBucket(t.Context(), name, minio.MakeBucketOptions{}))
 	}
 	return s
 }
 
-func (s *site) check(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
-
 func (s *site) client(id, secret, token string) *minio.Client {
 	c, err := minio.New(strings.TrimPrefix(s.store.Getenv("S3"), "http://"), &minio.Options{Creds: credentials.NewStaticV4(id, secret, token), Region: "us-east-1"})
-	s.check(err)
+	testutil.NoError(s.t, err)
 	return c
 }
 
 func (s *site) write(name string, content []byte) string {
 	file := filepath.Join(s.dir, name)
-	s.check(os.MkdirAll(filepath.Dir(file), 0o700))
-	s.check(os.WriteFile(file, content, 0o600))
+	testutil.NoError(s.t, os.MkdirAll(filepath.Dir(file), 0o700))
+	testutil.NoError(s.t, os.WriteFile(file, content, 0o600))
 	return file
 }
 
@@ -88,36 +82,9 @@ func (s *site) isolated(cmd *exec.Cmd, env ...string) *exec.Cmd {
 	return cmd
 }
 
-func (s *site) output(cmd *exec.Cmd) string {
-	s.t.Helper()
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	output, err := cmd.Output()
-	if err != nil {
-		s.t.Fatalf("%s: %v\n%s", cmd, err, &stderr)
-	}
-	return string(output)
-}
-
-func (s *site) wantContains(output, text string) {
-	s.t.Helper()
-	if !strings.Contains(output, text) {
-		s.t.Errorf("got %q, want %q in it", output, text)
-	}
-}
-
 func (s *site) wantRefused(text string, args ...string) {
 	s.t.Helper()
-	if output, err := s.Command(s.t.Context(), args...).CombinedOutput(); err == nil || !strings.Contains(string(output), text) {
-		s.t.Errorf("%v: got %s, want a refusal with %q", args, output, text)
-	}
+	testutil.WantRefused(s.t, s.Command(s.t.Context(), args...), text)
 }
 
-func (s *site) await(what string, done func() bool) {
-	s.t.Helper()
-	for deadline := time.Now().Add(3 * time.Minute); !done(); time.Sleep(200 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			s.t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
+var poll = testutil.Poller{Timeout: 3 * time.Minute, Interval: 200 * time.Millisecond}

@@ -24,6 +24,7 @@ import (
 	"acquired/client/drive"
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -57,20 +58,20 @@ func (s *site) wantFile(name string, want []byte) {
 // objects returns the keys of the drives' objects in a bucket, oldest first.
 func (s *site) objects(bucket string) []string {
 	keys, err := s.list(s.s3, bucket, "o/0")
-	s.check(err)
+	testutil.NoError(s.t, err)
 	return keys
 }
 
 func (s *site) awaitObjects(bucket string, count int) {
 	s.t.Helper()
-	s.await(fmt.Sprintf("%s has %d objects", bucket, count), func() bool { return len(s.objects(bucket)) == count })
+	poll.Until(s.t, fmt.Sprintf("%s has %d objects", bucket, count), func() bool { return len(s.objects(bucket)) == count })
 }
 
 // multipartUploads counts the unfinished uploads of the store. MinIO lists them only for a whole key.
 func (s *site) multipartUploads(bucket, key string) int {
 	page, err := minio.Core{Client: s.s3}.ListMultipartUploads(s.t.Context(), bucket, key, "", "", "", 100)
 	if minio.ToErrorResponse(err).Code != "NoSuchUpload" {
-		s.check(err)
+		testutil.NoError(s.t, err)
 	}
 	return len(page.Uploads)
 }
@@ -78,7 +79,7 @@ func (s *site) multipartUploads(bucket, key string) int {
 // proxy starts a proxy for the store. It answers with an error where fail returns true.
 func (s *site) proxy(fail func(*http.Request) bool) string {
 	target, err := url.Parse(s.store.Getenv("S3"))
-	s.check(err)
+	testutil.NoError(s.t, err)
 	forward := httputil.NewSingleHostReverseProxy(target)
 	forward.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -115,21 +116,21 @@ func (s *site) testScrub() {
 	const unknown = "o/000000001/0000001"
 	foreign := []string{"o/x/other", "report.pdf"}
 	for _, key := range append(foreign, unknown) {
-		s.check(s.upload(s.s3, "scrub", key, []byte("other")))
+		testutil.NoError(s.t, s.upload(s.s3, "scrub", key, []byte("other")))
 	}
-	s.check(s.s3.RemoveObject(s.t.Context(), "scrub", keys[0], minio.RemoveObjectOptions{}))
+	testutil.NoError(s.t, s.s3.RemoveObject(s.t.Context(), "scrub", keys[0], minio.RemoveObjectOptions{}))
 	flipped := randomBytes(1, 1000)
 	flipped[500] ^= 1
-	s.check(s.upload(s.s3, "scrub", keys[1], flipped))
+	testutil.NoError(s.t, s.upload(s.s3, "scrub", keys[1], flipped))
 	s.wantRefused("Checked 3 objects: 1 damaged, 1 unknown", "drive", "scrub", "--delete-unknown", "30d")
 	s.wantRefused(run7+"/deleted is damaged", "drive", "get", run7+"/deleted", "-")
 	s.wantRefused(run7+"/flipped", "drive", "scrub", "main", "--read")
 	s.wantRefused("2 damaged, 1 unknown", "drive", "scrub")
 
 	for i, key := range keys[:2] {
-		s.check(s.upload(s.s3, "scrub", key, randomBytes(i, 1000)))
+		testutil.NoError(s.t, s.upload(s.s3, "scrub", key, randomBytes(i, 1000)))
 	}
-	s.await("the unknown object is old enough", func() bool {
+	poll.Until(s.t, "the unknown object is old enough", func() bool {
 		return strings.Contains(s.Run("drive", "scrub", "--delete-unknown", "1s"), "0 damaged, 0 unknown, 1 deleted")
 	})
 	for i, name := range names[:3] {
@@ -138,7 +139,7 @@ func (s *site) testScrub() {
 	if got, _ := s.list(s.s3, "scrub", ""); !slices.Equal(got, slices.Concat([]string{"acquired.json"}, keys[:3], foreign)) {
 		s.t.Errorf("the bucket has %q", got)
 	}
-	s.wantContains(s.Run("audit"), "delete the unknown objects of store main")
+	testutil.WantContains(s.t, s.Run("audit"), "delete the unknown objects of store main")
 }
 
 // begin starts an upload without sending anything.
@@ -146,7 +147,7 @@ func (s *site) begin(name string, content []byte) string {
 	res, err := s.Dial().Drive.Begin(s.t.Context(), &pb.BeginUploadsRequest{Uploads: []*pb.NewUpload{
 		{Path: run7 + "/" + name, Size: uint64(len(content)), Sha256: fmt.Sprintf("%x", sha256.Sum256(content))},
 	}})
-	s.check(err)
+	testutil.NoError(s.t, err)
 	return res.Uploads[0].Id
 }
 
@@ -168,7 +169,7 @@ func (s *site) testRestore(t *testing.T) {
 	other.Run("cluster", "snapshot", "restore", backup, "--yes", "--sealing-key", filepath.Join(s.Node("node1").Folder(), "sealing.key"))
 	before := s.objects("restore")
 	other.wantFile("old", []byte("old"))
-	other.wantContains(other.Run("drive", "scrub"), "0 damaged, 1 unknown")
+	testutil.WantContains(other.t, other.Run("drive", "scrub"), "0 damaged, 1 unknown")
 	other.wantRefused("read-only", "drive", "scrub", "--delete-unknown", "1s")
 	other.wantRefused("read-only", "drive", "put", s.write("source", nil), run7+"/test")
 	other.Run("drive", "destroy", run7+"/old")
@@ -179,17 +180,17 @@ func (s *site) testRestore(t *testing.T) {
 
 	s.Run("cluster", "snapshot", "restore", backup, "--yes")
 	s.wantFile("old", []byte("old"))
-	s.wantContains(s.Run("drive", "scrub"), run7+"/dir/new")
+	testutil.WantContains(s.t, s.Run("drive", "scrub"), run7+"/dir/new")
 	s.Run("drive", "abandon", open)
-	s.wantContains(s.Run("drive", "salvage"), "0 unknown, 2 salvaged")
+	testutil.WantContains(s.t, s.Run("drive", "salvage"), "0 unknown, 2 salvaged")
 	s.wantFile("dir/new", []byte("new"))
 	s.wantFile("open", []byte("open"))
-	s.wantContains(s.Run("drive", "salvage"), "Checked 3 objects: 0 damaged, 0 unknown\n")
+	testutil.WantContains(s.t, s.Run("drive", "salvage"), "Checked 3 objects: 0 damaged, 0 unknown\n")
 	s.Run("drive", "verify", run7)
 
 	other.Run(append(putMain, "--take-over")...)
 	other.awaitObjects("restore", 2)
-	s.await("the first cluster only reads", func() bool {
+	poll.Until(s.t, "the first cluster only reads", func() bool {
 		output, _ := s.Command(t.Context(), "drive", "salvage").CombinedOutput()
 		return bytes.Contains(output, []byte("read-only"))
 	})
@@ -233,7 +234,7 @@ func (s *site) testMove() {
 	s.Node("node1").WaitReady(time.Minute)
 	s.Run("drive", "tier", run7+"/small", "cold")
 	s.awaitObjects("hot", 1)
-	s.await("no move is pending", func() bool { return !strings.Contains(s.Run("drive", "uploads", run7), "cold") })
+	poll.Until(s.t, "no move is pending", func() bool { return !strings.Contains(s.Run("drive", "uploads", run7), "cold") })
 	if got, parts := s.objects("cold"), s.multipartUploads("cold", key); len(got) != 2 || parts != 0 {
 		s.t.Errorf("the cold store has %q and %d unfinished uploads, want two objects", got, parts)
 	}
@@ -243,7 +244,7 @@ func (s *site) testMove() {
 	if got := s.Run("drive", "stat", run7+"/copy", "-o", "json"); strings.Contains(got, "cold") {
 		s.t.Errorf("the copy has moved too:\n%s", got)
 	}
-	s.wantContains(s.Run("drive", "scrub", "--read"), "Checked 3 objects: 0 damaged, 0 unknown")
+	testutil.WantContains(s.t, s.Run("drive", "scrub", "--read"), "Checked 3 objects: 0 damaged, 0 unknown")
 
 	s.Run("drive", "create", run7+"/archive", "--tier", "cold")
 	killAt.Store(regexp.MustCompile(`^POST /cold/o/.*uploads`))
@@ -255,7 +256,7 @@ func (s *site) testMove() {
 		s.t.Fatal("the store has no unfinished upload")
 	}
 	s.Run("drive", "abandon", id)
-	s.await("the parts are deleted", func() bool { return s.multipartUploads("cold", key) == 0 })
+	poll.Until(s.t, "the parts are deleted", func() bool { return s.multipartUploads("cold", key) == 0 })
 }
 
 // testFaults runs 16 users against a store that fails 5 % of all requests, and kills the leader twice.
@@ -301,7 +302,7 @@ func (s *site) testFaults() {
 	s.t.Cleanup(users.Wait)
 	for range 2 {
 		target := done.Load() + 100
-		s.await("users make progress", func() bool { return done.Load() >= target })
+		poll.Until(s.t, "users make progress", func() bool { return done.Load() >= target })
 		leader := s.Node(s.LeaderAmong(s.Others()...))
 		leader.Kill()
 		leader.Start()
@@ -309,14 +310,14 @@ func (s *site) testFaults() {
 	stop.Store(true)
 	users.Wait()
 	failing.Store(false)
-	s.await("the store is up and no move is pending", func() bool {
+	poll.Until(s.t, "the store is up and no move is pending", func() bool {
 		return !strings.Contains(s.Run("drive", "uploads", run7), "cold") && s.Command(s.t.Context(), "drive", "scrub").Run() == nil
 	})
 	for i, want := range last {
 		s.wantFile(fmt.Sprint(i), want)
 	}
 	s.Run("drive", "verify", run7)
-	s.wantContains(s.Run("drive", "scrub", "--read"), "0 damaged, 0 unknown")
+	testutil.WantContains(s.t, s.Run("drive", "scrub", "--read"), "0 damaged, 0 unknown")
 	s.WantSameHash(s.Others()...)
 }
 
@@ -363,11 +364,11 @@ func TestEncryptedFolder(t *testing.T) {
 		t.Errorf("within the grace period, the files use the keys %q, want two", keysInUse())
 	}
 	s.Run(append(putVault, "--grace", "1s")...)
-	s.await("the files are re-encrypted", func() bool {
+	poll.Until(s.t, "the files are re-encrypted", func() bool {
 		s.Run("drive", "scrub")
 		return len(keysInUse()) == 1
 	})
-	s.wantContains(rotated, keysInUse()[0])
+	testutil.WantContains(s.t, rotated, keysInUse()[0])
 
 	s.Run("cluster", "replace-root-key", "--end-access-keys")
 	s.wantFile("patient 2", content)

@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 	"acquired/server/pki"
 )
 
@@ -35,7 +36,7 @@ func BenchmarkWebDAVMemory(b *testing.B) {
 			}
 			s.createDrive()
 			send, pid := s.webDAVClient(strings.Replace(run7, "/drive/", "/dav/", 1)+"/large"), s.Node("node1").PID()
-			s.check(os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0)) // resets the peak
+			testutil.NoError(s.t, os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0)) // resets the peak
 			before := s.memoryOf(pid).VmRSS
 			for b.Loop() {
 				sent, received, begin := sha256.New(), sha256.New(), time.Now()
@@ -59,30 +60,30 @@ func BenchmarkWebDAVMemory(b *testing.B) {
 
 func (s *site) memoryOf(pid int) procfs.ProcStatus {
 	process, err := procfs.NewProc(pid)
-	s.check(err)
+	testutil.NoError(s.t, err)
 	status, err := process.NewStatus()
-	s.check(err)
+	testutil.NoError(s.t, err)
 	return status
 }
 
 // webDAVClient returns a function that sends a request about one file, as the manager of its project.
 func (s *site) webDAVClient(path string) func(method string, body io.Reader, length int64, into io.Writer) {
 	var key struct{ ID, Secret string }
-	s.check(json.Unmarshal([]byte(s.Run("identity", "access-key", "create", paul, "-o", "json")), &key))
+	testutil.NoError(s.t, json.Unmarshal([]byte(s.Run("identity", "access-key", "create", paul, "-o", "json")), &key))
 	config, roots := s.Config(), x509.NewCertPool()
 	roots.AppendCertsFromPEM(config.CA)
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: pki.ServerName(config.Cluster)}}}
 	s.t.Cleanup(client.CloseIdleConnections)
 	return func(method string, body io.Reader, length int64, into io.Writer) {
 		req, err := http.NewRequestWithContext(s.t.Context(), method, fmt.Sprint("https://127.0.0.1:", s.BasePort+4, path), body)
-		s.check(err)
+		testutil.NoError(s.t, err)
 		req.ContentLength = length
 		req.SetBasicAuth(key.ID, key.Secret)
 		res, err := client.Do(req)
-		s.check(err)
+		testutil.NoError(s.t, err)
 		defer res.Body.Close()
 		_, err = io.Copy(into, res.Body)
-		s.check(err)
+		testutil.NoError(s.t, err)
 		if res.StatusCode >= http.StatusMultipleChoices {
 			s.t.Fatalf("%s: %s", method, res.Status)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"acquired/client"
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -76,10 +77,10 @@ func (m *editors) path(name string) string { return run7 + "/" + m.folder + name
 
 func (m *editors) create(folder string, olderVersions int) {
 	m.folder, m.olderVersions, m.texts = folder, olderVersions, []string{"first"}
-	must(m.mia.Drive.Change(m.t.Context(), &pb.ChangeDriveRequest{Path: run7, Settings: &pb.DriveSettings{Versions: new(uint32(olderVersions))}}))
+	testutil.Must(m.mia.Drive.Change(m.t.Context(), &pb.ChangeDriveRequest{Path: run7, Settings: &pb.DriveSettings{Versions: new(uint32(olderVersions))}}))
 	source := m.local([]byte(m.texts[0]))
 	m.want("chmod", os.Chmod(source, 0o700), "")
-	must(m.tryPut(m.rosa, m.path("doc"), source))
+	testutil.Must(m.tryPut(m.rosa, m.path("doc"), source))
 	_, m.link = m.site.link(&pb.CreateShareRequest{Path: m.path("doc")})
 }
 
@@ -113,7 +114,9 @@ func (m *editors) run(script, text string) {
 
 func (m *editors) save(script, text string) {
 	ctx := client.WithRead(m.t.Context(), client.Latest)
-	trashBytes := func() uint64 { return must(m.mia.Drive.Describe(ctx, &pb.DrivePathRequest{Path: run7})).TrashBytes }
+	trashBytes := func() uint64 {
+		return testutil.Must(m.mia.Drive.Describe(ctx, &pb.DrivePathRequest{Path: run7})).TrashBytes
+	}
 	before := trashBytes()
 	m.run(script, text)
 	if strings.Contains(script, "doc~") {
@@ -122,7 +125,7 @@ func (m *editors) save(script, text string) {
 	m.texts = append(m.texts[max(0, len(m.texts)-m.olderVersions):], text)
 	m.wantVersions(script, "doc", m.texts...)
 	equal(m.t, script+": the link", m.http("GET", m.link, "", 200).body, text)
-	equal(m.t, script+": executable", must(m.mia.Drive.Stat(ctx, &pb.StatFileRequest{Path: m.path("doc")})).Executable, true)
+	equal(m.t, script+": executable", testutil.Must(m.mia.Drive.Stat(ctx, &pb.StatFileRequest{Path: m.path("doc")})).Executable, true)
 	equal(m.t, script+": bytes in the trash", trashBytes(), before)
 }
 
@@ -139,7 +142,7 @@ func (m *editors) replace(script string) {
 
 func (m *editors) wantVersions(script, name string, want ...string) {
 	var got []string
-	for _, v := range must(m.mia.Drive.Versions(client.WithRead(m.t.Context(), client.Latest), &pb.DrivePageRequest{Path: m.path(name)})).Files {
+	for _, v := range testutil.Must(m.mia.Drive.Versions(client.WithRead(m.t.Context(), client.Latest), &pb.DrivePageRequest{Path: m.path(name)})).Files {
 		got = append(got, m.users["mia"].do("GET", davRun7+m.folder+name+"?version="+v.Version, "", 200).body)
 	}
 	equal(m.t, script+": versions of "+name, fmt.Sprintf("%q", got), fmt.Sprintf("%q", want))

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"acquired/jepsen/internal/testutil"
 )
 
 const roundTrip = 60 * time.Millisecond
@@ -64,7 +66,7 @@ func (c *farConn) Close() error {
 // useFarHTTP2 sends all later requests over one HTTP/2 connection from far away.
 func (s *site) useFarHTTP2() (sent *atomic.Int64) {
 	sent = new(atomic.Int64)
-	near := must(s.Local("node1")(s.t.Context(), "node1:7404"))
+	near := testutil.Must(s.Local("node1")(s.t.Context(), "node1:7404"))
 	far := newFarConn(near, sent)
 	s.t.Cleanup(func() {
 		far.Close()
@@ -100,16 +102,16 @@ func TestHTTP2CallsDoNotBlockEachOther(t *testing.T) {
 		s.useFarHTTP2()
 		var calls sync.WaitGroup
 		for i := range 8 {
-			req := must(http.NewRequest("POST", "https://node1:7404/v1/identity/whoami", strings.NewReader(body)))
+			req := testutil.Must(http.NewRequest("POST", "https://node1:7404/v1/identity/whoami", strings.NewReader(body)))
 			req.Header = http.Header{"Authorization": {rosa.authorization}, "Content-Type": {"application/json"}}
 			if i%4 > 0 {
 				req.ContentLength = -1
 			}
 			calls.Go(func() {
-				res := must(s.transport.RoundTrip(req))
+				res := testutil.Must(s.transport.RoundTrip(req))
 				defer res.Body.Close()
 				if res.StatusCode != http.StatusOK {
-					s.t.Errorf("call %d: %s %s", i, res.Status, must(io.ReadAll(res.Body)))
+					s.t.Errorf("call %d: %s %s", i, res.Status, testutil.Must(io.ReadAll(res.Body)))
 				}
 			})
 		}
@@ -128,13 +130,13 @@ func TestHTTP2CallsOnTheirOwnConnectionsWait(t *testing.T) {
 		}
 		var calls sync.WaitGroup
 		for i, connection := range connections {
-			req := must(http.NewRequest("POST", "https://node1:7404/v1/identity/whoami", strings.NewReader(body)))
+			req := testutil.Must(http.NewRequest("POST", "https://node1:7404/v1/identity/whoami", strings.NewReader(body)))
 			req.Header = http.Header{"Authorization": {rosa.authorization}, "Content-Type": {"application/json"}}
 			calls.Go(func() {
-				res := must(connection.RoundTrip(req))
+				res := testutil.Must(connection.RoundTrip(req))
 				defer res.Body.Close()
 				if res.StatusCode != http.StatusOK {
-					s.t.Errorf("call %d: %s %s", i, res.Status, must(io.ReadAll(res.Body)))
+					s.t.Errorf("call %d: %s %s", i, res.Status, testutil.Must(io.ReadAll(res.Body)))
 				}
 			})
 		}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server"
 )
@@ -13,15 +14,15 @@ func TestLinks(t *testing.T) {
 		s.put(run7+"/secret", []byte("secret"))
 		s.put(run7+"/public/<b>plot.png", []byte("picture"))
 		s.put(run7+"/inner/x", []byte("x"))
-		must(s.mia.Drive.Create(s.t.Context(), &pb.CreateDriveRequest{Path: run7 + "/inner"}))
+		testutil.Must(s.mia.Drive.Create(s.t.Context(), &pb.CreateDriveRequest{Path: run7 + "/inner"}))
 
 		id, file := s.link(&pb.CreateShareRequest{Path: run7 + "/public/<b>plot.png"})
 		picture := s.http("GET", file, "", 200)
 		equal(s.t, "picture", picture.Header.Get("Content-Type")+" "+picture.body, "image/png picture")
 		s.http("PUT", file, "defaced", 403)
 		s.http("GET", strings.Replace(file, id+"-", id+"-a", 1), "", 404)
-		must(s.mia.Drive.RenewShare(s.t.Context(), &pb.RenewShareRequest{Id: id}))
-		renewed := must(s.mia.Drive.Link(s.t.Context(), &pb.DriveLinkRequest{Id: id})).Url
+		testutil.Must(s.mia.Drive.RenewShare(s.t.Context(), &pb.RenewShareRequest{Id: id}))
+		renewed := testutil.Must(s.mia.Drive.Link(s.t.Context(), &pb.DriveLinkRequest{Id: id})).Url
 		for _, node := range s.IDs() {
 			s.http("GET", onNode(file, node), "", 404)
 			s.http("GET", onNode(renewed, node), "", 200)
@@ -46,7 +47,7 @@ func TestLinks(t *testing.T) {
 func TestDropLink(t *testing.T) {
 	onFolder(t, 3, func(s *site) {
 		s.want("mkdir", s.op(&pb.FileStep{Step: &pb.FileStep_Mkdir{Mkdir: run7 + "/in"}}), "")
-		must(s.mia.Drive.Change(s.t.Context(), &pb.ChangeDriveRequest{Path: run7, Settings: &pb.DriveSettings{SizeBytes: new(uint64(20))}}))
+		testutil.Must(s.mia.Drive.Change(s.t.Context(), &pb.ChangeDriveRequest{Path: run7, Settings: &pb.DriveSettings{SizeBytes: new(uint64(20))}}))
 		id, url := s.link(&pb.CreateShareRequest{Path: run7 + "/in", Permissions: []string{"Write"}})
 		for _, node := range s.IDs() {
 			s.http("PUT", onNode(url, node)+"a.pdf", node, 201)
@@ -57,7 +58,7 @@ func TestDropLink(t *testing.T) {
 		s.http("GET", url, "", 404)
 		s.http("GET", url+"a.pdf", "", 404)
 		s.verify()
-		files := must(s.mia.Drive.List(s.t.Context(), &pb.ListFilesRequest{Path: run7 + "/in"})).Files
+		files := testutil.Must(s.mia.Drive.List(s.t.Context(), &pb.ListFilesRequest{Path: run7 + "/in"})).Files
 		equal(s.t, "files", len(files), 3)
 		equal(s.t, "author", files[0].By, "link#"+id)
 		s.wantContent(run7+"/in/a.pdf", []byte("node1"))
@@ -71,7 +72,7 @@ func TestUploadForm(t *testing.T) {
 			return s.http("POST", url, body, wantStatus, "Content-Type", "multipart/form-data; boundary=b").body
 		}
 		s.put(run7+"/in/earlier", []byte("x"))
-		must(s.mia.Drive.Change(s.t.Context(), &pb.ChangeDriveRequest{Path: run7, Settings: &pb.DriveSettings{SizeBytes: new(uint64(10))}}))
+		testutil.Must(s.mia.Drive.Change(s.t.Context(), &pb.ChangeDriveRequest{Path: run7, Settings: &pb.DriveSettings{SizeBytes: new(uint64(10))}}))
 		for permissions, want := range map[string][2]bool{"Read": {true, false}, "Write": {false, true}, "Read,Write": {true, true}} {
 			_, url := s.link(&pb.CreateShareRequest{Path: run7 + "/in", Permissions: strings.Split(permissions, ",")})
 			page := s.http("GET", url, "", 200, "Accept", "text/html").body
@@ -86,10 +87,10 @@ func TestUploadForm(t *testing.T) {
 		equal(s.t, "explained", strings.Contains(post(url, "b", "too large", 422), "no space"), true)
 		post(url, "..", "x", 400)
 		s.http("GET", url+"earlier", "", 404, "Accept", "text/html")
-		must(s.mia.Drive.EndShare(s.t.Context(), &pb.EndShareRequest{Id: id}))
+		testutil.Must(s.mia.Drive.EndShare(s.t.Context(), &pb.EndShareRequest{Id: id}))
 		s.http("GET", url, "", 404, "Accept", "text/html")
 		post(url, "c", "x", 404)
-		equal(s.t, "files", len(must(s.mia.Drive.List(s.t.Context(), &pb.ListFilesRequest{Path: run7 + "/in"})).Files), 2)
+		equal(s.t, "files", len(testutil.Must(s.mia.Drive.List(s.t.Context(), &pb.ListFilesRequest{Path: run7 + "/in"})).Files), 2)
 	})
 }
 

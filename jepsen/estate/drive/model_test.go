@@ -20,6 +20,7 @@ import (
 
 	"acquired/client"
 	"acquired/client/drive"
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -72,7 +73,7 @@ func runHistory(s *site, seed uint64) {
 		versions += m.compare()
 	}
 	s.verify()
-	equal(s.t, "versions in the drive", must(s.mia.Drive.Verify(s.t.Context(), &pb.DrivePathRequest{Path: run7})).Versions, uint64(versions))
+	equal(s.t, "versions in the drive", testutil.Must(s.mia.Drive.Verify(s.t.Context(), &pb.DrivePathRequest{Path: run7})).Versions, uint64(versions))
 	s.t.Logf("%d versions after %d crashes and %d failed transfers", versions, crashes, failures.Load())
 	equal(s.t, "the history was disturbed", crashes > 2 && failures.Load() > 2 && versions > callers, true)
 }
@@ -111,7 +112,7 @@ func disturb(s *site, callers *sync.WaitGroup) (crashes int) {
 			return crashes
 		case <-time.After(6 * time.Second):
 		}
-		leader := must(s.Operator().Cluster.Status(s.t.Context(), &pb.StatusRequest{})).Leader
+		leader := testutil.Must(s.Operator().Cluster.Status(s.t.Context(), &pb.StatusRequest{})).Leader
 		if leader != "" {
 			s.Cut(leader) // so that it neither hands over nor answers
 			s.StopNode(leader)
@@ -208,7 +209,7 @@ func (m *model) compare() int {
 			continue
 		}
 		var versions []string
-		for _, v := range must(m.c.Drive.Versions(ctx, &pb.DrivePageRequest{Path: f.Path})).Files {
+		for _, v := range testutil.Must(m.c.Drive.Versions(ctx, &pb.DrivePageRequest{Path: f.Path})).Files {
 			versions = append(versions, v.Version)
 		}
 		equal(m.s.t, "versions of "+f.Path, fmt.Sprint(versions), fmt.Sprint(m.files[f.Path]))

@@ -17,6 +17,7 @@ import (
 
 	"acquired/client"
 	"acquired/client/drive"
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/servertest"
@@ -44,7 +45,7 @@ func runRecoveryHistory(s *site, seed uint64) {
 		Rand: rand.New(rand.NewPCG(seed, 7)), s: s, stores: []string{"local"},
 		sent: make(map[string][]byte), ids: make(map[string]bool), done: make(map[string]int),
 	}
-	must(s.mia.Drive.Create(s.t.Context(), &pb.CreateDriveRequest{Path: otherDrive}))
+	testutil.Must(s.mia.Drive.Create(s.t.Context(), &pb.CreateDriveRequest{Path: otherDrive}))
 	actions := []struct {
 		name   string
 		weight int
@@ -82,7 +83,7 @@ func (m *recoveryModel) folder() string {
 func (m *recoveryModel) path() string { return m.folder() + pickOne(m, "/x", "/y") }
 
 func (m *recoveryModel) drives() []*pb.DriveInfo {
-	return must(m.operator().Drives(m.s.t.Context(), &pb.DrivesRequest{})).Drives
+	return testutil.Must(m.operator().Drives(m.s.t.Context(), &pb.DrivesRequest{})).Drives
 }
 
 // current returns the current version of every file, by path.
@@ -90,7 +91,7 @@ func (m *recoveryModel) current() map[string]*pb.DriveFile {
 	files := make(map[string]*pb.DriveFile)
 	for _, d := range m.drives() {
 		for f, err := range drive.Below(m.s.t.Context(), m.operator(), d.Path) {
-			if !must(f, err).Folder {
+			if !testutil.Must(f, err).Folder {
 				files[f.Path] = f
 			}
 		}
@@ -101,13 +102,13 @@ func (m *recoveryModel) current() map[string]*pb.DriveFile {
 // named returns every version that can be named, also in the trash, ordered by id.
 func (m *recoveryModel) named() (all []*pb.DriveFile) {
 	for path := range m.current() {
-		for _, v := range must(m.operator().Versions(m.s.t.Context(), &pb.DrivePageRequest{Path: path})).Files {
+		for _, v := range testutil.Must(m.operator().Versions(m.s.t.Context(), &pb.DrivePageRequest{Path: path})).Files {
 			m.ids[v.Version] = true
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(m.ids)) {
 		if v, err := m.operator().Stat(m.s.t.Context(), &pb.StatFileRequest{Path: id}); !errors.Is(err, fault.NotFound) {
-			all = append(all, must(v, err))
+			all = append(all, testutil.Must(v, err))
 		}
 	}
 	return all
@@ -115,7 +116,7 @@ func (m *recoveryModel) named() (all []*pb.DriveFile) {
 
 // fetch downloads with a client that checks nothing. Whatever succeeds must be something that was sent.
 func (m *recoveryModel) fetch(url string) (sum string, ok bool) {
-	res := must(m.s.transport.RoundTrip(must(http.NewRequestWithContext(m.s.t.Context(), "GET", url, nil))))
+	res := testutil.Must(m.s.transport.RoundTrip(testutil.Must(http.NewRequestWithContext(m.s.t.Context(), "GET", url, nil))))
 	defer res.Body.Close()
 	body, err := io.ReadAll(res.Body)
 	if err != nil || res.StatusCode != http.StatusOK {
@@ -240,14 +241,14 @@ func (m *recoveryModel) putStore(name string) {
 	if name == "local" {
 		settings.Tiers = []*pb.StorageTier{{Name: "hot"}}
 	}
-	must(m.s.Operator().Bucket.PutStore(m.s.t.Context(), &pb.PutStoreRequest{Store: settings, TakeOver: true}))
+	testutil.Must(m.s.Operator().Bucket.PutStore(m.s.t.Context(), &pb.PutStoreRequest{Store: settings, TakeOver: true}))
 }
 
 // settle waits until the leader has made all moves that it can, and has deleted what is due.
 func (m *recoveryModel) settle() {
-	m.s.await("the moves", func() bool {
+	poll.Until(m.s.t, "the moves", func() bool {
 		for _, d := range m.drives() {
-			for _, u := range must(m.operator().Uploads(m.s.t.Context(), &pb.DrivePageRequest{Path: d.Path})).Uploads {
+			for _, u := range testutil.Must(m.operator().Uploads(m.s.t.Context(), &pb.DrivePageRequest{Path: d.Path})).Uploads {
 				if u.Problem == "" {
 					return false
 				}
@@ -261,7 +262,7 @@ func (m *recoveryModel) settle() {
 func (m *recoveryModel) tier() {
 	m.keeping(nil, func() {
 		req := &pb.RetierVersionsRequest{Path: pickOne(m, run7, otherDrive), Tier: m.addStore()}
-		m.done["moved"] += int(must(m.operator().Retier(m.s.t.Context(), req)).Versions)
+		m.done["moved"] += int(testutil.Must(m.operator().Retier(m.s.t.Context(), req)).Versions)
 		if m.IntN(2) == 0 {
 			m.backup() // with the moves under way
 		}
@@ -282,7 +283,7 @@ func (m *recoveryModel) prune() {
 
 // stored returns the files in the stores that have a content.
 func (m *recoveryModel) stored(sum string) (files []string) {
-	for _, file := range must(filepath.Glob(filepath.Join(m.s.folder, "*/o/*/???????"))) {
+	for _, file := range testutil.Must(filepath.Glob(filepath.Join(m.s.folder, "*/o/*/???????"))) {
 		if content, _ := os.ReadFile(file); bytes.Equal(content, m.sent[sum]) {
 			files = append(files, file)
 		}
@@ -296,16 +297,16 @@ func (m *recoveryModel) destroy() {
 	m.upload(path, fmt.Appendf(nil, "personal %d", len(m.sent)))
 	doomed := m.current()[path]
 	if m.IntN(2) == 0 {
-		must(m.operator().Retier(m.s.t.Context(), &pb.RetierVersionsRequest{Path: path, Tier: m.addStore()}))
+		testutil.Must(m.operator().Retier(m.s.t.Context(), &pb.RetierVersionsRequest{Path: path, Tier: m.addStore()}))
 		time.Sleep(time.Duration(m.IntN(1500)) * time.Millisecond)
 	}
 	if m.IntN(2) == 0 {
 		m.upload(path, fmt.Appendf(nil, "anonymous %d", len(m.sent)))
-		must(m.operator().Prune(m.s.t.Context(), &pb.PruneVersionsRequest{Path: path}))
+		testutil.Must(m.operator().Prune(m.s.t.Context(), &pb.PruneVersionsRequest{Path: path}))
 	}
 	m.keeping(func(v *pb.DriveFile) bool { return v.Path == path }, func() {
-		must(m.operator().Destroy(m.s.t.Context(), &pb.DestroyFileRequest{Path: path}))
-		m.s.await("the content is erased", func() bool { return len(m.stored(doomed.Sha256)) == 0 })
+		testutil.Must(m.operator().Destroy(m.s.t.Context(), &pb.DestroyFileRequest{Path: path}))
+		poll.Until(m.s.t, "the content is erased", func() bool { return len(m.stored(doomed.Sha256)) == 0 })
 	})
 }
 
@@ -342,21 +343,21 @@ func (m *recoveryModel) drain() {
 	ctx, admin := m.s.t.Context(), m.s.Operator()
 	for _, v := range m.named() {
 		if !m.canRead(admin, v) {
-			must(admin.Drive.Destroy(ctx, &pb.DestroyFileRequest{Path: v.Path, Version: v.Version}))
+			testutil.Must(admin.Drive.Destroy(ctx, &pb.DestroyFileRequest{Path: v.Path, Version: v.Version}))
 		}
 	}
-	old := must(admin.Bucket.Stores(ctx, &pb.StoresRequest{})).Stores
+	old := testutil.Must(admin.Bucket.Stores(ctx, &pb.StoresRequest{})).Stores
 	to := m.addStore()
 	m.keeping(nil, func() {
 		for _, store := range old {
-			res := must(admin.Drive.DrainStore(ctx, &pb.DrainStoreRequest{Store: store.Store.Name, To: to}))
+			res := testutil.Must(admin.Drive.DrainStore(ctx, &pb.DrainStoreRequest{Store: store.Store.Name, To: to}))
 			// Files that were damaged before a restore still wait for salvage, in no drive.
 			res.Obstacles = slices.DeleteFunc(res.Obstacles, func(o *pb.DrainObstacle) bool { return o.Drive == "/drive" })
 			equal(m.s.t, "obstacles", fmt.Sprint(res.Obstacles), "[]")
 		}
 		m.settle()
 		for _, store := range old {
-			must(admin.Drive.FreeGarbage(ctx, &pb.FreeGarbageRequest{Store: store.Store.Name}))
+			testutil.Must(admin.Drive.FreeGarbage(ctx, &pb.FreeGarbageRequest{Store: store.Store.Name}))
 		}
 		m.settle()
 	})
@@ -365,8 +366,8 @@ func (m *recoveryModel) drain() {
 	}
 	for _, store := range old {
 		// What is left are the objects of cancelled moves, which are forgotten after an hour.
-		if name := store.Store.Name; must(admin.Drive.Garbage(ctx, &pb.StoreGarbageRequest{Store: name})).Tiers[0].Objects == 0 {
-			must(admin.Bucket.RemoveStore(ctx, &pb.RemoveStoreRequest{Name: name}))
+		if name := store.Store.Name; testutil.Must(admin.Drive.Garbage(ctx, &pb.StoreGarbageRequest{Store: name})).Tiers[0].Objects == 0 {
+			testutil.Must(admin.Bucket.RemoveStore(ctx, &pb.RemoveStoreRequest{Name: name}))
 			m.done["retired"]++
 		}
 	}
@@ -409,7 +410,7 @@ func (m *recoveryModel) restore() {
 	}
 	m.checkNewestIsCurrent(filesBefore, before, inBackup)
 	for _, d := range m.drives() {
-		problems := must(m.operator().Verify(m.s.t.Context(), &pb.DrivePathRequest{Path: d.Path})).Problems
+		problems := testutil.Must(m.operator().Verify(m.s.t.Context(), &pb.DrivePathRequest{Path: d.Path})).Problems
 		problems = slices.DeleteFunc(problems, func(problem string) bool { return strings.Contains(problem, "is damaged") })
 		equal(m.s.t, "problems of "+d.Path, strings.Join(problems, "; "), "")
 	}
@@ -434,14 +435,7 @@ func (s *site) onlyManagersRead(drive string) {
 	s.Change(servertest.Annotate(drive, &pb.Annotation{Tag: "clause", Content: &pb.Annotation_Clause{Clause: &pb.Clause{Operation: "Read", Sets: managers}}}))
 }
 
-func (s *site) await(what string, done func() bool) {
-	s.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(250 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			s.t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
+var poll = testutil.Poller{Timeout: time.Minute, Interval: 250 * time.Millisecond}
 
 func (s *site) scrub(req *pb.ScrubStoreRequest) (findings []*pb.ScrubFinding) {
 	s.t.Helper()
@@ -453,21 +447,21 @@ func (s *site) scrub(req *pb.ScrubStoreRequest) (findings []*pb.ScrubFinding) {
 }
 
 func (s *site) saveBackup() (backup []byte) {
-	stream := must(pb.NewClusterClient(s.Operator().Node(servertest.Address("node1"))).SaveSnapshot(s.t.Context(), &pb.SaveSnapshotRequest{}))
+	stream := testutil.Must(pb.NewClusterClient(s.Operator().Node(servertest.Address("node1"))).SaveSnapshot(s.t.Context(), &pb.SaveSnapshotRequest{}))
 	for {
 		chunk, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
 			return backup
 		}
-		backup = append(backup, must(chunk, err).Data...)
+		backup = append(backup, testutil.Must(chunk, err).Data...)
 	}
 }
 
 func (s *site) restoreBackup(backup []byte) {
 	s.t.Helper()
-	stream := must(pb.NewClusterClient(s.Operator().Node(servertest.Address("node1"))).RestoreSnapshot(s.t.Context()))
+	stream := testutil.Must(pb.NewClusterClient(s.Operator().Node(servertest.Address("node1"))).RestoreSnapshot(s.t.Context()))
 	for chunk := range slices.Chunk(backup, 100_000) {
 		s.want("send the backup", stream.Send(&pb.SnapshotChunk{Data: chunk}), "")
 	}
-	must(stream.CloseAndRecv())
+	testutil.Must(stream.CloseAndRecv())
 }

@@ -9,13 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
 // storedFiles returns the objects of a folder store, oldest first.
 func (s *site) storedFiles(store string) []string {
-	return must(filepath.Glob(filepath.Join(s.folder, store, "o/*/???????")))
+	return testutil.Must(filepath.Glob(filepath.Join(s.folder, store, "o/*/???????")))
 }
 
 func findings(all []*pb.ScrubFinding) (text string) {
@@ -42,7 +43,7 @@ func TestSalvageNeverWidensAccess(t *testing.T) {
 			s.want("rename", s.op(move(run7+"/d", run7+"/public")), "")
 		}, hidden},
 		"an inner drive": {func(s *site) {
-			must(s.mia.Drive.Create(s.t.Context(), &pb.CreateDriveRequest{Path: run7 + "/d"}))
+			testutil.Must(s.mia.Drive.Create(s.t.Context(), &pb.CreateDriveRequest{Path: run7 + "/d"}))
 			s.onlyManagersRead(run7 + "/d")
 		}, hidden},
 	} {
@@ -52,11 +53,11 @@ func TestSalvageNeverWidensAccess(t *testing.T) {
 				s.link(&pb.CreateShareRequest{Path: run7 + "/d"})
 				backup := s.saveBackup()
 				c.sinceBackup(s)
-				must(s.tryPut(s.mia, file, s.local([]byte("revised"))))
-				newest := must(s.tryPut(s.mia, file, s.local([]byte("final")))).Version
+				testutil.Must(s.tryPut(s.mia, file, s.local([]byte("revised"))))
+				newest := testutil.Must(s.tryPut(s.mia, file, s.local([]byte("final")))).Version
 				s.restoreBackup(backup)
 				equal(s.t, "findings", findings(s.scrub(&pb.ScrubStoreRequest{Store: "local", Salvage: true})), fmt.Sprintf("salvaged [%s]\nsalvaged [%[1]s]\n", c.want))
-				equal(s.t, "the current version", must(s.mia.Drive.Stat(s.t.Context(), &pb.StatFileRequest{Path: c.want})).Version, newest)
+				equal(s.t, "the current version", testutil.Must(s.mia.Drive.Stat(s.t.Context(), &pb.StatFileRequest{Path: c.want})).Version, newest)
 				equal(s.t, "a member reads it", errOf(s.rosa.Drive.Stat(s.t.Context(), &pb.StatFileRequest{Path: newest})) == nil, c.want == file)
 				s.verify()
 			})
@@ -67,11 +68,11 @@ func TestSalvageNeverWidensAccess(t *testing.T) {
 func TestSalvageKeepsFilesFromAFormerManager(t *testing.T) {
 	onFolder(t, 1, func(s *site) {
 		backup := s.saveBackup()
-		must(s.Operator().Project.Change(s.t.Context(), &pb.ChangeProjectRequest{Path: "/project/physics", Manager: "/user/bo"}))
+		testutil.Must(s.Operator().Project.Change(s.t.Context(), &pb.ChangeProjectRequest{Path: "/project/physics", Manager: "/user/bo"}))
 		_, _ = s.Operator().Project.RemoveMember(s.t.Context(), &pb.RemoveMemberRequest{Project: "/project/physics", Principal: "/user/mia"})
 		s.put(run7+"/f", []byte("after Mia has left"))
 		s.put(run7+"/f", []byte("later still"))
-		must(s.Operator().Drive.Prune(s.t.Context(), &pb.PruneVersionsRequest{Path: run7}))
+		testutil.Must(s.Operator().Drive.Prune(s.t.Context(), &pb.PruneVersionsRequest{Path: run7}))
 		s.restoreBackup(backup)
 		equal(s.t, "findings", findings(s.scrub(&pb.ScrubStoreRequest{Store: "local", Salvage: true})), "unknown ["+run7+"/f]\nunknown ["+run7+"/f]\n")
 	})
@@ -80,18 +81,18 @@ func TestSalvageKeepsFilesFromAFormerManager(t *testing.T) {
 func TestSalvageAccountsForEverything(t *testing.T) {
 	onFolder(t, 1, func(s *site) {
 		ctx, admin := s.t.Context(), s.Operator()
-		must(admin.Bucket.PutStore(ctx, &pb.PutStoreRequest{Store: &pb.StoreSettings{Name: "cold", Folder: true}}))
+		testutil.Must(admin.Bucket.PutStore(ctx, &pb.PutStoreRequest{Store: &pb.StoreSettings{Name: "cold", Folder: true}}))
 		s.put(run7+"/moved", []byte("moved"))
 		backup := s.saveBackup()
-		must(admin.Drive.Retier(ctx, &pb.RetierVersionsRequest{Path: run7, Tier: "cold"}))
-		s.await("the move", func() bool {
-			return must(admin.Drive.Stat(ctx, &pb.StatFileRequest{Path: run7 + "/moved"})).Tier == "cold"
+		testutil.Must(admin.Drive.Retier(ctx, &pb.RetierVersionsRequest{Path: run7, Tier: "cold"}))
+		poll.Until(s.t, "the move", func() bool {
+			return testutil.Must(admin.Drive.Stat(ctx, &pb.StatFileRequest{Path: run7 + "/moved"})).Tier == "cold"
 		})
-		must(admin.Drive.FreeGarbage(ctx, &pb.FreeGarbageRequest{Store: "local"}))
-		s.await("the source is deleted", func() bool { return len(s.storedFiles("local")) == 0 })
+		testutil.Must(admin.Drive.FreeGarbage(ctx, &pb.FreeGarbageRequest{Store: "local"}))
+		poll.Until(s.t, "the source is deleted", func() bool { return len(s.storedFiles("local")) == 0 })
 		s.put(run7+"/flipped", []byte("abc"))
 		s.want("flip", os.WriteFile(s.storedFiles("local")[0], []byte("abd"), 0o600), "")
-		must(admin.Drive.Create(ctx, &pb.CreateDriveRequest{Path: otherDrive}))
+		testutil.Must(admin.Drive.Create(ctx, &pb.CreateDriveRequest{Path: otherDrive}))
 		s.put(otherDrive+"/f", []byte("homeless"))
 		s.restoreBackup(backup)
 
@@ -107,16 +108,16 @@ func TestSalvageAccountsForEverything(t *testing.T) {
 func TestADrainWaitsForSalvage(t *testing.T) {
 	onFolder(t, 1, func(s *site) {
 		ctx, admin := s.t.Context(), s.Operator()
-		must(admin.Bucket.PutStore(ctx, &pb.PutStoreRequest{Store: &pb.StoreSettings{Name: "new", Folder: true}}))
+		testutil.Must(admin.Bucket.PutStore(ctx, &pb.PutStoreRequest{Store: &pb.StoreSettings{Name: "new", Folder: true}}))
 		backup := s.saveBackup()
 		s.put(run7+"/f", []byte("x"))
 		s.restoreBackup(backup)
 		drain := &pb.DrainStoreRequest{Store: "local", To: "new"}
-		equal(s.t, "obstacles", len(must(admin.Drive.DrainStore(ctx, drain)).Obstacles), 1)
+		equal(s.t, "obstacles", len(testutil.Must(admin.Drive.DrainStore(ctx, drain)).Obstacles), 1)
 		s.want("lose it", os.Remove(s.storedFiles("local")[0]), "")
 		equal(s.t, "salvage", findings(s.scrub(&pb.ScrubStoreRequest{Store: "local", Salvage: true})), "unknown ["+run7+"/f]\n")
 		s.scrub(&pb.ScrubStoreRequest{Store: "local", DeleteUnknownSeconds: 1})
-		equal(s.t, "obstacles", len(must(admin.Drive.DrainStore(ctx, drain)).Obstacles), 0)
+		equal(s.t, "obstacles", len(testutil.Must(admin.Drive.DrainStore(ctx, drain)).Obstacles), 0)
 	})
 }
 
@@ -135,9 +136,9 @@ func TestALinkNeverEndsAsAWrongFile(t *testing.T) {
 				wrong = content[:c.size/2]
 			}
 			s.want("damage", os.WriteFile(stored[len(stored)-1], wrong, 0o600), "")
-			req := must(http.NewRequestWithContext(s.t.Context(), "GET", link, nil))
+			req := testutil.Must(http.NewRequestWithContext(s.t.Context(), "GET", link, nil))
 			req.Header.Set("Range", c.ranges)
-			res := must(s.transport.RoundTrip(req))
+			res := testutil.Must(s.transport.RoundTrip(req))
 			_, err := io.Copy(io.Discard, res.Body)
 			res.Body.Close()
 			equal(s.t, fmt.Sprint("the download fails: ", c), res.StatusCode == http.StatusConflict || err != nil, true)
@@ -152,13 +153,13 @@ func TestALinkNeverEndsAsAWrongFile(t *testing.T) {
 func TestAScrubGoesOn(t *testing.T) {
 	onFolder(t, 1, func(s *site) {
 		ctx, admin := s.t.Context(), s.Operator()
-		must(admin.Bucket.PutStore(ctx, &pb.PutStoreRequest{Store: &pb.StoreSettings{Name: "vault", Folder: true, Encrypt: true}}))
-		must(admin.Drive.Change(ctx, &pb.ChangeDriveRequest{Path: run7, Tier: "vault"}))
+		testutil.Must(admin.Bucket.PutStore(ctx, &pb.PutStoreRequest{Store: &pb.StoreSettings{Name: "vault", Folder: true, Encrypt: true}}))
+		testutil.Must(admin.Drive.Change(ctx, &pb.ChangeDriveRequest{Path: run7, Tier: "vault"}))
 		for i, name := range []string{"zeroed", "loop", "cut", "intact"} {
 			s.put(run7+"/"+name, randomBytes(byte(i), 100))
 		}
 		stored := s.storedFiles("vault")
-		s.want("zero", os.WriteFile(stored[0], make([]byte, must(os.Stat(stored[0])).Size()), 0o600), "")
+		s.want("zero", os.WriteFile(stored[0], make([]byte, testutil.Must(os.Stat(stored[0])).Size()), 0o600), "")
 		s.want("delete", os.Remove(stored[1]), "")
 		s.want("loop", os.Symlink(stored[1], stored[1]), "")
 		s.want("cut", os.Truncate(stored[2], 10), "")
@@ -211,9 +212,9 @@ func archiveIsTested(s *site, f *front, settings *pb.StoreSettings, secret strin
 	s.want("no way back", put(), fault.Conflict, "does not retrieve")
 	f.restoreStatus.Store(http.StatusAccepted)
 	s.want("a slow way back", put(), "")
-	must(s.mia.Drive.Create(ctx, &pb.CreateDriveRequest{Path: at, Tier: "glacier"}))
+	testutil.Must(s.mia.Drive.Create(ctx, &pb.CreateDriveRequest{Path: at, Tier: "glacier"}))
 	source := s.local([]byte("x"))
 	s.want("before it is back", errOf(s.tryPut(s.rosa, at+"/f", source)), fault.Conflict, "test object")
 	f.archivesProbes.Store(false)
-	s.await("the tier takes files", func() bool { return errOf(s.tryPut(s.rosa, at+"/f", source)) == nil })
+	poll.Until(s.t, "the tier takes files", func() bool { return errOf(s.tryPut(s.rosa, at+"/f", source)) == nil })
 }

@@ -20,6 +20,7 @@ import (
 
 	"acquired/client/drive"
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -35,7 +36,7 @@ type front struct {
 }
 
 func (f *front) start(t *testing.T, store string) string {
-	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(store)))
+	proxy := httputil.NewSingleHostReverseProxy(testutil.Must(url.Parse(store)))
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.Header.Get("Authorization"), "Bearer") {
 			f.sawCredential.Store(true)
@@ -119,7 +120,7 @@ func listedBatch(s *site, f *front) {
 	s.want("one is lost", errOf(s.files(s.rosa).Put(s.t.Context(), drive.Each(uploads...))), fault.Conflict, "incomplete")
 	equal(s.t, "the store was asked for most objects singly", f.heads.Load() > 50, false)
 	s.want("the folder", errOf(s.rosa.Drive.Stat(s.t.Context(), &pb.StatFileRequest{Path: run7 + "/batch"})), fault.NotFound)
-	equal(s.t, "files", must(s.files(s.rosa).Put(s.t.Context(), drive.Each(uploads...))).Files, 100)
+	equal(s.t, "files", testutil.Must(s.files(s.rosa).Put(s.t.Context(), drive.Each(uploads...))).Files, 100)
 	equal(s.t, "requests", sent.Load(), 101)
 }
 
@@ -136,7 +137,7 @@ func fullStore(s *site, f *front) {
 // laxFront makes a store ignore the checksums of uploads and the session policies of keys: it removes them,
 // and signs the request again.
 func laxFront(t *testing.T, store *estate.Server) string {
-	target, key, secret := must(url.Parse(store.Getenv("S3"))), store.Getenv("AWS_ACCESS_KEY_ID"), store.Getenv("AWS_SECRET_ACCESS_KEY")
+	target, key, secret := testutil.Must(url.Parse(store.Getenv("S3"))), store.Getenv("AWS_ACCESS_KEY_ID"), store.Getenv("AWS_SECRET_ACCESS_KEY")
 	server := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(proxied *httputil.ProxyRequest) {
 		r := proxied.Out
 		r.URL.Scheme, r.URL.Host = target.Scheme, target.Host
@@ -146,7 +147,7 @@ func laxFront(t *testing.T, store *estate.Server) string {
 			r.URL.RawQuery, r.Header = query.Encode(), http.Header{"X-Amz-Content-Sha256": {"UNSIGNED-PAYLOAD"}}
 			*r = *signer.SignV4(*r, key, secret, "", "us-east-1")
 		case r.Method == http.MethodPost && r.URL.Path == "/":
-			form := must(url.ParseQuery(string(must(io.ReadAll(r.Body)))))
+			form := testutil.Must(url.ParseQuery(string(testutil.Must(io.ReadAll(r.Body)))))
 			form.Del("Policy")
 			body := form.Encode()
 			r.Body, r.ContentLength = io.NopCloser(strings.NewReader(body)), int64(len(body))
@@ -162,30 +163,30 @@ func laxStore(s *site, store *estate.Server) {
 	const at, dataset = "/drive/physics/lax", "/data/sky"
 	ctx, admin := s.t.Context(), s.Operator()
 	createBucket(s.t, store, "lax")
-	put := must(admin.Bucket.PutStore(ctx, &pb.PutStoreRequest{SecretAccessKey: store.Getenv("AWS_SECRET_ACCESS_KEY"), Store: &pb.StoreSettings{
+	put := testutil.Must(admin.Bucket.PutStore(ctx, &pb.PutStoreRequest{SecretAccessKey: store.Getenv("AWS_SECRET_ACCESS_KEY"), Store: &pb.StoreSettings{
 		Name: "lax", Endpoint: laxFront(s.t, store), AccessKeyId: store.Getenv("AWS_ACCESS_KEY_ID"), RoleArn: store.Getenv("ROLE"), Bucket: "lax", Prefix: "drives/",
 	}}))
 	equal(s.t, "direct uploads", put.Features.DirectUploads, false)
-	must(s.mia.Drive.Create(ctx, &pb.CreateDriveRequest{Path: at, Tier: "lax"}))
+	testutil.Must(s.mia.Drive.Create(ctx, &pb.CreateDriveRequest{Path: at, Tier: "lax"}))
 	onlySignedBytes(s, at+"/")
 
 	s.Make(dataset)
-	must(admin.Bucket.Place(ctx, &pb.PlaceDatasetRequest{Path: dataset, Store: "lax", Bucket: "lax", Prefix: "survey/"}))
+	testutil.Must(admin.Bucket.Place(ctx, &pb.PlaceDatasetRequest{Path: dataset, Store: "lax", Bucket: "lax", Prefix: "survey/"}))
 	s.want("lend", errOf(admin.Bucket.Lend(ctx, &pb.LendRequest{Path: dataset})), fault.Conflict, "drive sign")
-	equal(s.t, "loans", len(must(admin.Bucket.Lent(ctx, &pb.LentRequest{Path: dataset})).Loans), 0)
-	s.http("GET", must(admin.Bucket.SignObjects(ctx, &pb.SignObjectsRequest{Path: dataset, Names: []string{"missing"}})).Urls[0], "", 404)
+	equal(s.t, "loans", len(testutil.Must(admin.Bucket.Lent(ctx, &pb.LentRequest{Path: dataset})).Loans), 0)
+	s.http("GET", testutil.Must(admin.Bucket.SignObjects(ctx, &pb.SignObjectsRequest{Path: dataset, Names: []string{"missing"}})).Urls[0], "", 404)
 }
 
 func coldFiles(s *site, f *front) {
 	const archive = "/drive/physics/archive"
-	must(s.mia.Drive.Create(s.t.Context(), &pb.CreateDriveRequest{Path: archive, Tier: "cold"}))
+	testutil.Must(s.mia.Drive.Create(s.t.Context(), &pb.CreateDriveRequest{Path: archive, Tier: "cold"}))
 	s.put(archive+"/f", []byte("cold"))
 	f.archived.Store(true)
 	d := drive.Download{Path: archive + "/f", Target: filepath.Join(s.t.TempDir(), "f")}
 	s.want("get", errOf(s.files(s.rosa).Get(s.t.Context(), drive.Each(d))), fault.Conflict, "archived", "12h")
 	d.Wait = true
 	s.want("get and wait", errOf(s.files(s.rosa).Get(s.t.Context(), drive.Each(d))), "")
-	equal(s.t, "content", string(must(os.ReadFile(d.Target))), "cold")
+	equal(s.t, "content", string(testutil.Must(os.ReadFile(d.Target))), "cold")
 }
 
 func directAndRelayed(s *site) {
@@ -196,7 +197,7 @@ func directAndRelayed(s *site) {
 		"application/octet-stream attachment; filename=a.svg")
 	direct := s.sign(run7 + "/a.svg")
 
-	must(s.mia.Drive.Change(s.t.Context(), &pb.ChangeDriveRequest{Path: run7, Settings: &pb.DriveSettings{Relay: new(true)}}))
+	testutil.Must(s.mia.Drive.Change(s.t.Context(), &pb.ChangeDriveRequest{Path: run7, Settings: &pb.DriveSettings{Relay: new(true)}}))
 	defer s.interceptWith(func(req *http.Request, send func(*http.Request) (*http.Response, error)) (*http.Response, error) {
 		if req.URL.Host != "node1:7404" {
 			s.t.Errorf("a transfer of a relayed drive goes to %s", req.URL.Host)

@@ -19,6 +19,7 @@ import (
 
 	"acquired/client"
 	"acquired/client/drive"
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
@@ -69,10 +70,10 @@ func newSite(t *testing.T, nodes int, store *pb.PutStoreRequest, configure ...fu
 	t.Cleanup(s.transport.CloseIdleConnections)
 	s.Clause("/", "View")
 	s.Make("/user/mia", "/user/rosa", "/user/bo")
-	must(s.Operator().Bucket.PutStore(t.Context(), store))
-	must(s.Operator().Project.Create(t.Context(), &pb.CreateProjectRequest{Path: "/project/physics", Manager: "/user/mia", Members: []string{"/user/rosa"}}))
+	testutil.Must(s.Operator().Bucket.PutStore(t.Context(), store))
+	testutil.Must(s.Operator().Project.Create(t.Context(), &pb.CreateProjectRequest{Path: "/project/physics", Manager: "/user/mia", Members: []string{"/user/rosa"}}))
 	s.mia, s.rosa = s.As("/user/mia"), s.As("/user/rosa")
-	must(s.mia.Drive.Create(t.Context(), &pb.CreateDriveRequest{Path: run7}))
+	testutil.Must(s.mia.Drive.Create(t.Context(), &pb.CreateDriveRequest{Path: run7}))
 	return s
 }
 
@@ -97,13 +98,6 @@ func (s *site) interceptWith(intercept interceptor) (undo func()) {
 
 func (s *site) files(c *client.Client) *drive.Client {
 	return drive.New(c.Drive, drive.Options{Transport: s, Parallel: 4})
-}
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
 }
 
 func errOf[T any](_ T, err error) error { return err }
@@ -163,8 +157,8 @@ func (s *site) wantContent(path string, want []byte) {
 
 func (s *site) link(req *pb.CreateShareRequest) (id, url string) {
 	req.Link = true
-	id = must(s.mia.Drive.Share(s.t.Context(), req)).Id
-	return id, must(s.mia.Drive.Link(s.t.Context(), &pb.DriveLinkRequest{Id: id})).Url
+	id = testutil.Must(s.mia.Drive.Share(s.t.Context(), req)).Id
+	return id, testutil.Must(s.mia.Drive.Link(s.t.Context(), &pb.DriveLinkRequest{Id: id})).Url
 }
 
 type response struct {
@@ -175,14 +169,14 @@ type response struct {
 // http sends a request, with headers as pairs of name and value, and follows no redirect.
 func (s *site) http(method, url, body string, wantStatus int, headers ...string) response {
 	s.t.Helper()
-	req := must(http.NewRequestWithContext(s.t.Context(), method, url, strings.NewReader(body)))
+	req := testutil.Must(http.NewRequestWithContext(s.t.Context(), method, url, strings.NewReader(body)))
 	for i := 0; i < len(headers); i += 2 {
 		req.Header.Set(headers[i], headers[i+1])
 	}
 	req.Host = req.Header.Get("Host")
-	res := must(s.transport.RoundTrip(req))
+	res := testutil.Must(s.transport.RoundTrip(req))
 	defer res.Body.Close()
-	got := response{res, string(must(io.ReadAll(res.Body)))}
+	got := response{res, string(testutil.Must(io.ReadAll(res.Body)))}
 	if res.StatusCode != wantStatus {
 		s.t.Fatalf("%s %.100s: got %s (%.300s), want %d", method, url, res.Status, got.body, wantStatus)
 	}
@@ -190,22 +184,22 @@ func (s *site) http(method, url, body string, wantStatus int, headers ...string)
 }
 
 func (s *site) send(method string, signed *pb.DriveTransfer, body string) (status int) {
-	req := must(http.NewRequestWithContext(s.t.Context(), method, signed.Url, strings.NewReader(body)))
+	req := testutil.Must(http.NewRequestWithContext(s.t.Context(), method, signed.Url, strings.NewReader(body)))
 	for _, h := range signed.Headers {
 		req.Header.Set(h.Key, h.Value)
 	}
-	res := must(s.transport.RoundTrip(req))
+	res := testutil.Must(s.transport.RoundTrip(req))
 	defer res.Body.Close()
-	must(io.Copy(io.Discard, res.Body))
+	testutil.Must(io.Copy(io.Discard, res.Body))
 	return res.StatusCode
 }
 
 func (s *site) sign(path string) *pb.DriveTransfer {
-	return must(s.rosa.Drive.Sign(s.t.Context(), &pb.SignDownloadRequest{Files: []*pb.StatFileRequest{{Path: path}}})).Downloads[0].Request
+	return testutil.Must(s.rosa.Drive.Sign(s.t.Context(), &pb.SignDownloadRequest{Files: []*pb.StatFileRequest{{Path: path}}})).Downloads[0].Request
 }
 
 func (s *site) removeRosa() {
-	must(s.mia.Project.RemoveMember(s.t.Context(), &pb.RemoveMemberRequest{Project: "/project/physics", Principal: "/user/rosa"}))
+	testutil.Must(s.mia.Project.RemoveMember(s.t.Context(), &pb.RemoveMemberRequest{Project: "/project/physics", Principal: "/user/rosa"}))
 }
 
 // onNode points a URL at another node.
@@ -219,5 +213,5 @@ func remove(p string) *pb.FileStep { return &pb.FileStep{Step: &pb.FileStep_Remo
 
 func (s *site) verify() {
 	s.t.Helper()
-	equal(s.t, "problems", strings.Join(must(s.mia.Drive.Verify(client.WithRead(s.t.Context(), client.Latest), &pb.DrivePathRequest{Path: run7})).Problems, "; "), "")
+	equal(s.t, "problems", strings.Join(testutil.Must(s.mia.Drive.Verify(client.WithRead(s.t.Context(), client.Latest), &pb.DrivePathRequest{Path: run7})).Problems, "; "), "")
 }

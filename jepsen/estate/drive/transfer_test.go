@@ -17,6 +17,7 @@ import (
 
 	"acquired/client"
 	"acquired/client/drive"
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
@@ -53,18 +54,18 @@ func manySmallFiles(s *site, at string) {
 		uploads = append(uploads, drive.Upload{Source: s.local(randomBytes(byte(i), i*100)), Path: at + name})
 		downloads = append(downloads, drive.Download{Path: at + name, Target: filepath.Join(target, name)})
 	}
-	equal(s.t, "uploaded", must(s.files(s.rosa).Put(s.t.Context(), drive.Each(uploads...))).Files, 20)
-	equal(s.t, "uploaded again", must(s.files(s.rosa).Put(s.t.Context(), drive.Each(uploads...))), drive.Summary{Unchanged: 20})
-	equal(s.t, "downloaded", must(s.files(s.rosa).Get(s.t.Context(), drive.Each(downloads...))).Files, 20)
+	equal(s.t, "uploaded", testutil.Must(s.files(s.rosa).Put(s.t.Context(), drive.Each(uploads...))).Files, 20)
+	equal(s.t, "uploaded again", testutil.Must(s.files(s.rosa).Put(s.t.Context(), drive.Each(uploads...))), drive.Summary{Unchanged: 20})
+	equal(s.t, "downloaded", testutil.Must(s.files(s.rosa).Get(s.t.Context(), drive.Each(downloads...))).Files, 20)
 	for i, d := range downloads {
-		equal(s.t, d.Target, string(must(os.ReadFile(d.Target))), string(randomBytes(byte(i), i*100)))
-		equal(s.t, "modification time", must(os.Stat(d.Target)).ModTime().UnixNano(), must(os.Stat(uploads[i].Source)).ModTime().UnixNano())
+		equal(s.t, d.Target, string(testutil.Must(os.ReadFile(d.Target))), string(randomBytes(byte(i), i*100)))
+		equal(s.t, "modification time", testutil.Must(os.Stat(d.Target)).ModTime().UnixNano(), testutil.Must(os.Stat(uploads[i].Source)).ModTime().UnixNano())
 	}
 	s.want("edit", errors.Join(os.WriteFile(downloads[1].Target, []byte("mine"), 0o600), os.Remove(downloads[2].Target)), "")
 	summary, err := s.files(s.rosa).Get(s.t.Context(), drive.Each(downloads...))
 	s.want("a local change", err, fault.Exists)
 	equal(s.t, "the others", [2]int{summary.Files, summary.Unchanged}, [2]int{1, 18})
-	equal(s.t, "the local change", string(must(os.ReadFile(downloads[1].Target))), "mine")
+	equal(s.t, "the local change", string(testutil.Must(os.ReadFile(downloads[1].Target))), "mine")
 }
 
 // largeFileResumes cuts off the last part of an upload and of a download, and replaces the file between
@@ -87,10 +88,10 @@ func largeFileResumes(s *site, at string) {
 	cutAfter(2)
 	s.want("cut off", errOf(serial.Put(s.t.Context(), drive.Each(drive.Upload{Source: source, Path: at + "big"}))), fault.Unavailable)
 	s.want("stat", errOf(s.rosa.Drive.Stat(s.t.Context(), &pb.StatFileRequest{Path: at + "big"})), fault.NotFound)
-	open := must(s.rosa.Drive.Uploads(s.t.Context(), &pb.DrivePageRequest{Path: run7})).Uploads[0]
+	open := testutil.Must(s.rosa.Drive.Uploads(s.t.Context(), &pb.DrivePageRequest{Path: run7})).Uploads[0]
 	s.want("finishing early", s.op(&pb.FileStep{Step: &pb.FileStep_Put{Put: &pb.PutFile{Upload: open.Id}}}), fault.Conflict, "big is incomplete")
 	cutAfter(1)
-	version := must(s.tryPut(s.rosa, at+"big", source)).Version
+	version := testutil.Must(s.tryPut(s.rosa, at+"big", source)).Version
 
 	cutAfter(2)
 	s.want("cut off", errOf(serial.Get(s.t.Context(), drive.Each(drive.Download{Path: at + "big", Target: target}))), fault.Unavailable)
@@ -98,9 +99,9 @@ func largeFileResumes(s *site, at string) {
 	cutAfter(1)
 	s.put(at+"big", []byte("replaced"))
 	cutAfter(1)
-	equal(s.t, "resumed version", must(s.tryGet(at+"big", target)).Version, version)
-	equal(s.t, "the content is right", bytes.Equal(must(os.ReadFile(target)), content), true)
-	equal(s.t, "local files", len(must(os.ReadDir(filepath.Dir(target)))), 1)
+	equal(s.t, "resumed version", testutil.Must(s.tryGet(at+"big", target)).Version, version)
+	equal(s.t, "the content is right", bytes.Equal(testutil.Must(os.ReadFile(target)), content), true)
+	equal(s.t, "local files", len(testutil.Must(os.ReadDir(filepath.Dir(target)))), 1)
 }
 
 func onlySignedBytes(s *site, at string) {
@@ -109,10 +110,10 @@ func onlySignedBytes(s *site, at string) {
 			Upload: upload, Number: 1, Sha256: fmt.Sprintf("%x", sha256.Sum256([]byte(content))), Md5: fmt.Sprintf("%x", md5.Sum([]byte(content))),
 		}}}
 	}
-	id := must(s.rosa.Drive.Begin(s.t.Context(), &pb.BeginUploadsRequest{Uploads: []*pb.NewUpload{{Path: at + "a", Size: 1, Sha256: part("", "A").Parts[0].Sha256}}})).Uploads[0].Id
+	id := testutil.Must(s.rosa.Drive.Begin(s.t.Context(), &pb.BeginUploadsRequest{Uploads: []*pb.NewUpload{{Path: at + "a", Size: 1, Sha256: part("", "A").Parts[0].Sha256}}})).Uploads[0].Id
 	s.want("signing other bytes", errOf(s.rosa.Drive.SignUpload(s.t.Context(), part(id, "B"))), fault.Conflict)
 	s.want("signing for somebody else", errOf(s.mia.Drive.SignUpload(s.t.Context(), part(id, "A"))), fault.NotFound)
-	signed := must(s.rosa.Drive.SignUpload(s.t.Context(), part(id, "A"))).Requests[0]
+	signed := testutil.Must(s.rosa.Drive.SignUpload(s.t.Context(), part(id, "A"))).Requests[0]
 	finish := &pb.FileStep{Step: &pb.FileStep_Put{Put: &pb.PutFile{Upload: id}}}
 	equal(s.t, "class of the status for B", s.send(http.MethodPut, signed, "B")/100, 4)
 	s.want("finishing", s.op(finish), fault.Conflict, "incomplete")
@@ -159,7 +160,7 @@ func TestFileChangesDuringUpload(t *testing.T) {
 }
 
 func (s *site) uploadBytes() uint64 {
-	return must(s.Operator().Drive.Describe(client.WithRead(s.t.Context(), client.Latest), &pb.DrivePathRequest{Path: run7})).UploadBytes
+	return testutil.Must(s.Operator().Drive.Describe(client.WithRead(s.t.Context(), client.Latest), &pb.DrivePathRequest{Path: run7})).UploadBytes
 }
 
 func TestRefusedPutReservesNothing(t *testing.T) {
@@ -182,13 +183,13 @@ func TestUploadIsSweptAfterWriteIsLost(t *testing.T) {
 			return send(req)
 		})
 		s.want("put", errOf(s.tryPut(s.rosa, run7+"/f", s.local([]byte("x")))), fault.Denied)
-		equal(s.t, "files", len(must(s.rosa.Drive.List(s.t.Context(), &pb.ListFilesRequest{Path: run7})).Files), 0)
+		equal(s.t, "files", len(testutil.Must(s.rosa.Drive.List(s.t.Context(), &pb.ListFilesRequest{Path: run7})).Files), 0)
 		after := func(days time.Duration) (reserved uint64, objects int) {
 			s.StopNode("node1") // a running node distrusts a clock that jumps
 			ahead.Add(int64(days * 24 * time.Hour))
 			s.StartNode("node1")
 			time.Sleep(time.Minute)
-			return s.uploadBytes(), len(must(filepath.Glob(filepath.Join(s.folder, "local/o/*/???????"))))
+			return s.uploadBytes(), len(testutil.Must(filepath.Glob(filepath.Join(s.folder, "local/o/*/???????"))))
 		}
 		equal(s.t, "reserved bytes and objects after 6 days", fmt.Sprint(after(6)), "1 1")
 		equal(s.t, "when the upload has expired", fmt.Sprint(after(1)), "0 1")
@@ -201,13 +202,13 @@ func TestUploadIsSweptAfterWriteIsLost(t *testing.T) {
 func TestDamageIsNeverSaved(t *testing.T) {
 	onFolder(t, 1, func(s *site) {
 		s.put(run7+"/f", []byte("0123456789"))
-		object, target := must(filepath.Glob(filepath.Join(s.folder, "local/o/*/???????")))[0], s.t.TempDir()
-		stored := must(os.ReadFile(object))
+		object, target := testutil.Must(filepath.Glob(filepath.Join(s.folder, "local/o/*/???????")))[0], s.t.TempDir()
+		stored := testutil.Must(os.ReadFile(object))
 		s.want("flip", os.WriteFile(object, bytes.Replace(stored, []byte("0123456789"), []byte("0123456780"), 1), 0o600), "")
 		s.want("flipped", errOf(s.tryGet(run7+"/f", filepath.Join(target, "f"))), fault.Conflict, run7+"/f is damaged")
 		s.want("delete", os.Remove(object), "")
 		s.want("deleted", errOf(s.tryGet(run7+"/f", filepath.Join(target, "f"))), fault.Conflict, run7+"/f", "damaged")
-		equal(s.t, "local files", len(must(os.ReadDir(target))), 0)
+		equal(s.t, "local files", len(testutil.Must(os.ReadDir(target))), 0)
 	})
 }
 
@@ -223,10 +224,10 @@ func TestStoreIsDown(t *testing.T) {
 		equal(s.t, "outcome", fault.OutcomeOf(err), fault.Definite)
 		s.want("get", errOf(s.tryGet(run7+"/a", filepath.Join(s.t.TempDir(), "a"))), fault.Unavailable, "store local")
 		equal(s.t, "refused within a second", time.Since(began) < time.Second, true)
-		equal(s.t, "uploads", len(must(s.rosa.Drive.Uploads(s.t.Context(), &pb.DrivePageRequest{Path: run7})).Uploads), 0)
+		equal(s.t, "uploads", len(testutil.Must(s.rosa.Drive.Uploads(s.t.Context(), &pb.DrivePageRequest{Path: run7})).Uploads), 0)
 
 		s.want("remove", s.op(remove(run7+"/b")), "")
-		equal(s.t, "files", len(must(s.rosa.Drive.List(s.t.Context(), &pb.ListFilesRequest{Path: run7})).Files), 1)
+		equal(s.t, "files", len(testutil.Must(s.rosa.Drive.List(s.t.Context(), &pb.ListFilesRequest{Path: run7})).Files), 1)
 		_, url := s.link(&pb.CreateShareRequest{Path: run7 + "/a"})
 		s.http("HEAD", url, "", 200)
 		s.http("GET", url, "", 503)
@@ -240,7 +241,7 @@ func TestLostPermissionStopsTransfersFromAFolder(t *testing.T) {
 	onFolder(t, 3, func(s *site) {
 		s.put(run7+"/f", randomBytes(1, 15*mebibyte))
 		signed := s.sign(run7 + "/f")
-		running := must(s.transport.RoundTrip(must(http.NewRequestWithContext(s.t.Context(), "GET", signed.Url, nil))))
+		running := testutil.Must(s.transport.RoundTrip(testutil.Must(http.NewRequestWithContext(s.t.Context(), "GET", signed.Url, nil))))
 		defer running.Body.Close()
 		s.removeRosa()
 		for _, node := range s.IDs() {
@@ -257,12 +258,12 @@ func TestLostPermissionStopsTransfersFromAFolder(t *testing.T) {
 func TestHighlyConfidentialReadsAreAudited(t *testing.T) {
 	onFolder(t, 3, func(s *site) {
 		version := s.put(run7+"/p 1", []byte("x"))
-		must(s.mia.Project.SetLevels(s.t.Context(), &pb.SetLevelsRequest{Path: run7, Levels: "high/none/none"}))
+		testutil.Must(s.mia.Project.SetLevels(s.t.Context(), &pb.SetLevelsRequest{Path: run7, Levels: "high/none/none"}))
 		for _, node := range s.IDs() {
 			s.want(node, s.files(s.As("/user/rosa", node)).Stream(s.t.Context(), drive.Download{Path: run7 + "/p 1"}, io.Discard), "")
 		}
 		reads := 0
-		for _, line := range must(s.Operator().Ledger.Audit(client.WithRead(s.t.Context(), client.Latest), &pb.AuditRequest{Principal: "/user/rosa"})).Lines {
+		for _, line := range testutil.Must(s.Operator().Ledger.Audit(client.WithRead(s.t.Context(), client.Latest), &pb.AuditRequest{Principal: "/user/rosa"})).Lines {
 			if strings.Contains(line.What, "read version "+version) {
 				reads++
 			}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"acquired/client"
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -38,7 +39,7 @@ func basic(name, password string) string {
 }
 
 func (s *site) accessKey(principal string) *pb.CreateAccessKeyResponse {
-	return must(s.Operator().Identity.CreateAccessKey(s.t.Context(), &pb.CreateAccessKeyRequest{Principal: principal}))
+	return testutil.Must(s.Operator().Identity.CreateAccessKey(s.t.Context(), &pb.CreateAccessKeyRequest{Principal: principal}))
 }
 
 func (s *site) davUser(principal string) *davUser {
@@ -63,7 +64,7 @@ func (u *davUser) list(folder string) string {
 	u.s.want("parse", xml.Unmarshal([]byte(u.do("PROPFIND", folder, "", 207, "Depth", "1").body), &listing), "")
 	var names []string
 	for _, href := range listing.Hrefs[1:] {
-		names = append(names, must(url.PathUnescape(strings.TrimPrefix(href, listing.Hrefs[0]))))
+		names = append(names, testutil.Must(url.PathUnescape(strings.TrimPrefix(href, listing.Hrefs[0]))))
 	}
 	return strings.Join(names, " ")
 }
@@ -76,7 +77,7 @@ func (u *davUser) lock(url string, wantStatus int, headers ...string) string {
 
 // stream sends a PUT whose body the test controls, and returns its status, or 0 if it broke off.
 func (u *davUser) stream(url string, body io.Reader, length int64, headers ...string) int {
-	req := must(http.NewRequestWithContext(u.s.t.Context(), "PUT", url, body))
+	req := testutil.Must(http.NewRequestWithContext(u.s.t.Context(), "PUT", url, body))
 	req.ContentLength = length
 	req.Header.Set("Authorization", u.authorization)
 	for i := 0; i < len(headers); i += 2 {
@@ -91,12 +92,12 @@ func (u *davUser) stream(url string, body io.Reader, length int64, headers ...st
 }
 
 func (s *site) countVersions(path string) int {
-	return len(must(s.Operator().Drive.Versions(client.WithRead(s.t.Context(), client.Latest), &pb.DrivePageRequest{Path: path})).Files)
+	return len(testutil.Must(s.Operator().Drive.Versions(client.WithRead(s.t.Context(), client.Latest), &pb.DrivePageRequest{Path: path})).Files)
 }
 
 func (s *site) pathsInTrash() string {
 	var paths []string
-	for _, entry := range must(s.mia.Drive.Trash(client.WithRead(s.t.Context(), client.Latest), &pb.DrivePageRequest{Path: run7})).Entries {
+	for _, entry := range testutil.Must(s.mia.Drive.Trash(client.WithRead(s.t.Context(), client.Latest), &pb.DrivePageRequest{Path: run7})).Entries {
 		paths = append(paths, strings.TrimPrefix(entry.Path, run7+"/"))
 	}
 	return strings.Join(paths, " ")
@@ -172,9 +173,9 @@ func TestWebDAVListsAndCopiesLargeFolders(t *testing.T) {
 		equal(s.t, "names", len(strings.Fields(rosa.list(davRun7+"copy/"))), files)
 
 		// A listing that fails half way must not end like a whole one.
-		req := must(http.NewRequestWithContext(s.t.Context(), "PROPFIND", davRun7+"copy/", nil))
+		req := testutil.Must(http.NewRequestWithContext(s.t.Context(), "PROPFIND", davRun7+"copy/", nil))
 		req.Header = http.Header{"Authorization": {rosa.authorization}, "Depth": {"1"}}
-		res := must(s.transport.RoundTrip(withLongProperties(req)))
+		res := testutil.Must(s.transport.RoundTrip(withLongProperties(req)))
 		defer res.Body.Close()
 		synctest.Wait() // the node waits for the client to read the first page
 		s.removeRosa()
@@ -206,7 +207,7 @@ func TestWebDAVStoresNothingOfABrokenUpload(t *testing.T) {
 		rosa.do("PUT", davRun7+"a", "half", 400, "Content-Range", "bytes 0-3/8")
 		time.Sleep(time.Minute) // virtual: the node abandons the uploads of clients that have gone
 		equal(s.t, "versions", s.countVersions(run7+"/a"), 1)
-		equal(s.t, "reserved bytes", must(s.mia.Drive.Describe(s.t.Context(), &pb.DrivePathRequest{Path: run7})).UploadBytes, 0)
+		equal(s.t, "reserved bytes", testutil.Must(s.mia.Drive.Describe(s.t.Context(), &pb.DrivePathRequest{Path: run7})).UploadBytes, 0)
 	})
 }
 
@@ -215,7 +216,7 @@ func TestWebDAVPermissionsAndQuotas(t *testing.T) {
 		rosa, bo := s.davUser("/user/rosa"), s.davUser("/user/bo")
 		s.put(run7+"/shared/a.html", []byte("<script>"))
 		s.put(run7+"/inner/x", []byte("x"))
-		must(s.mia.Drive.Create(s.t.Context(), &pb.CreateDriveRequest{Path: run7 + "/inner"}))
+		testutil.Must(s.mia.Drive.Create(s.t.Context(), &pb.CreateDriveRequest{Path: run7 + "/inner"}))
 		equal(s.t, "projects", rosa.list(davRoot), "physics/")
 		equal(s.t, "drives", rosa.list(davRoot+"physics/"), "run7/")
 		equal(s.t, "a drive", rosa.list(davRun7), "inner/ shared/")
@@ -237,7 +238,7 @@ func TestWebDAVPermissionsAndQuotas(t *testing.T) {
 		for _, method := range []string{"OPTIONS", "GET", "PROPFIND", "PUT", "DELETE", "MKCOL", "COPY", "MOVE", "LOCK"} {
 			bo.do(method, davRun7+"shared/a.html", "", 404, "Depth", "0", "Destination", davRun7+"b")
 		}
-		share := davRoot + "share:" + must(s.rosa.Drive.Share(s.t.Context(), &pb.CreateShareRequest{Path: run7 + "/shared", With: []string{"/user/bo"}})).Id + "/"
+		share := davRoot + "share:" + testutil.Must(s.rosa.Drive.Share(s.t.Context(), &pb.CreateShareRequest{Path: run7 + "/shared", With: []string{"/user/bo"}})).Id + "/"
 		equal(s.t, "a share", bo.list(share), "a.html")
 		bo.do("GET", share+"a.html", "", 200)
 		for _, method := range []string{"PUT", "DELETE", "COPY", "MOVE"} {
@@ -245,7 +246,7 @@ func TestWebDAVPermissionsAndQuotas(t *testing.T) {
 		}
 		bo.lock(share+"a.html", 403)
 
-		must(s.mia.Drive.Change(s.t.Context(), &pb.ChangeDriveRequest{Path: run7, Settings: &pb.DriveSettings{SizeBytes: new(uint64(10))}}))
+		testutil.Must(s.mia.Drive.Change(s.t.Context(), &pb.ChangeDriveRequest{Path: run7, Settings: &pb.DriveSettings{SizeBytes: new(uint64(10))}}))
 		rosa.do("PUT", davRun7+"b", "too large", 507)
 		rosa.do("COPY", davRun7+"shared", "", 507, "Destination", davRun7+"copy")
 		equal(s.t, "nothing was added", rosa.list(davRun7), "inner/ shared/")
@@ -284,7 +285,7 @@ func TestWebDAVLogin(t *testing.T) {
 		try("Bearer "+token, 207)
 		time.Sleep(30 * time.Second) // virtual, and not the time after which idle connections are closed
 		try(basic(key.Id, key.Secret), 207)
-		must(s.Operator().Identity.RemoveAccessKey(s.t.Context(), &pb.RemoveAccessKeyRequest{Principal: "/user/rosa", Id: key.Id}))
+		testutil.Must(s.Operator().Identity.RemoveAccessKey(s.t.Context(), &pb.RemoveAccessKeyRequest{Principal: "/user/rosa", Id: key.Id}))
 		try(basic(key.Id, key.Secret), 401)
 	})
 }
@@ -324,10 +325,10 @@ func TestWebDAVLocksHoldOnAllNodes(t *testing.T) {
 		body, sender := io.Pipe()
 		status := make(chan int)
 		go func() { status <- rosa.stream(file, body, 2) }()
-		must(sender.Write([]byte("a")))
+		testutil.Must(sender.Write([]byte("a")))
 		time.Sleep(time.Second)
 		mia.lock(file, 200)
-		must(sender.Write([]byte("b")))
+		testutil.Must(sender.Write([]byte("b")))
 		sender.Close()
 		equal(s.t, "status", <-status, 423)
 		equal(s.t, "versions", s.countVersions(run7+"/d/a.docx"), 1)
@@ -347,7 +348,7 @@ func TestManagerBreaksALock(t *testing.T) {
 		mia.do("UNLOCK", file, "", 409, "Lock-Token", "<another>")
 		mia.do("UNLOCK", file, "", 204, "Lock-Token", "<"+token+">")
 		rosa.do("PUT", file, "too late", 412, "If", held)
-		lines := must(s.Operator().Ledger.Audit(s.t.Context(), &pb.AuditRequest{Principal: "/user/mia"})).Lines
+		lines := testutil.Must(s.Operator().Ledger.Audit(s.t.Context(), &pb.AuditRequest{Principal: "/user/mia"})).Lines
 		isBreak := func(line *pb.AuditLine) bool { return line.What == "break the lock on "+run7+"/a.docx" }
 		equal(s.t, "the audit log has it", slices.ContainsFunc(lines, isBreak), true)
 
@@ -423,11 +424,11 @@ func TestLinksOverWebDAV(t *testing.T) {
 		visitor.do("DELETE", edit+"dropped", "", 204)
 		visitor.do("PUT", edit+"dropped", "saved", 201)
 		equal(s.t, "versions after a save", s.countVersions(run7+"/public/dropped"), 2)
-		must(s.mia.Drive.RenewShare(s.t.Context(), &pb.RenewShareRequest{Id: id}))
+		testutil.Must(s.mia.Drive.RenewShare(s.t.Context(), &pb.RenewShareRequest{Id: id}))
 		for range s.IDs() {
 			visitor.do("PROPFIND", write, "", 404, "Depth", "1")
 		}
-		must(s.mia.Drive.EndShare(s.t.Context(), &pb.EndShareRequest{Id: id}))
+		testutil.Must(s.mia.Drive.EndShare(s.t.Context(), &pb.EndShareRequest{Id: id}))
 		s.davUser("/user/rosa").do("PUT", davRun7+"public/d/c", "its lock ended with the link", 204)
 		s.want("a limit on a link for reading", errOf(s.mia.Drive.Share(s.t.Context(), &pb.CreateShareRequest{Path: run7, Link: true, MaxUploadBytes: 1})), fault.Invalid)
 		s.verify()

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -20,17 +21,17 @@ func TestFolderAsZip(t *testing.T) {
 		s.put(run7+"/results/é/large", large)
 		s.put(run7+"/results/empty", nil)
 		s.put(run7+"/inner/secret", []byte("secret"))
-		must(s.mia.Drive.Create(s.t.Context(), &pb.CreateDriveRequest{Path: run7 + "/inner"}))
+		testutil.Must(s.mia.Drive.Create(s.t.Context(), &pb.CreateDriveRequest{Path: run7 + "/inner"}))
 		_, link := s.link(&pb.CreateShareRequest{Path: run7})
 		equal(s.t, "the page offers it", strings.Contains(s.http("GET", link, "", 200, "Accept", "text/html").body, `href="?zip"`), true)
 		body := s.http("GET", link+"?zip=", "", 200).body
-		archive := must(zip.NewReader(strings.NewReader(body), int64(len(body))))
+		archive := testutil.Must(zip.NewReader(strings.NewReader(body), int64(len(body))))
 		var names []string
 		for _, file := range archive.File {
 			names = append(names, file.Name)
 		}
 		equal(s.t, "names", strings.Join(names, " "), "run7/results/ run7/results/empty run7/results/é/ run7/results/é/large")
-		equal(s.t, "content", bytes.Equal(must(fs.ReadFile(archive, "run7/results/é/large")), large), true)
+		equal(s.t, "content", bytes.Equal(testutil.Must(fs.ReadFile(archive, "run7/results/é/large")), large), true)
 		_, drop := s.link(&pb.CreateShareRequest{Path: run7, Permissions: []string{"Write"}})
 		s.http("GET", drop+"?zip", "", 404)
 
@@ -39,12 +40,12 @@ func TestFolderAsZip(t *testing.T) {
 		s.want("remove", s.op(remove(run7+"/odd")), "")
 
 		// The first download finds the damage and breaks off. The next one is refused.
-		for _, object := range must(filepath.Glob(s.folder + "/local/o/*/*")) {
-			if must(os.Stat(object)).Size() == mebibyte {
+		for _, object := range testutil.Must(filepath.Glob(s.folder + "/local/o/*/*")) {
+			if testutil.Must(os.Stat(object)).Size() == mebibyte {
 				s.want("damage", os.WriteFile(object, randomBytes(2, mebibyte), 0o600), "")
 			}
 		}
-		res := must(s.transport.RoundTrip(must(http.NewRequestWithContext(s.t.Context(), "GET", link+"?zip", nil))))
+		res := testutil.Must(s.transport.RoundTrip(testutil.Must(http.NewRequestWithContext(s.t.Context(), "GET", link+"?zip", nil))))
 		defer res.Body.Close()
 		_, err := io.Copy(io.Discard, res.Body)
 		equal(s.t, "it broke off", err != nil, true)

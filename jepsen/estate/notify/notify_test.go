@@ -5,6 +5,7 @@ package notify_test
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"io"
 	"io/fs"
 	"net/http"
@@ -21,6 +22,7 @@ import (
 
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 )
 
 func TestMain(m *testing.M) { os.Exit(cluster.Main(m)) }
@@ -55,23 +57,19 @@ func (s site) ask(reason string) {
 
 func (s site) wantRefused(text string, args ...string) {
 	s.t.Helper()
-	if output, err := s.Command(s.t.Context(), args...).CombinedOutput(); err == nil || !strings.Contains(string(output), text) {
-		s.t.Errorf("%v: got %s, want a refusal with %q", args, output, text)
-	}
+	testutil.WantRefused(s.t, s.Command(s.t.Context(), args...), text)
 }
 
 // await runs a command until its output matches.
 func (s site) await(pattern string, args ...string) {
 	s.t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
-		output := s.Run(args...)
-		if regexp.MustCompile(pattern).MatchString(output) {
-			return
+	poll := testutil.Poller{Timeout: 2 * time.Minute, Interval: 200 * time.Millisecond}
+	poll.Await(s.t, func() error {
+		if output := s.Run(args...); !regexp.MustCompile(pattern).MatchString(output) {
+			return fmt.Errorf("%v: got\n%s\nwant %s", args, output, pattern)
 		}
-		if time.Now().After(deadline) {
-			s.t.Fatalf("%v: got\n%s\nwant %s", args, output, pattern)
-		}
-	}
+		return nil
+	})
 }
 
 func TestMail(t *testing.T) {

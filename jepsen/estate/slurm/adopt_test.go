@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 )
 
 var (
@@ -80,7 +81,7 @@ func adoptAndRelease(t *testing.T, _ *estate.Server) {
 	c.once("--observe")
 	c.do("slurm enforce /project/science")
 	c.do("slurm enforce /project/arts")
-	wantContains(t, c.do("slurm plan "+resource+" --top adopted-top"), "set limit", "5000 -> ")
+	testutil.WantContains(t, c.do("slurm plan "+resource+" --top adopted-top"), "set limit", "5000 -> ")
 	wantEqual(t, "the dump after observing and planning", c.dump(), before)
 	for step := range *adoptSteps {
 		t.Logf("step %d: %s", step, c.change(step))
@@ -181,7 +182,7 @@ esac`, dir, change, kill, cmd.Path))
 
 // settle runs rounds until one has nothing to do, and confirms what they hold back.
 func (c *centre) settle() {
-	await(c.t, func() error {
+	poll.Await(c.t, func() error {
 		output, err := c.command(c.runLine("--once")).CombinedOutput()
 		if strings.Contains(string(output), "wait for confirmation") {
 			c.do("slurm confirm " + resource)

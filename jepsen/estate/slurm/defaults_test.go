@@ -47,7 +47,7 @@ func changingLabs(t *testing.T, slurm *estate.Server) {
 func (s site) wantDefault(user, account string) {
 	s.t.Helper()
 	wantEqual(s.t, "the default account of "+user, s.sacctmgr("show user "+user+" format=DefaultAccount"), account)
-	await(s.t, func() error {
+	poll.Await(s.t, func() error {
 		id, err := s.try("runuser", "-u", user, "--", "sbatch", "--parsable", "--hold", "--wrap", "true")
 		if err != nil {
 			return err
@@ -127,7 +127,7 @@ func noJobs(t *testing.T, slurm *estate.Server) {
 	annotate("off-c", "* /user/"+student)
 	b.once("")
 	wantEqual(t, "the default account", b.sacctmgr("show user "+student+" format=DefaultAccount"), "off-c")
-	await(t, func() error {
+	poll.Await(t, func() error {
 		_, err := b.trySubmit(student, "off-c", 1, "true", "--hold")
 		return differs("the job is refused", err != nil, true)
 	})

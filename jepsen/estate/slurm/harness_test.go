@@ -2,7 +2,6 @@
 package slurm_test
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -21,6 +20,7 @@ import (
 	"acquired/client"
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -28,19 +28,7 @@ func TestMain(m *testing.M) { os.Exit(cluster.Main(m)) }
 
 const resource = "/resource/hpc"
 
-// await polls until check returns nil.
-func await(t testing.TB, check func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(4 * time.Minute); ; time.Sleep(500 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
-}
+var poll = testutil.Poller{Timeout: 4 * time.Minute, Interval: 500 * time.Millisecond}
 
 func differs[T comparable](what string, got, want T) error {
 	if got != want {
@@ -56,15 +44,6 @@ func wantEqual[T comparable](t testing.TB, what string, got, want T) {
 	}
 }
 
-func wantContains(t testing.TB, text string, parts ...string) {
-	t.Helper()
-	for _, part := range parts {
-		if !strings.Contains(text, part) {
-			t.Fatalf("got\n%s\nwant it to contain %q", text, part)
-		}
-	}
-}
-
 // site is a Slurm cluster, as one test uses it.
 type site struct {
 	*estate.Server
@@ -72,14 +51,10 @@ type site struct {
 }
 
 func (s site) try(name string, args ...string) (string, error) {
-	var stderr bytes.Buffer
 	cmd := s.Command(name, args...)
-	cmd.Dir, cmd.Stderr = filepath.Join(s.Dir, "work"), &stderr
-	output, err := cmd.Output()
-	if err != nil {
-		err = fmt.Errorf("%s %q: %w\n%s%s", name, args, err, output, &stderr)
-	}
-	return strings.TrimSpace(string(output)), err
+	cmd.Dir = filepath.Join(s.Dir, "work")
+	output, err := testutil.Try(cmd)
+	return strings.TrimSpace(output), err
 }
 
 func (s site) run(name string, args ...string) string {
@@ -99,7 +74,7 @@ func (s site) sacctmgr(command string) string {
 // control runs scontrol as a user. It retries, because Slurm refuses changes to a job while it stores it.
 func (s site) control(user string, args ...string) {
 	s.t.Helper()
-	await(s.t, func() error {
+	poll.Await(s.t, func() error {
 		_, err := s.try("runuser", append([]string{"-u", user, "--", "scontrol"}, args...)...)
 		return err
 	})
@@ -127,7 +102,7 @@ func (s site) submit(account string, minutes int, script string, flags ...string
 
 func (s site) submitAs(user, account string, minutes int, script string, flags ...string) (id string) {
 	s.t.Helper()
-	await(s.t, func() (err error) {
+	poll.Await(s.t, func() (err error) {
 		id, err = s.trySubmit(user, account, minutes, script, flags...)
 		return err
 	})
@@ -156,7 +131,7 @@ func (s site) state(id string) string {
 func (s site) awaitState(want string, ids ...string) {
 	s.t.Helper()
 	for _, id := range ids {
-		await(s.t, func() error {
+		poll.Await(s.t, func() error {
 			got := s.state(id)
 			return differs("the state of job "+id, got[:min(len(got), len(want))], want)
 		})
@@ -166,7 +141,7 @@ func (s site) awaitState(want string, ids ...string) {
 // awaitUse waits until a job has run for so many seconds.
 func (s site) awaitUse(id string, seconds int) {
 	s.t.Helper()
-	await(s.t, func() error {
+	poll.Await(s.t, func() error {
 		var m, sec int
 		_, _ = fmt.Sscanf(s.run("squeue", "-h", "-j", id, "-o", "%M"), "%d:%d", &m, &sec)
 		return differs("job "+id+" has run long enough", 60*m+sec >= seconds, true)
@@ -195,7 +170,7 @@ func (s site) share(account string) (limit, used, running int) {
 
 func (s site) awaitLimit(account string, want int) {
 	s.t.Helper()
-	await(s.t, func() error {
+	poll.Await(s.t, func() error {
 		limit, _, _ := s.share(account)
 		return differs("the limit of "+account, limit, want)
 	})
@@ -205,7 +180,7 @@ func (s site) awaitLimit(account string, want int) {
 // the time limit.
 func (s site) elapsed(account string, runs int) (seconds int) {
 	s.t.Helper()
-	await(s.t, func() error {
+	poll.Await(s.t, func() error {
 		var ended int
 		seconds = 0
 		for line := range strings.Lines(s.run("sacct", "-aXDnP", "-A", account, "-S", "now-1hour", "-E", "now+1hour", "-s", "CD,F,CA,TO,RQ", "-o", "ElapsedRaw,TimelimitRaw,AllocTRES")) {
@@ -294,7 +269,7 @@ func (b *bank) once(flags string) string {
 // may not be enough, because other cases can keep slurmdbd behind.
 func (b *bank) setUp(flags string) (logs string) {
 	b.t.Helper()
-	await(b.t, func() error {
+	poll.Await(b.t, func() error {
 		log := b.once(flags)
 		logs += log
 		limit, _, _ := b.share(b.name)
@@ -314,7 +289,7 @@ func (b *bank) records() []*pb.CountedUsage {
 
 func (b *bank) awaitRecords(count int) {
 	b.t.Helper()
-	await(b.t, func() error { return differs("records", len(b.records()), count) })
+	poll.Await(b.t, func() error { return differs("records", len(b.records()), count) })
 }
 
 func (b *bank) allowance() *pb.Allowance {
@@ -400,12 +375,12 @@ func (c *connector) log() string {
 
 func (c *connector) awaitLog(text string) {
 	c.t.Helper()
-	await(c.t, func() error { return differs("the log has "+text, strings.Contains(c.log(), text), true) })
+	poll.Await(c.t, func() error { return differs("the log has "+text, strings.Contains(c.log(), text), true) })
 }
 
 func (c *connector) metric(name string) (value float64) {
 	c.t.Helper()
-	await(c.t, func() error {
+	poll.Await(c.t, func() error {
 		res, err := http.Get("http://" + c.metrics + "/metrics")
 		if err != nil {
 			return err
@@ -426,7 +401,7 @@ func (c *connector) awaitRounds(result string, rounds float64) {
 	c.t.Helper()
 	name := `rounds_total{result="` + result + `"}`
 	want := c.metric(name) + rounds
-	await(c.t, func() error { return differs("enough rounds are "+result, c.metric(name) >= want, true) })
+	poll.Await(c.t, func() error { return differs("enough rounds are "+result, c.metric(name) >= want, true) })
 }
 
 // settle waits for a round that began after the call.

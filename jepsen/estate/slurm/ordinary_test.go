@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -27,7 +28,7 @@ func fairShare(t *testing.T, _ *estate.Server) {
 
 	b.do("identity create /user/mail")
 	b.do("identity set-unix-name /user/mail postmaster")
-	wantContains(t, b.do("slurm import"), "the coordinator mail does not become a deputy")
+	testutil.WantContains(t, b.do("slurm import"), "the coordinator mail does not become a deputy")
 	for project, want := range map[string]string{
 		"science": "/user/games []", "science/chem": "/user/games []", "science/optics": "/user/man [/user/lp]",
 		"science/optics/laser": "/workload/slurm-import []", "science/chem/dye": "/workload/slurm-import []",
@@ -40,26 +41,26 @@ func fairShare(t *testing.T, _ *estate.Server) {
 	}
 
 	const enforce = "slurm enforce /project/science --cluster test"
-	wantContains(t, b.do(enforce), "has no connector")
+	testutil.WantContains(t, b.do(enforce), "has no connector")
 	b.once("") // without safe
-	wantContains(t, b.do(enforce), "only observes")
+	testutil.WantContains(t, b.do(enforce), "only observes")
 
 	b.do("project create /project/fair --manager /user/games")
 	b.do("project member rm /project/science/optics /user/news")
 	c := b.connect("--members-only")
-	wantContains(t, b.do(enforce), "runs with --members-only")
+	testutil.WantContains(t, b.do(enforce), "runs with --members-only")
 	b.awaitState("COMPLETED", b.submit("fair", 60, "sleep 1"), b.submitAs("man", "optics", 60, "sleep 1"))
 	b.wantPaid(2, 0)
 	c.settle()
 	b.wantRefused("news", "optics")
 	b.awaitLimit("optics", 60000)
-	wantContains(t, b.do("usage report /project/fair --by consumer,metric"), "games")
+	testutil.WantContains(t, b.do("usage report /project/fair --by consumer,metric"), "games")
 }
 
 // checkListsLimits gives the site of fairShare limits of every kind.
 func (b *bank) checkListsLimits() {
 	b.sacctmgr("modify account chem set GrpTRES=billing=50")
-	wantContains(b.t, b.fail("slurm check"), "keep the weights")
+	testutil.WantContains(b.t, b.fail("slurm check"), "keep the weights")
 	for _, line := range []string{
 		"modify account optics set GrpTRESMins=billing=60000,cpu=7000", "modify account laser set GrpTRESMins=billing=500",
 		"modify user man set MaxTRESMins=cpu=900", "add qos award GrpTRESMins=billing=1200 GrpWall=60",
@@ -67,7 +68,7 @@ func (b *bank) checkListsLimits() {
 		b.sacctmgr(line)
 	}
 	var advice string
-	await(b.t, func() error {
+	poll.Await(b.t, func() error {
 		advice = b.fail("slurm check")
 		return differs("limits whose rest slurmctld knows", strings.Count(advice, "minutes left"), 4)
 	})
@@ -79,14 +80,14 @@ func (b *bank) checkListsLimits() {
 		"QOS award: GrpTRESMins=billing=1200 (1200 minutes left)":        "instead of the project's funds",
 		"QOS award: GrpWall=01:00:00":                                    "beside the project's funds",
 	} {
-		wantContains(b.t, advice, limit)
+		testutil.WantContains(b.t, advice, limit)
 		before, _, _ := strings.Cut(advice, limit)
-		wantContains(b.t, before[strings.LastIndex(before, "Each of"):], outcome)
+		testutil.WantContains(b.t, before[strings.LastIndex(before, "Each of"):], outcome)
 	}
 	for _, harmful := range []string{"TRESBillingWeights=", "billing=-1"} {
 		wantEqual(b.t, "the advice has "+harmful, strings.Contains(advice, harmful), false)
 	}
-	wantContains(b.t, b.do("slurm check --members-only"), "is ready")
+	testutil.WantContains(b.t, b.do("slurm check --members-only"), "is ready")
 }
 
 // membersOnly switches one project between needing funds and not, and imports jobs of its former account.
@@ -95,7 +96,7 @@ func membersOnly(t *testing.T, slurm *estate.Server) {
 	b.do("project create /project/open --manager /user/games")
 	b.do("acl annotate /project/open slurm-account=open-first")
 	b.once("--observe")
-	wantContains(t, b.do("slurm enforce /project/open"), "only observes")
+	testutil.WantContains(t, b.do("slurm enforce /project/open"), "only observes")
 	c := b.connect("")
 	job := b.submit("open-first", 5, "sleep 1")
 	b.awaitState(waiting, job)
@@ -116,8 +117,8 @@ func membersOnly(t *testing.T, slurm *estate.Server) {
 		t.Fatal(err)
 	}
 	const flags = " --format table --plan basic --map account=Group,end=End --measure billing=Use --dry-run --resource " + resource
-	wantContains(t, b.do("usage import "+file+flags), "/project/open ")
-	wantContains(t, b.fail("usage import "+file+flags+" --cluster retired"), "could be /project/open or /project/open-first") // by annotation or by name
+	testutil.WantContains(t, b.do("usage import "+file+flags), "/project/open ")
+	testutil.WantContains(t, b.fail("usage import "+file+flags+" --cluster retired"), "could be /project/open or /project/open-first") // by annotation or by name
 }
 
 // facultyBalance enforces a lab, whose new limit must not change the balance of its faculty.
@@ -126,12 +127,12 @@ func facultyBalance(t *testing.T, _ *estate.Server) {
 	b.sacctmgr("add account faculty GrpTRESMins=billing=100000")
 	b.sacctmgr("add account lab parent=faculty GrpTRESMins=billing=30000")
 	b.sacctmgr("add user games account=faculty,lab")
-	wantContains(t, b.do("slurm import"), "70000 min")
+	testutil.WantContains(t, b.do("slurm import"), "70000 min")
 
 	b.do("allocation grant /project/faculty/lab 100 --end 2200-01-01 --from " + pool)
 	b.do("slurm enforce /project/faculty/lab")
 	b.connect("").awaitLog("30000 -> ")
-	wantContains(t, b.do("slurm import --dry-run"), "70000 min")
+	testutil.WantContains(t, b.do("slurm import --dry-run"), "70000 min")
 }
 
 // slurm2605 gives the installed Slurm the version of 26.05, and its fields OverSubscribe and Exclusive.
@@ -140,7 +141,7 @@ func slurm2605(t *testing.T, slurm *estate.Server) {
 	check := b.command("slurm check")
 	check.Env = append(check.Env, "PATH="+wrap(t, "scontrol", `PATH=${PATH#*:} scontrol "$@" | sed 's/^SLURM_VERSION.*/SLURM_VERSION = 26.05.3/'; exit`))
 	findings, _ := check.CombinedOutput()
-	wantContains(t, string(findings), "not tested with Slurm 26.05.3")
+	testutil.WantContains(t, string(findings), "not tested with Slurm 26.05.3")
 
 	c := b.connect("", "PATH="+wrap(t, "squeue", `PATH=${PATH#*:}
 case "$*" in
@@ -151,7 +152,7 @@ esac
 exit`))
 	b.awaitState("COMPLETED", b.submit(b.name, 1, "true"))
 	whole := b.submit(b.name, 1, "true", "--exclusive", "--hold")
-	await(t, func() error {
+	poll.Await(t, func() error {
 		listed := b.do("slurm jobs --all --state waiting -o json")
 		return differs("job "+whole+" costs a whole node in "+listed, strings.Contains(listed, `"6144.00"`), true)
 	})

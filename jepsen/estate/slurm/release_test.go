@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 )
 
 // lastJobs releases a cluster just after some jobs have ended, while another one runs.
@@ -22,7 +23,7 @@ func lastJobs(t *testing.T, slurm *estate.Server) {
 	said := b.do("slurm release " + resource)
 	wantEqual(t, "records", len(b.records()), 2)
 	b.wantPaid(2, float64(b.elapsed("last,last-sub", 2)))
-	wantContains(t, said, "not charged: 1 job", "--observe --once")
+	testutil.WantContains(t, said, "not charged: 1 job", "--observe --once")
 
 	b.run("scancel", unfinished)
 	seconds := b.elapsed("last,last-sub", 3)
@@ -46,7 +47,7 @@ func releaseFlags(t *testing.T, slurm *estate.Server) {
 	}
 	b.once("--observe")
 	runJobs(2)
-	wantContains(t, b.do("slurm release "+resource), "jobs may be left to charge", "--missing-billing", "--top")
+	testutil.WantContains(t, b.do("slurm release "+resource), "jobs may be left to charge", "--missing-billing", "--top")
 	wantEqual(t, "records", len(b.records()), 0)
 
 	b.once("--observe --missing-billing cpus")
@@ -65,7 +66,7 @@ func releaseFlags(t *testing.T, slurm *estate.Server) {
 	elsewhere.Env = append(elsewhere.Env, "PATH="+t.TempDir())
 	said, err := elsewhere.CombinedOutput()
 	wantEqual(t, "the error", err, nil)
-	wantContains(t, string(said), "this host does not have Slurm's commands")
+	testutil.WantContains(t, string(said), "this host does not have Slurm's commands")
 }
 
 // releaseWithoutRead releases as somebody who may Read a project, but not its subproject.
@@ -87,7 +88,7 @@ func releaseWithoutRead(t *testing.T, slurm *estate.Server) {
 
 	said := b.do("--context " + key + ".context slurm release " + resource)
 	wantEqual(t, "records", len(b.records()), 1)
-	wantContains(t, said, "jobs may be left to charge", "Read")
+	testutil.WantContains(t, said, "jobs may be left to charge", "Read")
 	b.once("--observe")
 	b.wantPaid(2, float64(seconds))
 }
@@ -102,5 +103,5 @@ func releaseInterrupted(t *testing.T, slurm *estate.Server) {
 	wantEqual(t, "the release was killed", release.Run() != nil, true)
 	wantEqual(t, "the limits", b.sacctmgr("show associations account=exit format=GrpTRESMins"), "")
 	wantEqual(t, "money is still reserved", b.held() > 0, true)
-	wantContains(t, b.do("slurm release "+resource), "Released the reservations of 1 project")
+	testutil.WantContains(t, b.do("slurm release "+resource), "Released the reservations of 1 project")
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 )
 
 // manyLeave: a mistyped flag, or a course that ends, blocks nobody until an administrator confirms it.
@@ -21,19 +22,19 @@ func manyLeave(t *testing.T, slurm *estate.Server) {
 		return strings.Count(b.sacctmgr("show associations account=many format=User,MaxSubmitJobs"), "|0")
 	}
 
-	wantContains(t, b.fail(b.runLine("--once --users /user/nowhere")), "there is no such directory")
+	testutil.WantContains(t, b.fail(b.runLine("--once --users /user/nowhere")), "there is no such directory")
 	b.do("identity create --parents /user/uni/nobody")
-	wantContains(t, b.fail(b.runLine("--once --users /user/uni")), "changes to 4 users with 2 waiting jobs wait for confirmation")
+	testutil.WantContains(t, b.fail(b.runLine("--once --users /user/uni")), "changes to 4 users with 2 waiting jobs wait for confirmation")
 	wantEqual(t, "blocked users", blocked(), 0)
 	b.once("")
-	wantContains(t, b.do("slurm confirm "+resource), "Nothing waits")
+	testutil.WantContains(t, b.do("slurm confirm "+resource), "Nothing waits")
 
 	b.do("project member rm /project/many /user/irc")
 	b.fail(b.runLine("--once"))
 	wantEqual(t, "blocked users", blocked(), 1)
-	wantContains(t, b.do("slurm plan "+resource+" --top many-top"), "cancel jobs (held)", "21 waiting jobs")
+	testutil.WantContains(t, b.do("slurm plan "+resource+" --top many-top"), "cancel jobs (held)", "21 waiting jobs")
 	b.do("project member rm /project/many /user/mail")
-	wantContains(t, b.fail(b.runLine("--once")), `action="cancel jobs" association="mail in many" detail="1 waiting job: `+job)
+	testutil.WantContains(t, b.fail(b.runLine("--once")), `action="cancel jobs" association="mail in many" detail="1 waiting job: `+job)
 	b.awaitState("CANCELLED", job)
 	b.awaitState("PENDING", flood)
 	b.do("slurm confirm " + resource)
@@ -50,7 +51,7 @@ func names(t *testing.T, slurm *estate.Server) {
 	} {
 		b.do(line)
 	}
-	wantContains(t, b.setUp(""), "the Unix user list could also be /user/list")
+	testutil.WantContains(t, b.setUp(""), "the Unix user list could also be /user/list")
 	wantEqual(t, "the default account", b.sacctmgr("show user backup format=DefaultAccount"), "names")
 	b.wantRefused("list", b.name)
 	b.do("identity set-unix-name /user/guest/list list")
@@ -59,19 +60,19 @@ func names(t *testing.T, slurm *estate.Server) {
 	b.sacctmgr("add account names-condo parent=names-top")
 	b.sacctmgr("add user man account=names-condo")
 	b.do("acl annotate /project/names-a slurm-account=names-condo")
-	wantContains(t, b.setUp(""), "the Unix user games is /user/games", "Slurm already knows that name")
+	testutil.WantContains(t, b.setUp(""), "the Unix user games is /user/games", "Slurm already knows that name")
 	b.submitAs("list", b.name, 1, "true", "--hold")
 	b.wantRefused("games", "names-a")
 	const show = "show associations account=names-condo format=User,GrpTRESMins,MaxJobs"
 	wantEqual(t, "the account of the site", b.sacctmgr(show), "||\nman||")
 
-	wantContains(t, b.fail("slurm bind /project/names-a names"), "belongs to another project")
+	testutil.WantContains(t, b.fail("slurm bind /project/names-a names"), "belongs to another project")
 	b.do("slurm bind /project/names-a names-condo")
 	b.setUp("")
-	wantContains(t, b.sacctmgr(show), "|billing=0|", "man||0", "backup||")
+	testutil.WantContains(t, b.sacctmgr(show), "|billing=0|", "man||0", "backup||")
 	b.do("slurm unbind /project/names-a")
 	b.once("")
-	wantContains(t, b.sacctmgr(show)+"\n", "man||\n")
+	testutil.WantContains(t, b.sacctmgr(show)+"\n", "man||\n")
 }
 
 // siteSettings follows the remedies of "slurm check", and then expects the connector's promises to hold.
@@ -83,24 +84,24 @@ func siteSettings(t *testing.T, _ *estate.Server) {
 	b.sacctmgr("add qos half UsageFactor=0.5")
 	b.sacctmgr("modify account root set QOS+=free,half")
 	findings := b.fail("slurm check")
-	wantContains(t, findings, "DenyOnLimit", "QOS normal has GrpJobs", "QOS free has a UsageFactor below 1", "QOS half")
+	testutil.WantContains(t, findings, "DenyOnLimit", "QOS normal has GrpJobs", "QOS free has a UsageFactor below 1", "QOS half")
 	for line := range strings.Lines(findings) {
 		if remedy, ok := strings.CutPrefix(strings.TrimSpace(line), "run: sacctmgr "); ok {
 			b.sacctmgr(remedy)
 		}
 	}
 	findings = b.do("slurm check")
-	wantContains(t, findings, "is ready")
+	testutil.WantContains(t, findings, "is ready")
 	wantEqual(t, "a QOS still has a finding", strings.Contains(findings, "QOS"), false)
 
 	b.do("identity create /user/man")
 	b.do("project member add /project/site /user/man")
 	c := b.connect("")
 	whole := b.submit(b.name, 60, forever, "-p", "whole")
-	await(t, func() error {
+	poll.Await(t, func() error {
 		return differs("the job waits for money", strings.Contains(b.do("slurm balance"), "Job "+whole+" "), true)
 	})
-	await(t, func() error {
+	poll.Await(t, func() error {
 		return differs("the job is listed", strings.Contains(b.do("slurm jobs --all --state waiting -o json"), `"id": "`+whole+`"`), true)
 	})
 	b.run("scancel", whole)
@@ -135,7 +136,7 @@ func memberCap(t *testing.T, slurm *estate.Server) {
 	b.awaitState(waiting, second)
 	c.settle()
 	wantEqual(t, "the second job", b.state(second), waiting)
-	wantContains(t, b.do("slurm jobs --all /project/course"), "cap")
+	testutil.WantContains(t, b.do("slurm jobs --all /project/course"), "cap")
 	wantEqual(t, "jobs that wait for the project's money", c.metric("jobs_waiting_for_money"), 0)
 	b.run("scancel", first)
 	b.awaitState(running, second)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 )
 
 // TestConnector runs its cases at once, whatever -parallel is, because they mostly wait. They share one
@@ -68,7 +69,7 @@ func members(t *testing.T, slurm *estate.Server) {
 	b.do("project create /project/members/lab --manager /user/uni/man")
 	b.do("project member add /project/members /user/nosuchuser")
 	b.do("project create /project/Members --manager /user/uni/man")
-	wantContains(t, b.setUp(""), "nosuchuser is not added", `/project/Members cannot have the account \"members\"`)
+	testutil.WantContains(t, b.setUp(""), "nosuchuser is not added", `/project/Members cannot have the account \"members\"`)
 
 	const show = "show associations account=members-top,members,members.lab format=Account,User,ParentName,GrpTRESMins"
 	before := b.sacctmgr(show)
@@ -92,7 +93,7 @@ func waitingForMoney(t *testing.T, slurm *estate.Server) {
 	b.awaitState(running, ids[0], ids[1], ids[3])
 	c.settle()
 	b.awaitState(waiting, ids[2])
-	wantContains(t, b.do("slurm balance"), "Job "+ids[2]+" of games in /project/waiting waits for 600.00 SU")
+	testutil.WantContains(t, b.do("slurm balance"), "Job "+ids[2]+" of games in /project/waiting waits for 600.00 SU")
 	wantEqual(t, "jobs that wait for money", c.metric("jobs_waiting_for_money"), 1)
 
 	b.deposit(600)
@@ -107,7 +108,7 @@ func waitingForMoney(t *testing.T, slurm *estate.Server) {
 	if err := srun.Start(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, func() error { return differs("pending jobs", len(b.jobs(b.name, "PD")), 1) })
+	poll.Await(t, func() error { return differs("pending jobs", len(b.jobs(b.name, "PD")), 1) })
 	b.awaitState(waiting, b.jobs(b.name, "PD")...)
 	b.deposit(61)
 	if err := srun.Wait(); err != nil {
@@ -123,7 +124,7 @@ func oneRecordForEachRun(t *testing.T, slurm *estate.Server) {
 	b.run("scancel", b.submit(b.name, 1, "true", "--hold"))
 	requeued := b.submit(b.name, 5, `[ -n "$SLURM_RESTART_COUNT" ] || `+forever)
 	b.awaitUse(requeued, 2)
-	await(t, func() error { // Slurm loses the start of a run that is requeued before it is in the database
+	poll.Await(t, func() error { // Slurm loses the start of a run that is requeued before it is in the database
 		return differs("the stored state", b.run("sacct", "-XnP", "-j", requeued, "-o", "State"), "RUNNING")
 	})
 	b.control("root", "requeue", requeued)
@@ -165,7 +166,7 @@ func heldSuspendedAndOverrun(t *testing.T, slurm *estate.Server) {
 func connectorKilled(t *testing.T, slurm *estate.Server) {
 	b := newFundedBank(t, slurm, "killed", 400)
 	c := b.connect("")
-	wantContains(t, b.fail(b.runLine("--once")), "already has the connector")
+	testutil.WantContains(t, b.fail(b.runLine("--once")), "already has the connector")
 	standby := b.launch(b.runLine(""))
 	standby.awaitRounds("standby", 1)
 	standby.awaitLog("standing by")
@@ -224,7 +225,7 @@ func slurmdbdDown(t *testing.T, _ *estate.Server) {
 	}
 	c.awaitRounds("failed", 1)
 	b.run("scancel", first)
-	await(t, func() error { return differs("jobs that slurmctld remembers", len(b.jobs(b.name, "all")), 1) })
+	poll.Await(t, func() error { return differs("jobs that slurmctld remembers", len(b.jobs(b.name, "all")), 1) })
 
 	dbd := b.Command("unshare", "--uts", "sh", "-c", "hostname localhost && PATH=$PATH:/usr/sbin exec slurmdbd -D")
 	dbd.Env = append(dbd.Env, "MYSQL_UNIX_PORT="+filepath.Join(b.Dir, "db.sock"))
@@ -260,7 +261,7 @@ func lateRows(t *testing.T, slurm *estate.Server) {
 	}
 	c := b.connect("--rescan 1s", zone)
 	b.awaitRecords(len(ends))
-	await(t, func() error {
+	poll.Await(t, func() error {
 		return differs("a second rescan has found them all", c.metric(`records_total{result="duplicate"}`) >= float64(len(ends)), true)
 	})
 	for _, r := range b.records() {
@@ -284,7 +285,7 @@ metrics: [{name: seconds, function: sum, per: 1000000, terms: [{measures: [core]
 	b.do("usage plan put " + plan)
 	b.do("job create-queue /queue/own --resource /resource/own --plan basic")
 	const submit = "job submit /queue/own --project /project/both --cores 1 --time 10m -- true"
-	wantContains(t, b.do(submit), "600.00")
+	testutil.WantContains(t, b.do(submit), "600.00")
 
 	first, second := b.connect("--ahead 0"), other.launch("slurm run /resource/other --interval 2s --ahead 0")
 	second.awaitLog("the connector is running")
@@ -293,7 +294,7 @@ metrics: [{name: seconds, function: sum, per: 1000000, terms: [{measures: [core]
 		other.submit(b.name, 10, forever)
 	}
 	started := func() int { return len(b.jobs(b.name, "R")) + len(other.jobs(b.name, "R")) }
-	await(t, func() error { return differs("running jobs", started(), 4) })
+	poll.Await(t, func() error { return differs("running jobs", started(), 4) })
 	first.settle()
 	second.settle()
 	wantEqual(t, "running jobs", started(), 4)
@@ -340,16 +341,16 @@ func membersLeave(t *testing.T, slurm *estate.Server) {
 		b.wantRefused(user, b.name)
 		wantEqual(t, "the running job of "+user, b.state(runs[i]), running)
 	}
-	await(t, func() error {
+	poll.Await(t, func() error {
 		return differs("the default account", b.sacctmgr("show user lp format=DefaultAccount"), "leave-other")
 	})
 	b.run("scancel", runs...)
 	b.wantAllPaid(2)
-	wantContains(t, b.sacctmgr("show associations account=leave format=User,MaxSubmitJobs"), "lp|0", "news|0")
+	testutil.WantContains(t, b.sacctmgr("show associations account=leave format=User,MaxSubmitJobs"), "lp|0", "news|0")
 	b.do("identity enable /user/news")
 	b.do("project member add /project/leave /user/lp")
 	b.submitAs("news", b.name, 1, "true")
-	await(t, func() error {
+	poll.Await(t, func() error {
 		return differs("the default account", b.sacctmgr("show user lp format=DefaultAccount"), "leave")
 	})
 }
@@ -368,7 +369,7 @@ func frozenOrOverBudget(t *testing.T, slurm *estate.Server) {
 		b.wantAllPaid(runs)
 		c.settle()
 		wantEqual(t, "the second job", b.state(second), waiting)
-		wantContains(t, b.do("slurm balance"), reason, "Job "+second)
+		testutil.WantContains(t, b.do("slurm balance"), reason, "Job "+second)
 		b.run("scancel", second)
 	}
 	limit("ledger freeze "+b.account, "is frozen", 1)
@@ -394,7 +395,7 @@ func oddJobs(t *testing.T, slurm *estate.Server) {
 	cents := (125*seconds(half)/2 + 125*seconds(named)) * 100 / 125
 	b.wantPaid(2, float64(cents)/100)
 	c.awaitLog("id=" + unknown + "-")
-	wantContains(t, b.do("usage failed "+resource+" --limit 1000 -o json"), `"id": "`+unknown+"-", "no-project", "stranger")
+	testutil.WantContains(t, b.do("usage failed "+resource+" --limit 1000 -o json"), `"id": "`+unknown+"-", "no-project", "stranger")
 
 	// The run is charged as soon as its account has a project.
 	b.do("project create /project/stranger --manager /user/games")
@@ -405,7 +406,7 @@ func oddJobs(t *testing.T, slurm *estate.Server) {
 
 func checkImportAndWatch(t *testing.T, slurm *estate.Server) {
 	b := newBank(t, estate.StartSlurm(t, "AccountingStorageEnforce=associations,limits", `PartitionName=rough Nodes=localhost TRESBillingWeights="CPU=1,Mem=0.25G"`), "chem")
-	wantContains(t, b.fail("slurm check"), "AccountingStorageEnforce=associations,limits,safe", "partition rough has no DefaultTime", `"CPU=100,Mem=25G"`)
+	testutil.WantContains(t, b.fail("slurm check"), "AccountingStorageEnforce=associations,limits,safe", "partition rough has no DefaultTime", `"CPU=100,Mem=25G"`)
 	b.sacctmgr("add account science Fairshare=7")
 	b.sacctmgr("add account chem parent=science GrpTRESMins=billing=5000")
 	b.sacctmgr("add user games,man account=chem")
@@ -420,20 +421,20 @@ func checkImportAndWatch(t *testing.T, slurm *estate.Server) {
 	plan := b.do("slurm import --into /project --dry-run")
 	b.fail("project show /project/science")
 	wantEqual(t, "the import", b.do("slurm import --into /project")+"Dry run: nothing was changed\n", plan)
-	wantContains(t, plan, "5000 min", "--allocations")
+	testutil.WantContains(t, plan, "5000 min", "--allocations")
 	const grant = "slurm import --allocations " + resource + " --end 2200-01-01"
-	wantContains(t, b.do(grant), "2400.00 SU")
+	testutil.WantContains(t, b.do(grant), "2400.00 SU")
 	b.do(grant)
 	wantEqual(t, "allocations after a second import", strings.Count(b.do("allocation list"), "/project/science/chem"), 1)
-	wantContains(t, b.do("project show /project/science/chem"), "/user/man")
-	wantContains(t, b.do("slurm import -o csv"), "chem,/project/science/chem,false,0")
+	testutil.WantContains(t, b.do("project show /project/science/chem"), "/user/man")
+	testutil.WantContains(t, b.do("slurm import -o csv"), "chem,/project/science/chem,false,0")
 
 	c := b.connect("--observe")
 	b.submit("chem", 1, "sleep 1")
 	b.awaitRecords(1)
 	wantEqual(t, "the project", b.records()[0].Project, "/project/science/chem")
 	c.kill()
-	wantContains(t, b.once("--top root"), "lacks safe")
+	testutil.WantContains(t, b.once("--top root"), "lacks safe")
 	wantEqual(t, "the dump", dump(), before)
 
 	b.Server = slurm
@@ -474,7 +475,7 @@ func leastPrivilege(t *testing.T, slurm *estate.Server) {
 
 	b.run("rm", filepath.Join(dir, "broken"))
 	b.wantAllPaid(1)
-	await(t, func() error { return differs("money was released", b.held() < 1200, true) })
+	poll.Await(t, func() error { return differs("money was released", b.held() < 1200, true) })
 }
 
 // projectsChange: a subproject gets an allocation, another account name, and is removed, while jobs run.
@@ -494,7 +495,7 @@ func projectsChange(t *testing.T, slurm *estate.Server) {
 	c.kill()
 	c = b.connect("")
 	b.wantRefused("games", "moving.lab")
-	wantContains(t, b.fail("project rm /project/moving/lab"), "has running jobs")
+	testutil.WantContains(t, b.fail("project rm /project/moving/lab"), "has running jobs")
 	b.run("scancel", job)
 	b.wantPaid(1, float64(b.elapsed("moving.lab", 1)))
 	c.settle()
@@ -529,12 +530,12 @@ func memberDropped(t *testing.T, slurm *estate.Server) {
 	b.setUp("")
 	job := b.submitAs("www-data", b.name, 1, "true", "--begin=now+1hour")
 	b.do("cluster snapshot restore --yes " + backup)
-	wantContains(t, b.once(""), "stay until acquired cluster resume")
+	testutil.WantContains(t, b.once(""), "stay until acquired cluster resume")
 	b.once("")
 	b.wantRefused("www-data", b.name)
-	wantContains(t, b.state(job), "PENDING")
-	wantContains(t, b.do("slurm plan "+resource+" --top dropped-top"), "back until acquired cluster resume")
-	wantContains(t, b.do("cluster resume --dry-run"), resource+": the jobs of www-data in the account dropped")
+	testutil.WantContains(t, b.state(job), "PENDING")
+	testutil.WantContains(t, b.do("slurm plan "+resource+" --top dropped-top"), "back until acquired cluster resume")
+	testutil.WantContains(t, b.do("cluster resume --dry-run"), resource+": the jobs of www-data in the account dropped")
 	b.do("cluster resume")
 	b.once("")
 	b.awaitState("CANCELLED", job)
@@ -555,7 +556,7 @@ func lowDisk(t *testing.T, slurm *estate.Server) {
 	b.do("project create /project/lowdisk/unnamed --manager /user/games") // the name of its account cannot be stored
 	restart(1 << 60)
 	b.do("identity disable /user/games")
-	wantContains(t, b.fail(b.runLine("--once")), "disk space is low")
+	testutil.WantContains(t, b.fail(b.runLine("--once")), "disk space is low")
 	b.wantRefused("games", b.name)
 	restart(1)
 	b.connect("")

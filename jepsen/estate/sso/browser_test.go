@@ -15,13 +15,14 @@ import (
 
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 )
 
 // browserFolder has the programs that drive Chromium, and their node_modules.
 const browserFolder = "../../../cmd/acquired/testdata/browser"
 
 func nodeModules(t testing.TB) string {
-	modules := must(filepath.Abs(filepath.Join(browserFolder, "node_modules")))
+	modules := testutil.Must(filepath.Abs(filepath.Join(browserFolder, "node_modules")))
 	if _, err := os.Stat(filepath.Join(modules, "oidc-provider")); err != nil {
 		estate.Missing(t, "oidc-provider (make playwright)")
 	}
@@ -34,7 +35,7 @@ func (s *site) chromium(name, password, principal string, links ...string) {
 	estate.Need(s.t, "chromium", "node")
 	nodeModules(s.t)
 	cmd := exec.CommandContext(s.t.Context(), "node", append([]string{filepath.Join(browserFolder, "sso.js"), s.console, name, password, principal}, links...)...)
-	cmd.Env = append(os.Environ(), "CHROMIUM="+must(exec.LookPath("chromium")), "ACQUIRED="+cluster.Binary(s.t), "ACQUIRED_HOME="+s.t.TempDir(), "ACQUIRED_CONTEXT=")
+	cmd.Env = append(os.Environ(), "CHROMIUM="+testutil.Must(exec.LookPath("chromium")), "ACQUIRED="+cluster.Binary(s.t), "ACQUIRED_HOME="+s.t.TempDir(), "ACQUIRED_CONTEXT=")
 	if output, err := cmd.CombinedOutput(); err != nil {
 		s.t.Fatalf("sso.js: %v\n%s", err, output)
 	}
@@ -56,7 +57,7 @@ type page struct {
 
 func (s *site) newBrowser() *browser {
 	b := &browser{site: s}
-	b.client = &http.Client{Jar: must(cookiejar.New(nil)), CheckRedirect: func(r *http.Request, _ []*http.Request) error {
+	b.client = &http.Client{Jar: testutil.Must(cookiejar.New(nil)), CheckRedirect: func(r *http.Request, _ []*http.Request) error {
 		if b.stopAt != "" && strings.Contains(r.URL.Path, b.stopAt) {
 			return http.ErrUseLastResponse
 		}
@@ -67,8 +68,8 @@ func (s *site) newBrowser() *browser {
 
 // pageOf returns the response, with the address that it redirects to if it was stopped.
 func pageOf(res *http.Response, err error) page {
-	defer must(res, err).Body.Close()
-	p := page{res.Request.URL, html.UnescapeString(string(must(io.ReadAll(res.Body))))}
+	defer testutil.Must(res, err).Body.Close()
+	p := page{res.Request.URL, html.UnescapeString(string(testutil.Must(io.ReadAll(res.Body))))}
 	if next, err := res.Location(); err == nil {
 		p.url = next
 	}
@@ -85,12 +86,12 @@ var (
 // form returns the address and the hidden fields of the page's first form.
 func (b *browser) form(p page) (action string, fields url.Values) {
 	b.t.Helper()
-	matches(b.t, p.body, formAction.String())
+	testutil.WantMatch(b.t, p.body, formAction.String())
 	fields = url.Values{}
 	for _, input := range hiddenInput.FindAllStringSubmatch(p.body, -1) {
 		fields.Set(input[1], input[2])
 	}
-	return must(p.url.Parse(formAction.FindStringSubmatch(p.body)[1])).String(), fields
+	return testutil.Must(p.url.Parse(formAction.FindStringSubmatch(p.body)[1])).String(), fields
 }
 
 // submit posts the page's first form with more fields, given as names and values.
@@ -114,7 +115,7 @@ func (b *browser) wantSession(after page, principal string) {
 // wantRefusal expects the page to match the pattern, and the browser to have no session.
 func (b *browser) wantRefusal(p page, pattern string) {
 	b.t.Helper()
-	matches(b.t, p.body, pattern)
+	testutil.WantMatch(b.t, p.body, pattern)
 	if me := b.open(b.console + "/me"); me.url.Path != "/login" {
 		b.t.Fatalf("logged in despite\n%s", p.body)
 	}

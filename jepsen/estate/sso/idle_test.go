@@ -1,6 +1,8 @@
 package sso
 
-import "slices"
+import (
+	"slices"
+)
 
 // idleUsers has the leader disable a user who does not log in.
 func (o openID) idleUsers() {
@@ -15,7 +17,7 @@ func (o openID) idleUsers() {
 	put("1d")
 	login()
 	put("1s")
-	o.await("the guest is disabled", func() bool { return slices.Contains(o.disabled(), guest) })
+	poll.Until(o.t, "the guest is disabled", func() bool { return slices.Contains(o.disabled(), guest) })
 	o.audited(guest, `disable \(no login for 1s\)`)
 	put("1d")
 	login()

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -88,7 +89,7 @@ func (d directory) addGroup(name string, members ...string) {
 }
 
 func (d directory) login(name, password string, nodes ...string) (*pb.Credential, error) {
-	c := must(d.as("", nodes...))
+	c := testutil.Must(d.as("", nodes...))
 	defer c.Close()
 	return c.Identity.LoginPassword(d.t.Context(), &pb.LoginPasswordRequest{Principal: name, Password: password})
 }
@@ -117,7 +118,7 @@ func (d directory) ssh() error {
 }
 
 func (d directory) status() *pb.SourceStatus {
-	return must(d.operator.Source.List(d.t.Context(), &pb.SourcesRequest{})).Sources[0]
+	return testutil.Must(d.operator.Source.List(d.t.Context(), &pb.SourcesRequest{})).Sources[0]
 }
 
 // TestLDAP follows one directory through its changes. Each step builds on the previous ones.
@@ -188,7 +189,7 @@ func (d directory) logins() {
 
 func (d directory) locks() {
 	session := d.wantLogin(rosa, "rosa-password", rosa)
-	key := must(d.operator.Identity.CreateAccessKey(d.t.Context(), &pb.CreateAccessKeyRequest{Principal: rosa}))
+	key := testutil.Must(d.operator.Identity.CreateAccessKey(d.t.Context(), &pb.CreateAccessKeyRequest{Principal: rosa}))
 	wantWorking := func(want bool) {
 		d.t.Helper()
 		for id := range d.Nodes() {
@@ -222,7 +223,7 @@ func (d directory) locks() {
 
 // accessKeyWorks asks the next node behind the load balancer.
 func (d directory) accessKeyWorks(key *pb.CreateAccessKeyResponse) bool {
-	req := must(http.NewRequest(http.MethodGet, d.console+"/v1/identity/whoami", nil))
+	req := testutil.Must(http.NewRequest(http.MethodGet, d.console+"/v1/identity/whoami", nil))
 	req.SetBasicAuth(key.Id, key.Secret)
 	req.Header.Set("Acquired-Read", "latest")
 	return strings.Contains(pageOf(http.DefaultClient.Do(req)).body, `"access-key"`)
@@ -320,7 +321,7 @@ func (d directory) keptAccess() {
 // startRelay forwards connections to the directory, each after the delay. Once a connection has carried
 // cutAfter bytes from the directory, if that is not 0, it calls cut and closes the connection.
 func startRelay(t *testing.T, port int, delay time.Duration, cutAfter *atomic.Int64, cut func()) string {
-	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	listener := testutil.Must(net.Listen("tcp", "127.0.0.1:0"))
 	t.Cleanup(func() { listener.Close() })
 	go func() {
 		for {
@@ -361,8 +362,8 @@ func TestLDAPFailures(t *testing.T) {
 		t.Helper()
 		d.fails(pattern, "", "identity", "source", "sync", "uni")
 		d.succeeds(`failing since 20.*`+pattern, "", "identity", "source", "list")
-		matches(t, get("http://"+d.Node("node1").HTTP()+"/metrics"), `acquired_source_failing_since_seconds\{source="uni"\} [1-9]`)
-		if disabled := must(d.operator.Identity.Principals(t.Context(), &pb.PrincipalsRequest{Disabled: true})).Principals; len(disabled) > 0 {
+		testutil.WantMatch(t, get("http://"+d.Node("node1").HTTP()+"/metrics"), `acquired_source_failing_since_seconds\{source="uni"\} [1-9]`)
+		if disabled := testutil.Must(d.operator.Identity.Principals(t.Context(), &pb.PrincipalsRequest{Disabled: true})).Principals; len(disabled) > 0 {
 			t.Fatalf("%d principals were disabled", len(disabled))
 		}
 		d.wantRoles(rosa, inPhysics)
@@ -381,15 +382,15 @@ func TestLDAPFailures(t *testing.T) {
 	d.sync("requires --force +310 of 1200", "--dry-run")
 	d.sync("310 disabled", "--force")
 	d.put("--interval", "1s")
-	d.await("the leader's own sync has enabled them", func() bool {
-		return len(must(d.operator.Identity.Principals(t.Context(), &pb.PrincipalsRequest{Disabled: true})).Principals) == 0
+	poll.Until(d.t, "the leader's own sync has enabled them", func() bool {
+		return len(testutil.Must(d.operator.Identity.Principals(t.Context(), &pb.PrincipalsRequest{Disabled: true})).Principals) == 0
 	})
 
 	var cutAfter atomic.Int64
 	slapd := processOf(d.slapd, "slapd")
 	d.put("--ldap", startRelay(t, d.slapd.Port, 0, &cutAfter, func() { _ = slapd.Kill() }))
 	d.sync("0 disabled")
-	matches(t, get("http://"+d.Node("node1").HTTP()+"/metrics"), `acquired_source_failing_since_seconds\{source="uni"\} 0`)
+	testutil.WantMatch(t, get("http://"+d.Node("node1").HTTP()+"/metrics"), `acquired_source_failing_since_seconds\{source="uni"\} 0`)
 	cutAfter.Store(50_000) // within the first page
 	wantFailure("is not answering")
 
@@ -408,19 +409,19 @@ func TestLDAPLeaderDies(t *testing.T) {
 	const users = 3000
 	d := startDirectory(t, 3, strconv.Itoa(users))
 	d.put()
-	leader := must(d.Leader(t.Context()))
+	leader := testutil.Must(d.Leader(t.Context()))
 	sync := d.Command(t.Context(), "identity", "source", "sync", "uni")
 	if err := sync.Start(); err != nil {
 		t.Fatal(err)
 	}
-	d.await("the first users exist", func() bool { return d.status().Users > 0 })
+	poll.Until(d.t, "the first users exist", func() bool { return d.status().Users > 0 })
 	_ = sync.Process.Kill() // or it would ask the next leader
 	d.Node(leader).Kill()
 	_ = sync.Wait()
 	if got := d.status().Users; got == users {
 		t.Log("the sync ended before the leader died")
 	}
-	d.await("all users exist", func() bool { return d.status().Users == users })
+	poll.Until(d.t, "all users exist", func() bool { return d.status().Users == users })
 	d.wantRoles(rosa, inPhysics)
 }
 
@@ -435,9 +436,9 @@ func (s *site) cpuTimes() map[string]time.Duration {
 	const tick = 10 * time.Millisecond
 	times := make(map[string]time.Duration)
 	for id, node := range s.Nodes() {
-		stat := string(must(os.ReadFile(fmt.Sprintf("/proc/%d/stat", node.PID()))))
+		stat := string(testutil.Must(os.ReadFile(fmt.Sprintf("/proc/%d/stat", node.PID()))))
 		fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
-		times[id] = time.Duration(must(strconv.Atoi(fields[11]))+must(strconv.Atoi(fields[12]))) * tick
+		times[id] = time.Duration(testutil.Must(strconv.Atoi(fields[11]))+testutil.Must(strconv.Atoi(fields[12]))) * tick
 	}
 	return times
 }
@@ -451,7 +452,7 @@ func benchmarkFirstSync(b *testing.B, users, projects int) {
 			if i%100 == 0 {
 				d.Run("identity", "create", manager)
 			}
-			must(d.operator.Project.Create(b.Context(), &pb.CreateProjectRequest{Path: fmt.Sprint("/project/g", i), Manager: manager}))
+			testutil.Must(d.operator.Project.Create(b.Context(), &pb.CreateProjectRequest{Path: fmt.Sprint("/project/g", i), Manager: manager}))
 		}
 		d.put()
 		before := d.cpuTimes()

@@ -8,18 +8,19 @@ import (
 	"testing"
 	"time"
 
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 )
 
 func (s *site) wantUnixName(principal, want string) {
 	s.t.Helper()
-	if got := must(s.operator.Identity.ShowPrincipal(s.t.Context(), &pb.ShowPrincipalRequest{Principal: principal})).UnixName; got != want {
+	if got := testutil.Must(s.operator.Identity.ShowPrincipal(s.t.Context(), &pb.ShowPrincipalRequest{Principal: principal})).UnixName; got != want {
 		s.t.Fatalf("%s has the Unix name %q, want %q", principal, got, want)
 	}
 }
 
 func (s *site) disabled() (names []string) {
-	for _, p := range must(s.operator.Identity.Principals(s.t.Context(), &pb.PrincipalsRequest{Disabled: true})).Principals {
+	for _, p := range testutil.Must(s.operator.Identity.Principals(s.t.Context(), &pb.PrincipalsRequest{Disabled: true})).Principals {
 		names = append(names, strings.TrimPrefix(p.Path, "/user/uni/"))
 	}
 	slices.Sort(names)
@@ -95,7 +96,7 @@ func (d directory) guard() {
 	d.wantDisabled("u2")
 	d.wantRoles("/user/uni/tomas", "")
 	d.wantRoles("/user/uni/u1", inCourse)
-	matches(d.t, d.status().Error, waiting)
+	testutil.WantMatch(d.t, d.status().Error, waiting)
 
 	// A login that updates its user does not get round the guard.
 	d.modify("dn: uid=u3%s\nchangetype: modrdn\nnewrdn: uid=three\ndeleteoldrdn: 1\n", people)
@@ -159,7 +160,7 @@ func (d directory) mappingsByDN() {
 func (d directory) unixNames() {
 	d.wantUnixName("/user/uni/three", "three")
 	d.Run("identity", "create", "/user/local")
-	must(d.operator.Identity.SetUnixName(d.t.Context(), &pb.SetUnixNameRequest{Principal: "/user/local", Name: "taken"}))
+	testutil.Must(d.operator.Identity.SetUnixName(d.t.Context(), &pb.SetUnixNameRequest{Principal: "/user/local", Name: "taken"}))
 	d.addUser("taken")
 	for _, move := range [][2]string{{"u20", "aside"}, {"u21", "u20"}, {"aside", "u21"}} {
 		d.modify("dn: uid=%s%s\nchangetype: modrdn\nnewrdn: uid=%s\ndeleteoldrdn: 1\n", move[0], people, move[1])
@@ -207,7 +208,7 @@ func (d directory) replicas() {
 	d.wantLogin(rosa, "rosa-password", rosa)
 	d.succeeds(`server +the directory `+closed+` is not answering(?s).*server +`+working+` answers`, "", "identity", "source", "try", "uni")
 	cutAfter.Store(6000) // after the bind, within the users
-	d.await("a sync has chosen the relay, and survived its failure", func() bool {
+	poll.Until(d.t, "a sync has chosen the relay, and survived its failure", func() bool {
 		d.sync(" 0 disabled")
 		return cuts.Load() > 0
 	})
@@ -229,7 +230,7 @@ func (d directory) fallbackServer() {
 	// A sync waits for a slow first server. On a busy machine that may time out, so it gets more tries.
 	slow := startRelay(d.t.(*testing.T), d.slapd.Port, 1200*time.Millisecond, new(atomic.Int64), nil)
 	d.put("--ldap", slow+","+working)
-	d.await("a sync has read the first server", func() bool {
+	poll.Until(d.t, "a sync has read the first server", func() bool {
 		output, _ := d.try("", "identity", "source", "sync", "uni")
 		return strings.Contains(output, " 1 disabled, 1 enabled")
 	})

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 	"acquired/proto/fault"
 )
 
@@ -129,7 +130,7 @@ func (o openID) replays() {
 	stranger.wantRefusal(stranger.open(callback), "another browser")
 
 	// A copy of the browser still has the cookie when the login is over.
-	console := must(b.open(o.console + "/login").url.Parse("/"))
+	console := testutil.Must(b.open(o.console + "/login").url.Parse("/"))
 	stranger.client.Jar.SetCookies(console, b.client.Jar.Cookies(console))
 	b.wantSession(b.open(callback), rosa)
 	for range o.Nodes() {
@@ -187,7 +188,7 @@ func (o openID) secrets() {
 	callback := o.callback(b, "rosa")
 	p := b.open(callback)
 	b.wantSession(p, rosa)
-	o.wantNoSecrets(rosa, "app-secret", "wrong-secret", must(p.url.Parse(callback)).Query().Get("code"), "eyJhbGciOiJSUzI1NiI")
+	o.wantNoSecrets(rosa, "app-secret", "wrong-secret", testutil.Must(p.url.Parse(callback)).Query().Get("code"), "eyJhbGciOiJSUzI1NiI")
 }
 
 // idToken returns a token of the provider, as a program would get one.
@@ -199,7 +200,7 @@ func (o openID) idToken(user string) string {
 	}
 	b := o.newBrowser()
 	b.stopAt = "/callback"
-	return must(app.Exchange(o.t.Context(), b.authorize(app.AuthCodeURL("state"), user).url.Query().Get("code"))).Extra("id_token").(string)
+	return testutil.Must(app.Exchange(o.t.Context(), b.authorize(app.AuthCodeURL("state"), user).url.Query().Get("code"))).Extra("id_token").(string)
 }
 
 func (o openID) newKeys() {

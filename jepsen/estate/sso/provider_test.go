@@ -21,6 +21,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -83,8 +84,8 @@ func (p *provider) membersAndStrangers() {
 	visit(p.proxy[0], "/user/uni/tomas", "", http.StatusForbidden)
 	visit(p.apache[0], "rosa", "Log in with Federation", http.StatusOK)
 	visit(p.proxy[0], "rosa", "Log in with Federation", http.StatusOK)
-	cmd := exec.CommandContext(p.t.Context(), "node", filepath.Join(browserFolder, "client.js"), string(must(json.Marshal(visits))))
-	cmd.Env = append(os.Environ(), "CHROMIUM="+must(exec.LookPath("chromium")))
+	cmd := exec.CommandContext(p.t.Context(), "node", filepath.Join(browserFolder, "client.js"), string(testutil.Must(json.Marshal(visits))))
+	cmd.Env = append(os.Environ(), "CHROMIUM="+testutil.Must(exec.LookPath("chromium")))
 	if output, err := cmd.CombinedOutput(); err != nil {
 		p.t.Fatalf("client.js: %v\n%s", err, output)
 	}
@@ -112,31 +113,31 @@ const admitted = `^Authenticated`
 func (p *provider) rotatedKeys() {
 	before := get(p.console + "/oauth/jwks")
 	active := func() string {
-		for _, key := range must(p.operator.Identity.SigningKeys(p.t.Context(), &pb.SigningKeysRequest{})).Keys {
+		for _, key := range testutil.Must(p.operator.Identity.SigningKeys(p.t.Context(), &pb.SigningKeysRequest{})).Keys {
 			if key.State == "active" {
 				return key.Id
 			}
 		}
 		return ""
 	}
-	must(p.operator.Identity.RevokeSigningKey(p.t.Context(), &pb.RevokeSigningKeyRequest{Id: active()}))
-	p.await("there is a new key", func() bool { return active() != "" })
+	testutil.Must(p.operator.Identity.RevokeSigningKey(p.t.Context(), &pb.RevokeSigningKeyRequest{Id: active()}))
+	poll.Until(p.t, "there is a new key", func() bool { return active() != "" })
 	if old := regexp.MustCompile(`"kid":"[^"]+"`).FindString(before); strings.Contains(get(p.console+"/oauth/jwks"), old) {
 		p.t.Fatalf("the key %s is still published", old)
 	}
 	for _, address := range []string{p.apache[0], p.proxy[0]} {
 		_, got := p.enter(address)
-		matches(p.t, got.body, admitted)
+		testutil.WantMatch(p.t, got.body, admitted)
 	}
 }
 
 // library runs the code flow, a refresh and the device flow with go-oidc and x/oauth2.
 func (p *provider) library() {
 	ctx := p.t.Context()
-	res := must(p.operator.Oauth.PutClient(ctx, &pb.PutClientRequest{Client: &pb.ClientSettings{
+	res := testutil.Must(p.operator.Oauth.PutClient(ctx, &pb.PutClientRequest{Client: &pb.ClientSettings{
 		Id: "/workload/uni", Redirects: []string{"http://127.0.0.1/back"}, Trusted: true, Device: true, Api: true,
 	}}))
-	discovered := must(oidc.NewProvider(ctx, res.Issuer))
+	discovered := testutil.Must(oidc.NewProvider(ctx, res.Issuer))
 	config := oauth2.Config{
 		ClientID: res.ClientId, ClientSecret: res.ClientSecret, Endpoint: discovered.Endpoint(), RedirectURL: "http://127.0.0.1/back",
 		Scopes: []string{"openid", "offline_access"},
@@ -144,8 +145,8 @@ func (p *provider) library() {
 	check := func(token *oauth2.Token) {
 		p.t.Helper()
 		id := token.Extra("id_token").(string)
-		subject := must(discovered.Verifier(&oidc.Config{ClientID: res.ClientId}).Verify(ctx, id)).Subject
-		if info := must(discovered.UserInfo(ctx, oauth2.StaticTokenSource(token))); info.Subject != subject {
+		subject := testutil.Must(discovered.Verifier(&oidc.Config{ClientID: res.ClientId}).Verify(ctx, id)).Subject
+		if info := testutil.Must(discovered.UserInfo(ctx, oauth2.StaticTokenSource(token))); info.Subject != subject {
 			p.t.Errorf("userinfo has the subject %s, and the ID token %s", info.Subject, subject)
 		}
 		p.secrets = append(p.secrets, id, token.AccessToken, token.RefreshToken)
@@ -153,33 +154,33 @@ func (p *provider) library() {
 	b := p.newBrowser()
 	b.stopAt = "/back"
 	code := b.submit(b.open(config.AuthCodeURL("s")), "principal", rosa, "password", "rosa-password").url.Query().Get("code")
-	token := must(config.Exchange(ctx, code))
+	token := testutil.Must(config.Exchange(ctx, code))
 	check(token)
-	check(must(config.TokenSource(ctx, &oauth2.Token{RefreshToken: token.RefreshToken}).Token()))
+	check(testutil.Must(config.TokenSource(ctx, &oauth2.Token{RefreshToken: token.RefreshToken}).Token()))
 	if _, err := config.Exchange(ctx, code); err == nil || !strings.Contains(err.Error(), "invalid_grant") {
 		p.t.Errorf("the code again: got %v, want invalid_grant", err)
 	}
 
 	config.Scopes = append(config.Scopes, "acquired")
-	device := must(config.DeviceAuth(ctx, oauth2.SetAuthURLParam("client_secret", res.ClientSecret)))
-	matches(p.t, b.open(device.VerificationURIComplete).body, "Act as you in acquired")
+	device := testutil.Must(config.DeviceAuth(ctx, oauth2.SetAuthURLParam("client_secret", res.ClientSecret)))
+	testutil.WantMatch(p.t, b.open(device.VerificationURIComplete).body, "Act as you in acquired")
 	pageOf(b.client.PostForm(device.VerificationURI, url.Values{"code": {device.UserCode}, "answer": {"approve"}}))
 	device.Interval = 1
-	token = must(config.DeviceAccessToken(ctx, device))
+	token = testutil.Must(config.DeviceAccessToken(ctx, device))
 	check(token)
-	matches(p.t, must(p.whoami(token.AccessToken)).Principal, rosa)
+	testutil.WantMatch(p.t, testutil.Must(p.whoami(token.AccessToken)).Principal, rosa)
 	p.secrets = append(p.secrets, res.ClientSecret, code, device.DeviceCode)
 }
 
 func (p *provider) clientAssertion() {
 	public, private, err := ed25519.GenerateKey(nil)
-	keys := pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: must(x509.MarshalPKIXPublicKey(must(public, err)))})
+	keys := pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: testutil.Must(x509.MarshalPKIXPublicKey(testutil.Must(public, err)))})
 	const id = "/workload/uni"
-	must(p.operator.Oauth.PutClient(p.t.Context(), &pb.PutClientRequest{Client: &pb.ClientSettings{Id: id, Keys: string(keys), Algorithm: "EdDSA"}}))
+	testutil.Must(p.operator.Oauth.PutClient(p.t.Context(), &pb.PutClientRequest{Client: &pb.ClientSettings{Id: id, Keys: string(keys), Algorithm: "EdDSA"}}))
 	claims := jwt.MapClaims{"iss": id, "sub": id, "aud": p.console, "jti": "1", "exp": time.Now().Add(4 * time.Minute).Unix()}
-	assertion := must(jwt.NewWithClaims(jwt.SigningMethodEdDSA, claims).SignedString(private))
+	assertion := testutil.Must(jwt.NewWithClaims(jwt.SigningMethodEdDSA, claims).SignedString(private))
 	for _, want := range []string{"access_token", "invalid_client"} {
-		matches(p.t, pageOf(http.PostForm(p.console+"/oauth/token", url.Values{
+		testutil.WantMatch(p.t, pageOf(http.PostForm(p.console+"/oauth/token", url.Values{
 			"grant_type": {"client_credentials"}, "client_assertion_type": {"urn:ietf:params:oauth:client-assertion-type:jwt-bearer"}, "client_assertion": {assertion},
 		})).body, want)
 	}
@@ -188,26 +189,26 @@ func (p *provider) clientAssertion() {
 
 func (p *provider) leaving() {
 	b, got := p.enter(p.proxy[0])
-	matches(p.t, got.body, admitted)
+	testutil.WantMatch(p.t, got.body, admitted)
 	p.Run("identity", "disable", rosa)
 	// oauth2-proxy keeps a session whose refresh is refused, until its ID token expires.
-	p.await("oauth2-proxy is refused a refresh", func() bool {
+	poll.Until(p.t, "oauth2-proxy is refused a refresh", func() bool {
 		b.open(p.proxy[0])
-		return strings.Contains(string(must(os.ReadFile(p.proxyLog[0]))), "the user is disabled")
+		return strings.Contains(string(testutil.Must(os.ReadFile(p.proxyLog[0]))), "the user is disabled")
 	})
 	_, got = p.enter(p.apache[0])
-	matches(p.t, got.body, `role="alert"`)
+	testutil.WantMatch(p.t, got.body, `role="alert"`)
 	p.Run("identity", "enable", rosa)
 
 	b, got = p.enter(p.proxy[0])
-	matches(p.t, got.body, admitted)
+	testutil.WantMatch(p.t, got.body, admitted)
 	p.ldap.set("cn=physics"+groups, "member", "uid=u1"+people)
 	p.ldap.sync("revoked")
-	p.await("oauth2-proxy refreshes the groups", func() bool { return !strings.HasPrefix(b.open(p.proxy[0]).body, "Authenticated") })
+	poll.Until(p.t, "oauth2-proxy refreshes the groups", func() bool { return !strings.HasPrefix(b.open(p.proxy[0]).body, "Authenticated") })
 	_, got = p.enter(p.apache[0])
-	matches(p.t, got.body, "401 Unauthorized")
+	testutil.WantMatch(p.t, got.body, "401 Unauthorized")
 	_, got = p.enter(p.proxy[0])
-	matches(p.t, got.body, "Forbidden")
+	testutil.WantMatch(p.t, got.body, "Forbidden")
 }
 
 func (p *provider) noSecrets() {

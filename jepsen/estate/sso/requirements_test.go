@@ -13,6 +13,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 	"golang.org/x/oauth2"
 
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/password"
@@ -41,16 +42,16 @@ func (a application) loginLink(b *browser, source, parameters string) string {
 	a.t.Helper()
 	p := b.open(a.AuthCodeURL("state") + "&" + parameters)
 	link := regexp.MustCompile(`href="(/login/` + source + `\?[^"]*)`)
-	matches(a.t, p.body, link.String())
+	testutil.WantMatch(a.t, p.body, link.String())
 	return a.console + link.FindStringSubmatch(p.body)[1]
 }
 
 // claims redeems the code that the page was to receive.
 func (a application) claims(p page) jwt.MapClaims {
 	a.t.Helper()
-	matches(a.t, p.url.String(), applicationPath+`\?code=`)
+	testutil.WantMatch(a.t, p.url.String(), applicationPath+`\?code=`)
 	claims := jwt.MapClaims{}
-	raw := must(a.Exchange(a.t.Context(), p.url.Query().Get("code"))).Extra("id_token").(string)
+	raw := testutil.Must(a.Exchange(a.t.Context(), p.url.Query().Get("code"))).Extra("id_token").(string)
 	if _, _, err := jwt.NewParser().ParseUnverified(raw, claims); err != nil {
 		a.t.Fatal(err)
 	}
@@ -91,9 +92,9 @@ func (o openID) loginTimes() {
 		if got, _ := app.claims(login("guest", parameter))["auth_time"].(float64); int64(got) < start-1 {
 			o.t.Errorf("with %s auth_time is %v, want at least %d", parameter, got, start)
 		}
-		matches(o.t, login("old-session", parameter).url.String(), "error=login_required")
+		testutil.WantMatch(o.t, login("old-session", parameter).url.String(), "error=login_required")
 	}
-	matches(o.t, app.claims(login("root", ""))["username"].(string), `^root~\d+$`)
+	testutil.WantMatch(o.t, app.claims(login("root", ""))["username"].(string), `^root~\d+$`)
 }
 
 func (o openID) requirements() {
@@ -156,7 +157,7 @@ func (o openID) twoTabs() {
 		b.open(o.console + "/login/sso")
 	}
 	pending := 0
-	for _, cookie := range b.client.Jar.Cookies(must(url.Parse(o.console))) {
+	for _, cookie := range b.client.Jar.Cookies(testutil.Must(url.Parse(o.console))) {
 		if strings.HasPrefix(cookie.Name, "acquired-login") {
 			pending++
 		}
@@ -170,7 +171,7 @@ func (o openID) twoTabs() {
 func (f federation) guestsOfTheFederation() {
 	const ida = "/user/fed/ida@other.org"
 	file := filepath.Join(f.other.Dir, "attributes.json")
-	defer os.WriteFile(file, must(os.ReadFile(file)), 0o644)
+	defer os.WriteFile(file, testutil.Must(os.ReadFile(file)), 0o644)
 	f.setAttributes(f.other, map[string]any{
 		"eduPersonPrincipalName": "ida@other.org", "eduPersonScopedAffiliation": []string{"member@other.org", "staff@example.org"},
 	})
@@ -202,11 +203,11 @@ func (f federation) guestsOfTheFederation() {
 func (f federation) savedMetadata() {
 	f.put("--create")
 	for range f.Nodes() {
-		matches(f.t, f.newBrowser().open(f.console+"/login/fed").body, "University of other.org")
+		testutil.WantMatch(f.t, f.newBrowser().open(f.console+"/login/fed").body, "University of other.org")
 	}
 	defer f.metadata.Store(f.metadata.Swap(new("rubbish")))
 	node := f.Node("node3")
-	f.await("node3 has saved the metadata", func() bool {
+	poll.Until(f.t, "node3 has saved the metadata", func() bool {
 		f.newBrowser().open(f.console + "/login/fed")
 		_, err := os.Stat(filepath.Join(node.DataDir(), "saml", "fed.xml"))
 		return err == nil
@@ -214,7 +215,7 @@ func (f federation) savedMetadata() {
 	node.Stop()
 	node.Start()
 	node.WaitReady(3 * time.Minute)
-	f.await("every node lists the providers", func() bool {
+	poll.Until(f.t, "every node lists the providers", func() bool {
 		for range f.Nodes() {
 			if !strings.Contains(f.newBrowser().open(f.console+"/login/fed").body, "University of other.org") {
 				return false
@@ -226,7 +227,7 @@ func (f federation) savedMetadata() {
 
 // totp returns the code of an authenticator app, a number of steps from now.
 func totp(secret string, ahead int64) string {
-	key := must(base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(secret))
+	key := testutil.Must(base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(secret))
 	return password.Code(key, uint64(time.Now().Unix()/30+ahead))
 }
 
@@ -235,7 +236,7 @@ func (d directory) twoFactor() {
 	defer d.put()
 	secretOf := func(p page) string {
 		secret := regexp.MustCompile(`secret in the app: <code>(\w+)`)
-		matches(d.t, p.body, secret.String())
+		testutil.WantMatch(d.t, p.body, secret.String())
 		return secret.FindStringSubmatch(p.body)[1]
 	}
 	login := func(b *browser, name, code string) page {
@@ -245,11 +246,11 @@ func (d directory) twoFactor() {
 	d.addUser("volunteer")
 	b := d.newBrowser()
 	login(b, "volunteer", "")
-	matches(d.t, b.open(d.console+"/me").body, "Set up two-factor login")
-	c := must(d.as(d.wantLogin("/user/volunteer", "new-password", "/user/uni/volunteer")))
+	testutil.WantMatch(d.t, b.open(d.console+"/me").body, "Set up two-factor login")
+	c := testutil.Must(d.as(d.wantLogin("/user/volunteer", "new-password", "/user/uni/volunteer")))
 	defer c.Close()
-	codes := must(c.Identity.NewCodes(d.t.Context(), &pb.NewCodesRequest{}))
-	must(c.Identity.SetCodes(d.t.Context(), &pb.SetCodesRequest{Id: codes.Id, Code: totp(codes.Secret, 0)}))
+	codes := testutil.Must(c.Identity.NewCodes(d.t.Context(), &pb.NewCodesRequest{}))
+	testutil.Must(c.Identity.SetCodes(d.t.Context(), &pb.SetCodesRequest{Id: codes.Id, Code: totp(codes.Secret, 0)}))
 	d.wantRefused("/user/volunteer", "new-password")
 	b = d.newBrowser()
 	b.wantSession(login(b, "volunteer", totp(codes.Secret, 1)), "/user/uni/volunteer")

@@ -13,6 +13,7 @@ import (
 	"unicode/utf16"
 
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 )
 
 var withSamba = flag.Bool("samba", false, "run TestSamba, which needs root and a new network namespace")
@@ -63,12 +64,12 @@ func TestSamba(t *testing.T) {
 		t.Skip("make test-active-directory runs it")
 	}
 	estate.Need(t, "samba", "samba-tool", "ldapmodify", "ip")
-	for _, device := range must(net.Interfaces()) {
+	for _, device := range testutil.Must(net.Interfaces()) {
 		if device.Flags&net.FlagUp != 0 {
 			t.Fatalf("%s is up, so this is no new network namespace: use make test-active-directory", device.Name)
 		}
 	}
-	must(exec.Command("ip", "link", "set", "lo", "up").Output())
+	testutil.Must(exec.Command("ip", "link", "set", "lo", "up").Output())
 	d := domain{samba: estate.New(t).Start("samba.sh")}
 	d.site = startSite(t, 1)
 	steps(t, d.site, step{"first sync", d.firstSync}, step{"login names", d.loginNames}, step{"lockout", d.lockout}, step{"leaving", d.leaving})

@@ -18,6 +18,7 @@ import (
 	dsig "github.com/russellhaering/goxmldsig"
 
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 )
 
 const fedRosa = "/user/fed/rosa@example.org"
@@ -41,7 +42,7 @@ func startFederation(t *testing.T) federation {
 	f := federation{site: startSite(t, 3), metadata: new(atomic.Pointer[string])}
 	f.home, f.other = estate.New(t).Start("saml.sh", f.console), estate.New(t).Start("saml.sh", f.console, "other.org")
 	f.signerFile = filepath.Join(f.other.Dir, "cert", "idp.crt")
-	f.signer = must(tls.LoadX509KeyPair(f.signerFile, filepath.Join(f.other.Dir, "cert", "idp.key")))
+	f.signer = testutil.Must(tls.LoadX509KeyPair(f.signerFile, filepath.Join(f.other.Dir, "cert", "idp.key")))
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(*f.metadata.Load())) }))
 	t.Cleanup(server.Close)
 	f.url = server.URL
@@ -66,8 +67,8 @@ func (f federation) publish(validFor time.Duration) {
 	}
 	signing := dsig.NewDefaultSigningContext(dsig.TLSCertKeyStore(f.signer))
 	signing.Canonicalizer = dsig.MakeC14N10ExclusiveCanonicalizerWithPrefixList("")
-	document.SetRoot(must(signing.SignEnveloped(root)))
-	f.metadata.Store(new(must(document.WriteToString())))
+	document.SetRoot(testutil.Must(signing.SignEnveloped(root)))
+	f.metadata.Store(new(testutil.Must(document.WriteToString())))
 }
 
 func (f federation) putArgs(more ...string) []string {
@@ -164,14 +165,14 @@ func (f federation) plainAndEncrypted() {
 	f.configure(map[string]any{"assertion.encryption": true, "certData": certificate})
 	defer f.configure(map[string]any{})
 	b := f.newBrowser()
-	matches(f.t, b.response(b.answer(f.address("example.org"))), "EncryptedAssertion")
+	testutil.WantMatch(f.t, b.response(b.answer(f.address("example.org"))), "EncryptedAssertion")
 	f.chromium("rosa", "rosa-password", fedRosa, "Log in with Federation", "University of example.org")
 }
 
 // response returns the XML in a provider's form.
 func (b *browser) response(p page) string {
 	_, fields := b.form(p)
-	return string(must(base64.StdEncoding.DecodeString(fields.Get("SAMLResponse"))))
+	return string(testutil.Must(base64.StdEncoding.DecodeString(fields.Get("SAMLResponse"))))
 }
 
 func (f federation) replays() {
@@ -222,15 +223,15 @@ func (f federation) invalidResponses() {
 
 	// The provider's own key signs an assertion for another service.
 	f.configure(map[string]any{"saml20.sign.response": false, "saml20.sign.assertion": false})
-	key := must(tls.LoadX509KeyPair(filepath.Join(f.home.Dir, "cert", "idp.crt"), filepath.Join(f.home.Dir, "cert", "idp.key")))
+	key := testutil.Must(tls.LoadX509KeyPair(filepath.Join(f.home.Dir, "cert", "idp.crt"), filepath.Join(f.home.Dir, "cert", "idp.key")))
 	refused("AudienceRestriction", func(response string) string {
 		document := etree.NewDocument()
 		if err := document.ReadFromString(response); err != nil {
 			f.t.Fatal(err)
 		}
 		document.FindElement("//Audience").SetText("https://another.example.org")
-		document.SetRoot(must(dsig.NewDefaultSigningContext(dsig.TLSCertKeyStore(key)).SignEnveloped(document.Root())))
-		return must(document.WriteToString())
+		document.SetRoot(testutil.Must(dsig.NewDefaultSigningContext(dsig.TLSCertKeyStore(key)).SignEnveloped(document.Root())))
+		return testutil.Must(document.WriteToString())
 	})
 }
 

@@ -5,7 +5,6 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -16,7 +15,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,6 +25,7 @@ import (
 	"acquired/client"
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/archive"
 	"acquired/server/engine"
@@ -98,7 +97,7 @@ func (s *site) succeeds(pattern, input string, args ...string) string {
 	if err != nil {
 		s.t.Fatalf("acquired %q: %v\n%s", args, err, output)
 	}
-	matches(s.t, output, pattern)
+	testutil.WantMatch(s.t, output, pattern)
 	return output
 }
 
@@ -109,7 +108,7 @@ func (s *site) fails(pattern, input string, args ...string) {
 	if err == nil {
 		s.t.Fatalf("acquired %q succeeded:\n%s", args, output)
 	}
-	matches(s.t, output, pattern)
+	testutil.WantMatch(s.t, output, pattern)
 }
 
 // withFlags appends flags to a command, where they override earlier ones. A flag with an empty value is left out.
@@ -125,31 +124,17 @@ func withFlags(command []string, flags ...string) []string {
 	return command
 }
 
-func matches(t testing.TB, text, pattern string) {
-	t.Helper()
-	if !regexp.MustCompile(pattern).MatchString(text) {
-		t.Fatalf("got\n%s\nwant a match of %s", text[max(0, len(text)-4000):], pattern)
-	}
-}
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
-
 func writeJSON(t testing.TB, file string, value map[string]any) {
 	t.Helper()
-	if err := os.WriteFile(file, must(json.Marshal(value)), 0o644); err != nil {
+	if err := os.WriteFile(file, testutil.Must(json.Marshal(value)), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // processOf returns a process that a script started.
 func processOf(server *estate.Server, name string) *os.Process {
-	pid := must(os.ReadFile(filepath.Join(server.Dir, name+".pid")))
-	return must(os.FindProcess(must(strconv.Atoi(strings.TrimSpace(string(pid))))))
+	pid := testutil.Must(os.ReadFile(filepath.Join(server.Dir, name+".pid")))
+	return testutil.Must(os.FindProcess(testutil.Must(strconv.Atoi(strings.TrimSpace(string(pid))))))
 }
 
 // wantRoles compares a principal's own roles, sorted and joined by spaces.
@@ -160,7 +145,7 @@ func (s *site) wantRoles(principal, want string) {
 		s.t.Fatalf("%s: %v", principal, err)
 	}
 	var roles []string
-	for _, role := range must(s.whoami(credential.Token)).Roles {
+	for _, role := range testutil.Must(s.whoami(credential.Token)).Roles {
 		roles = append(roles, role.Path)
 	}
 	if got := strings.Join(roles, " "); got != want {
@@ -189,27 +174,15 @@ func (s *site) whoami(token string, nodes ...string) (*pb.WhoamiResponse, error)
 // audited expects an audit line about the path that matches the pattern.
 func (s *site) audited(about, pattern string) {
 	s.t.Helper()
-	matches(s.t, s.Run("audit", "--path", about, "--wide", "--limit", "0"), pattern)
+	testutil.WantMatch(s.t, s.Run("audit", "--path", about, "--wide", "--limit", "0"), pattern)
 }
 
-// await waits until a condition holds.
-func (s *site) await(what string, holds func() bool) {
-	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), 3*time.Minute)
-	defer cancel()
-	for !holds() {
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
-			s.t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
+var poll = testutil.Poller{Timeout: 3 * time.Minute, Interval: 50 * time.Millisecond}
 
 func get(address string) string {
-	res := must(http.Get(address))
+	res := testutil.Must(http.Get(address))
 	defer res.Body.Close()
-	return string(must(io.ReadAll(res.Body)))
+	return string(testutil.Must(io.ReadAll(res.Body)))
 }
 
 // wantNoWrite expects do to add no entry to the log. The leader adds one of its own now and then, so do
@@ -217,7 +190,7 @@ func get(address string) string {
 func (s *site) wantNoWrite(do func()) {
 	s.t.Helper()
 	index := func() uint64 {
-		return must(s.operator.Cluster.Hash(client.WithRead(s.t.Context(), client.Latest), &pb.HashRequest{})).Nodes[0].Index
+		return testutil.Must(s.operator.Cluster.Hash(client.WithRead(s.t.Context(), client.Latest), &pb.HashRequest{})).Nodes[0].Index
 	}
 	for range 3 {
 		before := index()
@@ -238,7 +211,7 @@ func (s *site) wantNoSecrets(control string, secrets ...string) {
 	s.Run("cluster", "snapshot", "save", snapshot)
 	s.Run("cluster", "debug", bundle)
 	places := map[string][]byte{
-		"the snapshot": recordsOf(snapshot), "the debug bundle": unpack(must(os.ReadFile(bundle))),
+		"the snapshot": recordsOf(snapshot), "the debug bundle": unpack(testutil.Must(os.ReadFile(bundle))),
 		"the audit log": []byte(s.Run("audit", "-o", "csv")), "the list of sources": []byte(s.Run("identity", "source", "list", "-o", "json")),
 	}
 	for _, node := range s.Nodes() {
@@ -268,8 +241,8 @@ func (s *site) wantNoSecrets(control string, secrets ...string) {
 // recordsOf returns the keys and values in a snapshot. Its files are compressed, so they cannot be searched.
 func recordsOf(snapshot string) (records []byte) {
 	dir := snapshot + ".extracted"
-	must(archive.Extract(bytes.NewReader(must(os.ReadFile(snapshot))), dir))
-	db := must(engine.Open(engine.Config{Dir: dir}))
+	testutil.Must(archive.Extract(bytes.NewReader(testutil.Must(os.ReadFile(snapshot))), dir))
+	db := testutil.Must(engine.Open(engine.Config{Dir: dir}))
 	defer db.Close()
 	state := db.Snapshot()
 	defer state.Close()
@@ -282,7 +255,7 @@ func recordsOf(snapshot string) (records []byte) {
 // unpack undoes gzip and tar, however they are nested.
 func unpack(data []byte) []byte {
 	if zipped, err := gzip.NewReader(bytes.NewReader(data)); err == nil {
-		return unpack(must(io.ReadAll(zipped)))
+		return unpack(testutil.Must(io.ReadAll(zipped)))
 	}
 	var files []byte
 	for members := tar.NewReader(bytes.NewReader(data)); ; {
@@ -293,6 +266,6 @@ func unpack(data []byte) []byte {
 		if err != nil {
 			return files
 		}
-		files = append(fmt.Appendln(files, header.Name), unpack(must(io.ReadAll(members)))...)
+		files = append(fmt.Appendln(files, header.Name), unpack(testutil.Must(io.ReadAll(members)))...)
 	}
 }

@@ -7,12 +7,14 @@ import (
 
 	"filippo.io/age"
 	"github.com/minio/minio-go/v7"
+
+	"acquired/jepsen/internal/testutil"
 )
 
 // backUp follows docs/start/set-up-a-centre.md, and downloads the first scheduled backup.
 func (y *year) backUp() {
 	y.t.Log("a scheduled backup is saved")
-	identity := must(age.GenerateX25519Identity())
+	identity := testutil.Must(age.GenerateX25519Identity())
 	y.write("backup.key", identity.String())
 	y.run("acquired acl create /role/backup")
 	y.run("acquired acl clause / --op Backup --to /role/backup")
@@ -20,7 +22,7 @@ func (y *year) backUp() {
 	y.run("acquired identity certificate /workload/backup --files %s --context-file backup.context", y.cluster.Dir)
 	stop := y.start("acquired --context backup.context cluster backup s3://backups/centre --s3 %s --key-file s3.key --recipient %s --every 1h",
 		y.Store.Getenv("S3"), identity.Recipient())
-	y.await(func() error {
+	poll.Await(y.t, func() error {
 		for object := range y.S3.ListObjectsIter(y.t.Context(), "backups", minio.ListObjectsOptions{Recursive: true}) {
 			return y.S3.FGetObject(y.t.Context(), "backups", object.Key, y.path("backup.tar.age"), minio.GetObjectOptions{})
 		}
@@ -85,8 +87,8 @@ func (y *year) rebuildFromBackup() {
 // recoverLostWork has the connector charge its job again, and the staff repeat the refund and salvage the file.
 func (y *year) recoverLostWork(refunded slurmJob) {
 	y.t.Log("the work since the backup is recovered")
-	y.await(func() error { // the backup has the lease of the lost connector
-		_, err := output(y.command("acquired slurm run /resource/hpc --once"))
+	poll.Await(y.t, func() error { // the backup has the lease of the lost connector
+		_, err := testutil.Try(y.command("acquired slurm run /resource/hpc --once"))
 		return err
 	})
 	y.login("omar")

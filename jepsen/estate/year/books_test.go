@@ -6,6 +6,8 @@ import (
 	"math/big"
 	"strings"
 	"time"
+
+	"acquired/jepsen/internal/testutil"
 )
 
 // books computes what the centre should have charged from the jobs alone, with none of acquired's code.
@@ -135,7 +137,7 @@ func (y *year) leftToPhysics() string { return amount(2*halfYearGrant - y.books.
 func (y *year) wantBalances(want map[string]string) {
 	y.t.Helper()
 	y.write("books.journal", y.run("acquired ledger export --format hledger"))
-	rows := must(csv.NewReader(strings.NewReader(y.run("hledger -f books.journal balance --flat --no-total -O csv"))).ReadAll())[1:]
+	rows := testutil.Must(csv.NewReader(strings.NewReader(y.run("hledger -f books.journal balance --flat --no-total -O csv"))).ReadAll())[1:]
 	if len(rows) != len(want) {
 		y.t.Errorf("hledger has the balances %v, want %v", rows, want)
 	}

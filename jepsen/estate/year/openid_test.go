@@ -11,16 +11,17 @@ import (
 	"strings"
 
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 )
 
 // connectProvider starts an OpenID provider, whose users are guests in the project physics.
 func (s *site) connectProvider() {
-	modules := must(filepath.Abs("../../../cmd/acquired/testdata/browser/node_modules"))
+	modules := testutil.Must(filepath.Abs("../../../cmd/acquired/testdata/browser/node_modules"))
 	if _, err := os.Stat(filepath.Join(modules, "oidc-provider")); err != nil {
 		estate.Missing(s.t, "oidc-provider (make playwright)")
 	}
 	provider := estate.New(s.t)
-	must(0, os.Symlink(modules, filepath.Join(provider.Dir, "node_modules")))
+	testutil.NoError(s.t, os.Symlink(modules, filepath.Join(provider.Dir, "node_modules")))
 	provider.Start("openid.sh", s.webAddress()+"/login/sso/callback")
 	s.write("client.txt", "app-secret")
 	s.run("acquired identity source put sso --openid %s --client app --secret-file client.txt --into /user/guest --create "+
@@ -32,7 +33,7 @@ var formAction = regexp.MustCompile(`<form[^>]* action="([^"]*)"`)
 // loginAtProvider returns a browser in which a guest has logged in to the console.
 func (s *site) loginAtProvider(user string) *http.Client {
 	s.t.Helper()
-	browser := &http.Client{Jar: must(cookiejar.New(nil)), Timeout: patience}
+	browser := &http.Client{Jar: testutil.Must(cookiejar.New(nil)), Timeout: patience}
 	page := body(browser.Get(s.webAddress() + "/login/sso"))
 	for _, form := range []url.Values{{"prompt": {"login"}, "login": {user}, "password": {"any"}}, {"prompt": {"consent"}}} {
 		action := formAction.FindStringSubmatch(page)

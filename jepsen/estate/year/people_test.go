@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+
+	"acquired/jepsen/internal/testutil"
 )
 
 // formerMan is the path of the member who left, once his name is somebody else's.
@@ -16,7 +18,7 @@ const formerMan = "/user/uni/man-left"
 // memberLeaves takes man out of the directory. His session stays in the context "leaver".
 func (y *year) memberLeaves() {
 	y.t.Log("a member leaves")
-	must(0, y.tryLogin("man", "leaver"))
+	testutil.NoError(y.t, y.tryLogin("man", "leaver"))
 	y.run("acquired --context leaver acl check Read /data/telescope")
 	y.ChangeDirectory(`dn: uid=man,ou=people,dc=example,dc=org
 changetype: delete
@@ -72,8 +74,8 @@ var (
 func (s *site) webAddress() string { return fmt.Sprint("http://localhost:", s.cluster.BasePort+4) }
 
 func body(res *http.Response, err error) string {
-	defer must(res, err).Body.Close()
-	return string(must(io.ReadAll(res.Body)))
+	defer testutil.Must(res, err).Body.Close()
+	return string(testutil.Must(io.ReadAll(res.Body)))
 }
 
 func (y *year) managerLogsIn(data driveContent) {
@@ -81,7 +83,7 @@ func (y *year) managerLogsIn(data driveContent) {
 	y.login("rosa")
 	y.wantFiles(data)
 	y.wantOutput(" "+y.leftToPhysics()+" ", "acquired --context rosa allocation list /project/physics")
-	console, browser := y.webAddress(), &http.Client{Jar: must(cookiejar.New(nil)), Timeout: patience}
+	console, browser := y.webAddress(), &http.Client{Jar: testutil.Must(cookiejar.New(nil)), Timeout: patience}
 	form := url.Values{"principal": {"rosa"}, "password": {"rosa-password"}}
 	for _, input := range hiddenInput.FindAllStringSubmatch(body(browser.Get(console+"/login")), -1) {
 		form.Set(input[1], input[2])

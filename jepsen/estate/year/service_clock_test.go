@@ -15,6 +15,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/signer"
 
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 )
 
 // A serviceClock moves the time of Slurm and the OpenID provider, with libfaketime.
@@ -27,7 +28,7 @@ exec '%s' "$@"
 
 // newServiceClock puts wrappers for their programs first in PATH, so it must precede their start.
 func newServiceClock(t *testing.T, at time.Time) serviceClock {
-	libraries := must(filepath.Glob("/usr/lib/*/faketime/libfaketimeMT.so.1"))
+	libraries := testutil.Must(filepath.Glob("/usr/lib/*/faketime/libfaketimeMT.so.1"))
 	if len(libraries) == 0 {
 		estate.Missing(t, "libfaketime")
 	}
@@ -37,21 +38,21 @@ func newServiceClock(t *testing.T, at time.Time) serviceClock {
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH")+":/usr/sbin")
 	for _, program := range []string{"slurmctld", "slurmd", "slurmdbd", "sacct", "sacctmgr", "scontrol", "squeue", "node"} {
 		estate.Need(t, program)
-		script := fmt.Appendf(nil, fakeTimeScript, libraries[0], clock.file, must(exec.LookPath(program)))
-		must(0, os.WriteFile(filepath.Join(dir, program), script, 0o755))
+		script := fmt.Appendf(nil, fakeTimeScript, libraries[0], clock.file, testutil.Must(exec.LookPath(program)))
+		testutil.NoError(t, os.WriteFile(filepath.Join(dir, program), script, 0o755))
 	}
 	return clock
 }
 
 func (c serviceClock) set(ahead time.Duration) {
-	must(0, os.WriteFile(c.file+".new", fmt.Appendf(nil, "%+d\n", int64(ahead/time.Second)), 0o644))
-	must(0, os.Rename(c.file+".new", c.file))
+	testutil.Must(0, os.WriteFile(c.file+".new", fmt.Appendf(nil, "%+d\n", int64(ahead/time.Second)), 0o644))
+	testutil.Must(0, os.Rename(c.file+".new", c.file))
 }
 
 // ignoreClockSkew puts a proxy before the store, which signs each request again with the real time. MinIO
 // refuses signatures that are 15 minutes off, and libfaketime has no effect on a Go program.
 func ignoreClockSkew(t *testing.T, store *estate.Server) {
-	target := must(url.Parse(store.Getenv("S3")))
+	target := testutil.Must(url.Parse(store.Getenv("S3")))
 	id, secret := store.Getenv("AWS_ACCESS_KEY_ID"), store.Getenv("AWS_SECRET_ACCESS_KEY")
 	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(target)

@@ -1,7 +1,6 @@
 package year
 
 import (
-	"bytes"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/x509"
@@ -22,16 +21,10 @@ import (
 
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 )
 
 func TestMain(m *testing.M) { os.Exit(cluster.Main(m)) }
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
 
 // site is the centre's services and its cluster, with a working directory for the command line.
 type site struct {
@@ -82,8 +75,8 @@ func longLivedCertificate() (certificate, key string) {
 	encode := func(kind string, der []byte) string {
 		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 	}
-	return encode("CERTIFICATE", must(x509.CreateCertificate(rand.Reader, template, template, private.Public(), private))),
-		encode("PRIVATE KEY", must(x509.MarshalPKCS8PrivateKey(private)))
+	return encode("CERTIFICATE", testutil.Must(x509.CreateCertificate(rand.Reader, template, template, private.Public(), private))),
+		encode("PRIVATE KEY", testutil.Must(x509.MarshalPKCS8PrivateKey(private)))
 }
 
 var threeNodes = []string{"node1", "node2", "node3"}
@@ -119,7 +112,7 @@ func (s *site) path(name string) string {
 }
 
 func (s *site) write(name, content string) {
-	must(0, os.WriteFile(s.path(name), []byte(content), 0o600))
+	testutil.NoError(s.t, os.WriteFile(s.path(name), []byte(content), 0o600))
 }
 
 // command returns a command line, which is split at spaces. acquired runs as the operator unless it has --context.
@@ -137,34 +130,15 @@ func (s *site) command(format string, args ...any) *exec.Cmd {
 	return cmd
 }
 
-// output runs a command and returns its standard output. The error includes all that it printed.
-func output(cmd *exec.Cmd) (string, error) {
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	stdout, err := cmd.Output()
-	if err != nil {
-		err = fmt.Errorf("%s: %w\n%s%s", cmd, err, stdout, &stderr)
-	}
-	return string(stdout), err
-}
-
 func (s *site) run(format string, args ...any) string {
 	s.t.Helper()
-	stdout, err := output(s.command(format, args...))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return stdout
+	return testutil.Run(s.t, s.command(format, args...))
 }
 
 // wantRefused runs a command that must fail for a reason.
 func (s *site) wantRefused(reason, format string, args ...any) {
 	s.t.Helper()
-	cmd := s.command(format, args...)
-	_, err := output(cmd)
-	if err == nil || !strings.Contains(strings.TrimPrefix(err.Error(), cmd.String()), reason) {
-		s.t.Errorf("%s: got %v, want a failure with %q", cmd, err, reason)
-	}
+	testutil.WantRefused(s.t, s.command(format, args...), reason)
 }
 
 // wantOutput runs a command whose standard output must match a regular expression, in which ^ and $ match at each line.
@@ -185,7 +159,7 @@ func (s *site) wantEqual(what string, got, want any) {
 // query runs a command with -o json.
 func query[T any](s *site, format string, args ...any) (answer T) {
 	s.t.Helper()
-	must(0, json.Unmarshal([]byte(s.run(format+" -o json", args...)), &answer))
+	testutil.NoError(s.t, json.Unmarshal([]byte(s.run(format+" -o json", args...)), &answer))
 	return answer
 }
 
@@ -193,7 +167,7 @@ func query[T any](s *site, format string, args ...any) (answer T) {
 func (s *site) start(format string, args ...any) (stop func()) {
 	cmd := s.command(format, args...)
 	cmd.Stderr = s.t.Output()
-	must(0, cmd.Start())
+	testutil.NoError(s.t, cmd.Start())
 	stop = func() {
 		_ = cmd.Process.Signal(syscall.SIGINT) // it may have been stopped before
 		_ = cmd.Wait()
@@ -204,25 +178,13 @@ func (s *site) start(format string, args ...any) (stop func()) {
 
 const patience = 5 * time.Minute
 
-// await polls until check returns nil.
-func (s *site) await(check func() error) {
-	s.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(500 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			s.t.Fatal(err)
-		}
-	}
-}
+var poll = testutil.Poller{Timeout: patience, Interval: 500 * time.Millisecond}
 
 // tryLogin logs a directory user in, and saves a context under a name.
 func (s *site) tryLogin(user, context string) error {
 	cmd := s.command("acquired identity login /user/uni/%s --password --save %s", user, context)
 	cmd.Stdin = strings.NewReader(user + "-password\n")
-	_, err := output(cmd)
+	_, err := testutil.Try(cmd)
 	return err
 }
 

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"acquired/jepsen/internal/testutil"
 )
 
 // chemistryBalance is the billing limit of the account chemistry, in hundredths of an SU.
@@ -35,7 +37,7 @@ func (s *site) associations() []string {
 func (s *site) submit(user, account string, flags ...string) (id string, err error) {
 	cmd := s.command("runuser -u %s -- sbatch --parsable -A %s -c 32 -t 1 -o /dev/null %s", user, account, strings.Join(flags, " "))
 	cmd.Dir, cmd.Stdin = filepath.Join(s.Slurm.Dir, "work"), strings.NewReader("#!/bin/sh\nsleep 2\n")
-	id, err = output(cmd)
+	id, err = testutil.Try(cmd)
 	return strings.TrimSpace(id), err
 }
 
@@ -61,7 +63,7 @@ func (s *site) complete(user, account string) slurmJob {
 func (s *site) awaitSubmission(user, account string, flags ...string) slurmJob {
 	s.t.Helper()
 	job := slurmJob{account: account}
-	s.await(func() (err error) {
+	poll.Await(s.t, func() (err error) {
 		job.id, err = s.submit(user, account, flags...)
 		return err
 	})
@@ -72,15 +74,15 @@ func (s *site) awaitSubmission(user, account string, flags ...string) slurmJob {
 func (s *site) awaitCompletion(job slurmJob) slurmJob {
 	s.t.Helper()
 	var fields []string
-	s.await(func() error {
+	poll.Await(s.t, func() error {
 		row := s.run("sacct -XnP -j %s -o State,End,ElapsedRaw,AllocTRES", job.id)
 		if fields = completedJob.FindStringSubmatch(row); fields == nil {
 			return fmt.Errorf("job %s in %s is %q", job.id, job.account, row)
 		}
 		return nil
 	})
-	job.end = must(time.Parse("2006-01-02T15:04:05", fields[1]))
-	job.billingSeconds = int64(must(strconv.Atoi(fields[2])) * must(strconv.Atoi(fields[3])))
+	job.end = testutil.Must(time.Parse("2006-01-02T15:04:05", fields[1]))
+	job.billingSeconds = int64(testutil.Must(strconv.Atoi(fields[2])) * testutil.Must(strconv.Atoi(fields[3])))
 	return job
 }
 
@@ -95,7 +97,7 @@ func (y *year) runJob(user, account string) slurmJob {
 // awaitCharge waits until the connector has reported a job.
 func (y *year) awaitCharge(job slurmJob) {
 	y.t.Helper()
-	y.await(func() error {
+	poll.Await(y.t, func() error {
 		if listed := y.run("acquired slurm jobs --job %s", job.id); !strings.Contains(listed, " finished ") {
 			return fmt.Errorf("job %s is not charged:\n%s", job.id, listed)
 		}
@@ -106,10 +108,10 @@ func (y *year) awaitCharge(job slurmJob) {
 // awaitBlock waits until Slurm refuses a user's jobs in an account.
 func (y *year) awaitBlock(user, account string) {
 	y.t.Helper()
-	y.await(func() error {
+	poll.Await(y.t, func() error {
 		id, err := y.submit(user, account, "--hold")
 		if err == nil {
-			_, _ = output(y.command("scancel %s", id)) // the connector may have cancelled it
+			_, _ = testutil.Try(y.command("scancel %s", id)) // the connector may have cancelled it
 			return fmt.Errorf("%s can still submit jobs to %s", user, account)
 		}
 		if !strings.Contains(err.Error(), "SubmitJob") {
@@ -128,7 +130,7 @@ func (y *year) adoptSlurm() (found []string) {
 	}
 	found = y.associations()
 	earlier := y.complete("games", "physics")
-	y.await(func() error { // Slurm's times are whole seconds
+	poll.Await(y.t, func() error { // Slurm's times are whole seconds
 		if time.Since(earlier.end) < time.Second {
 			return errors.New("the earlier job has only just ended")
 		}

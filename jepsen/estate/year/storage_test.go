@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"acquired/jepsen/internal/testutil"
 )
 
 // storagePlan is for a tier, with the price of a GiB for 30 days. The drive has 100 GiB.
@@ -56,14 +58,14 @@ func (y *year) storeData() driveContent {
 	y.storage = append(y.storage, storagePrice{y.lastChangeOf("/drive/physics/data"), 100 * 2})
 
 	spectra := make([]byte, 20<<20)
-	must(rand.NewChaCha8([32]byte{}).Read(spectra))
+	testutil.Must(rand.NewChaCha8([32]byte{}).Read(spectra))
 	data := driveContent{spectra: string(spectra)}
 	y.upload("spectra.dat", "a draft")
 	data.draft = query[struct{ Files []struct{ Version string } }](y.site, "acquired drive versions /drive/physics/data/spectra.dat").Files[0].Version
 	y.upload("spectra.dat", data.spectra)
 	y.upload("removed.txt", "removed by mistake")
 	y.run("acquired --context rosa drive rm /drive/physics/data/removed.txt")
-	data.link = must(url.Parse(strings.TrimSpace(y.run("acquired --context rosa drive link /drive/physics/data/spectra.dat")))).Path
+	data.link = testutil.Must(url.Parse(strings.TrimSpace(y.run("acquired --context rosa drive link /drive/physics/data/spectra.dat")))).Path
 	return data
 }
 
@@ -90,12 +92,12 @@ func (s *site) wantFiles(data driveContent) {
 // drainStore follows "Retire a store" in docs/connect/buckets.md. The new tier has another price.
 func (y *year) drainStore(data driveContent) {
 	y.t.Log("the store is drained into a new one")
-	must(0, y.S3.MakeBucket(y.t.Context(), "new-drives", minio.MakeBucketOptions{}))
+	testutil.NoError(y.t, y.S3.MakeBucket(y.t.Context(), "new-drives", minio.MakeBucketOptions{}))
 	y.addStore("vault", "new-drives", "fast", 3)
 	const drain = "acquired --context omar drive store drain main --to fast"
 	y.run(drain)
 	y.storage = append(y.storage, storagePrice{y.lastChangeOf("/drive/physics/data"), 100 * 3})
-	y.await(func() error {
+	poll.Await(y.t, func() error {
 		y.wantFiles(data)
 		if left := y.run(drain); !strings.Contains(left, "No files are left") {
 			return fmt.Errorf("the drain says %s", left)
@@ -103,8 +105,8 @@ func (y *year) drainStore(data driveContent) {
 		return nil
 	})
 	y.run("acquired --context omar drive store garbage main --free")
-	y.await(func() error {
-		_, err := output(y.command("acquired --context omar drive store rm main"))
+	poll.Await(y.t, func() error {
+		_, err := testutil.Try(y.command("acquired --context omar drive store rm main"))
 		return err
 	})
 	for object := range y.S3.ListObjectsIter(y.t.Context(), "drives", minio.ListObjectsOptions{Recursive: true}) {
@@ -143,7 +145,7 @@ func (y *year) storageCost() (cents int64) {
 // awaitStorageBills waits until the drives have reported, which they do after midnight, and returns the cents paid.
 func (y *year) awaitStorageBills() int64 {
 	cents := y.storageCost()
-	y.await(func() error {
+	poll.Await(y.t, func() error {
 		y.run("acquired usage settle /project/physics")
 		if got := query[struct{ Balance string }](y.site, "acquired ledger balance /account/grant").Balance; got != amount(-cents) {
 			return fmt.Errorf("the grant has %s EUR, want %s", got, amount(-cents))

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
 )
 
 var upgradeFrom = flag.String("upgrade", "", "upgrade a centre from the release with this commit, which takes minutes")
@@ -111,7 +112,7 @@ func openOnRelease(t *testing.T) *upgrade {
 // unpackCommit returns a directory with the source of a commit.
 func unpackCommit(t *testing.T, commit string) string {
 	dir := t.TempDir()
-	must(output(exec.Command("sh", "-c", `git -C ../../.. archive "$0" | tar -x -C "$1"`, commit, dir)))
+	testutil.Must(testutil.Try(exec.Command("sh", "-c", `git -C ../../.. archive "$0" | tar -x -C "$1"`, commit, dir)))
 	return dir
 }
 
@@ -151,9 +152,9 @@ func (u *upgrade) advanceAllTo(at time.Time) {
 
 // awaitLogTime waits until the cluster dates its writes at or after a time.
 func (u *upgrade) awaitLogTime(at time.Time) {
-	u.await(func() error {
+	poll.Await(u.t, func() error {
 		path := fmt.Sprint("/data/tick-", time.Now().UnixNano())
-		if _, err := output(u.command("acquired acl create %s", path)); err != nil {
+		if _, err := testutil.Try(u.command("acquired acl create %s", path)); err != nil {
 			return err
 		}
 		written := u.lastChangeOf(path)
@@ -179,11 +180,11 @@ func (u *upgrade) upgradeNode(id string) {
 
 // lead chooses which release leads. An upgrade does not require that.
 func (u *upgrade) lead(id string) {
-	u.await(func() error {
+	poll.Await(u.t, func() error {
 		if u.cluster.ActingLeader().ID == id {
 			return nil
 		}
-		_, err := output(u.command("acquired cluster transfer-leader %s", id))
+		_, err := testutil.Try(u.command("acquired cluster transfer-leader %s", id))
 		return fmt.Errorf("%s is not the leader; the last transfer returned %v", id, err)
 	})
 }
@@ -200,10 +201,10 @@ func (u *upgrade) awaitPayment(job slurmJob) {
 // startLongJob starts a job in the second month that runs until finish is called.
 func (u *upgrade) startLongJob() (finish func()) {
 	script := filepath.Join(u.Slurm.Dir, "work", "long.sh")
-	must(0, os.WriteFile(script, fmt.Appendf(nil, "#!/bin/sh\nwhile [ -e %s ]; do sleep 1; done\n", script), 0o644))
+	testutil.NoError(u.t, os.WriteFile(script, fmt.Appendf(nil, "#!/bin/sh\nwhile [ -e %s ]; do sleep 1; done\n", script), 0o644))
 	job := u.awaitSubmission("games", "physics", "-t 30", script)
 	return func() {
-		must(0, os.Remove(script))
+		testutil.NoError(u.t, os.Remove(script))
 		u.awaitPayment(job)
 		u.wantOutput("^"+monthOf(u.month(2))+`.*\|`+monthOf(u.month(3)), "sacct -XnP -j %s -o Start,End", job.id)
 	}
@@ -245,7 +246,7 @@ func (u *upgrade) wantBalance(account string, want int64) {
 // awaitMonthlyFile returns a month's file once it has closed, and compares its sums with the books.
 func (u *upgrade) awaitMonthlyFile(n int) (file string) {
 	month := monthOf(u.month(n))
-	u.await(func() error {
+	poll.Await(u.t, func() error {
 		printed, err := u.command("%s usage recharges --final --month %s -o csv", u.current, month).CombinedOutput()
 		file = string(printed)
 		if err != nil || strings.Contains(file, "provisional") {
@@ -253,7 +254,7 @@ func (u *upgrade) awaitMonthlyFile(n int) (file string) {
 		}
 		return nil
 	})
-	rows := must(csv.NewReader(strings.NewReader(file)).ReadAll())
+	rows := testutil.Must(csv.NewReader(strings.NewReader(file)).ReadAll())
 	column := func(name string) int { return slices.Index(rows[0], name) }
 	for _, project := range u.books.projects {
 		sum := new(big.Rat)

@@ -14,6 +14,7 @@ import (
 
 	"acquired/client"
 	"acquired/jepsen/cluster"
+	"acquired/jepsen/internal/testutil"
 	"acquired/proto/api"
 )
 
@@ -77,8 +78,8 @@ func (l *list) otherWalks() map[string]int {
 		counts["GET"] = len(itemsOf(pages))
 	}
 	if items := itemsField(l.method.Output()); items != nil {
-		check(l.t, l.toPython.Encode([]any{restName(l.method), items.Name(), l.request}))
-		check(l.t, l.fromPython.Decode(&counts))
+		testutil.NoError(l.t, l.toPython.Encode([]any{restName(l.method), items.Name(), l.request}))
+		testutil.NoError(l.t, l.fromPython.Decode(&counts))
 	}
 	if limit := l.limitField(); limit != nil {
 		request := l.decodeRequest()
@@ -94,7 +95,7 @@ func (l *list) limitField() protoreflect.FieldDescriptor {
 
 func (l *list) decodeRequest() client.Paged {
 	request := newMessage(l.method.Input())
-	check(l.t, protojson.Unmarshal(l.request, request))
+	testutil.NoError(l.t, protojson.Unmarshal(l.request, request))
 	return request
 }
 
@@ -105,7 +106,7 @@ func (l *list) walkInGo(request client.Paged) (pages []client.Paged) {
 		return page, l.operator.Invoke(ctx, name, request, page)
 	}
 	for page, err := range client.Pages(l.t.Context(), call, request) {
-		check(l.t, err)
+		testutil.NoError(l.t, err)
 		pages = l.appendPage(pages, page)
 	}
 	return pages

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"acquired/client"
+	"acquired/jepsen/internal/testutil"
 )
 
 var (
@@ -32,7 +33,7 @@ func (l *list) walkByPost() (pages []client.Paged) {
 	fields := l.requestFields()
 	for {
 		body, err := json.Marshal(fields)
-		check(l.t, err)
+		testutil.NoError(l.t, err)
 		page, _ := l.fetch(http.MethodPost, "/v1/"+restName(l.method), body)
 		pages = l.appendPage(pages, page)
 		if page.GetCursor() == "" || isDone(page) {
@@ -72,20 +73,20 @@ func (l *list) walkByLinks() (pages []client.Paged, allowed bool) {
 func (l *list) requestFields() (fields map[string]any) {
 	decoder := json.NewDecoder(bytes.NewReader(l.request))
 	decoder.UseNumber()
-	check(l.t, decoder.Decode(&fields))
+	testutil.NoError(l.t, decoder.Decode(&fields))
 	return fields
 }
 
 // fetch returns a page, or nil if the call does not allow the verb.
 func (l *list) fetch(verb, target string, body []byte) (client.Paged, http.Header) {
 	request, err := http.NewRequestWithContext(l.t.Context(), verb, l.url+target, bytes.NewReader(body))
-	check(l.t, err)
+	testutil.NoError(l.t, err)
 	request.Header.Set("Content-Type", "application/json")
 	response, err := l.https.Do(request)
-	check(l.t, err)
+	testutil.NoError(l.t, err)
 	defer response.Body.Close()
 	answer, err := io.ReadAll(response.Body)
-	check(l.t, err)
+	testutil.NoError(l.t, err)
 	if response.StatusCode == http.StatusMethodNotAllowed {
 		return nil, nil
 	}
@@ -93,6 +94,6 @@ func (l *list) fetch(verb, target string, body []byte) (client.Paged, http.Heade
 		l.t.Fatalf("%s %s: %s", verb, target, answer)
 	}
 	page := newMessage(l.method.Output())
-	check(l.t, protojson.Unmarshal(answer, page))
+	testutil.NoError(l.t, protojson.Unmarshal(answer, page))
 	return page, response.Header
 }

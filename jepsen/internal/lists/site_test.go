@@ -16,6 +16,7 @@ import (
 
 	"acquired/client"
 	"acquired/jepsen/cluster"
+	"acquired/jepsen/internal/testutil"
 	"acquired/server/pki"
 )
 
@@ -48,8 +49,8 @@ func startSite(t *testing.T) *site {
 	t.Cleanup(provider.Close)
 	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: provider.Certificate().Raw})
 	requests, err := s.python(t, "testdata/fill.py", files, bucket.URL, provider.URL, string(authority)).Output()
-	check(t, err)
-	check(t, json.Unmarshal(requests, &s.requests))
+	testutil.NoError(t, err)
+	testutil.NoError(t, json.Unmarshal(requests, &s.requests))
 	s.startWalker(t)
 	return s
 }
@@ -58,11 +59,11 @@ func startSite(t *testing.T) *site {
 func connect(t *testing.T, c *cluster.Cluster) *site {
 	config := c.Config()
 	certificate, err := tls.X509KeyPair(config.Certificate, config.Key)
-	check(t, err)
+	testutil.NoError(t, err)
 	secure := &tls.Config{ServerName: pki.ServerName(config.Cluster), RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{certificate}}
 	secure.RootCAs.AppendCertsFromPEM(config.CA)
 	bundle := filepath.Join(t.TempDir(), "operator.pem")
-	check(t, os.WriteFile(bundle, slices.Concat(config.Certificate, config.CA, config.Key), 0o600))
+	testutil.NoError(t, os.WriteFile(bundle, slices.Concat(config.Certificate, config.CA, config.Key), 0o600))
 	url := fmt.Sprint("https://127.0.0.1:", c.BasePort+4)
 	return &site{
 		url: url, operator: c.Dial(), https: &http.Client{Transport: &http.Transport{TLSClientConfig: secure}},
@@ -81,10 +82,10 @@ func (s *site) python(t *testing.T, args ...string) *exec.Cmd {
 func (s *site) startWalker(t *testing.T) {
 	walker := s.python(t, "testdata/walk.py")
 	input, err := walker.StdinPipe()
-	check(t, err)
+	testutil.NoError(t, err)
 	output, err := walker.StdoutPipe()
-	check(t, err)
-	check(t, walker.Start())
+	testutil.NoError(t, err)
+	testutil.NoError(t, walker.Start())
 	t.Cleanup(func() { _ = walker.Wait() }) // the end of the test kills it
 	s.toPython, s.fromPython = json.NewEncoder(input), json.NewDecoder(output)
 }
@@ -107,11 +108,4 @@ func serveBucket(w http.ResponseWriter, r *http.Request) {
 // serveDiscovery is an OpenID provider at which nobody logs in.
 func serveDiscovery(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, `{"issuer": "https://%s"}`, r.Host)
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
