@@ -43,6 +43,14 @@ func (n *Names) findLabel(id command.ID) label {
 	return found
 }
 
+// PersonOfRow returns the person of WhoseRow, and reads the label only if it must.
+func (n *Names) PersonOfRow(c Consumer) tree.Ref {
+	if c.Person != 0 {
+		return n.Person(c.Person)
+	}
+	return n.WhoseRow(c).Person
+}
+
 // Person returns a reference to the person of a row.
 func (n *Names) Person(born uint64) tree.Ref {
 	found, ok := n.persons[born]

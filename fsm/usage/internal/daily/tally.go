@@ -16,36 +16,66 @@ type Tally struct {
 	rest      *big.Int
 }
 
+// Tallies has a Tally for each of Metrics.
+type Tallies []Tally
+
+// Add adds the records and all quantities of a sum.
+func (all Tallies) Add(sum PackedSum) {
+	records, size := binary.Uvarint(sum)
+	quantities := sum[size:]
+	for i := range all {
+		all[i].Records += records
+		quantities = all[i].addFirst(quantities)
+	}
+}
+
+// AddNonZero is like Add, but does not count the records for a metric whose quantity is 0.
+func (all Tallies) AddNonZero(sum PackedSum) {
+	for i := range all {
+		if sum.Quantity(new(big.Int), i).Sign() != 0 {
+			all[i].Add(sum, i)
+		}
+	}
+}
+
 // Add adds the records of a sum, and the quantity of the metric at a position in Metrics.
 func (t *Tally) Add(sum PackedSum, metric int) {
 	records, size := binary.Uvarint(sum)
 	t.Records += records
 	quantities := sum[size:]
-	length, size := binary.Varint(quantities)
 	for range metric {
+		length, size := binary.Varint(quantities)
 		quantities = quantities[size+int(max(length, -length)):]
-		length, size = binary.Varint(quantities)
 	}
-	if length < 0 || length > maxSmallBytes {
-		t.addLarge(quantities)
-		return
+	t.addFirst(quantities)
+}
+
+// addFirst adds the first of some encoded quantities, and returns the others.
+func (t *Tally) addFirst(quantities []byte) (rest []byte) {
+	// This is binary.Varint, whose lowest bit is the sign, in a form that the compiler inlines.
+	header, size := binary.Uvarint(quantities)
+	length, isNegative := int(header>>1), header&1 != 0
+	if isNegative || length > maxSmallBytes {
+		return t.addLarge(quantities)
 	}
 	var high, low, carry uint64
-	for _, b := range quantities[size : size+int(length)] {
+	for _, b := range quantities[size : size+length] {
 		high = high<<8 | low>>56
 		low = low<<8 | uint64(b)
 	}
 	t.low, carry = bits.Add64(t.low, low, 0)
 	t.high += high + carry
+	return quantities[size+length:]
 }
 
-func (t *Tally) addLarge(encoded []byte) {
+func (t *Tally) addLarge(encoded []byte) (rest []byte) {
 	n := new(big.Int)
-	readQuantity(n, encoded)
+	rest = readQuantity(n, encoded)
 	if t.rest != nil {
 		n.Add(n, t.rest)
 	}
 	t.rest = n
+	return rest
 }
 
 // Quantity sets n to what was added, and returns n.

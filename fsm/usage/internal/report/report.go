@@ -177,16 +177,18 @@ type builder struct {
 	// by says which columns the report has.
 	by [10]bool
 	// isByPerson changes what the consumer's column has.
-	isByPerson bool
-	told       *acl.Names
+	isByPerson  bool
+	personNames map[daily.Consumer]string
+	told        *acl.Names
 	// usesSums says that sums come from the daily sums, except for the incomplete bills.
-	usesSums   bool
-	incomplete map[schema.BillKey]bool
-	rates      map[rateKey]*rate
-	lineRates  map[chargedLine][]*rate
-	assets     map[schema.BillKey]string
-	charges    map[schema.BillKey][]bill.Charge
-	timelines  map[schema.ProjectPlanKey]funds.Timeline
+	usesSums     bool
+	incomplete   map[schema.BillKey]bool
+	rates        map[rateKey]*rate
+	lineRates    map[chargedLine][]*rate
+	assets       map[schema.BillKey]string
+	charges      map[schema.BillKey][]bill.Charge
+	timelines    map[schema.ProjectPlanKey]funds.Timeline
+	gaugeWindows map[gaugeMonths][]plan.Window
 	// day and period are those of what is added, if the report has them.
 	day, period string
 	dayNames    map[int64]string
@@ -201,7 +203,7 @@ func newBuilder(v *command.Reading, by []string) *builder {
 		rates: make(map[rateKey]*rate), lineRates: make(map[chargedLine][]*rate),
 		assets: make(map[schema.BillKey]string), charges: make(map[schema.BillKey][]bill.Charge),
 		timelines: make(map[schema.ProjectPlanKey]funds.Timeline), dayNames: make(map[int64]string),
-		tariffCache: newTariffCache(v),
+		tariffCache: newTariffCache(v), gaugeWindows: make(map[gaugeMonths][]plan.Window),
 	}
 	for i, name := range columns {
 		b.by[i] = slices.Contains(by, name)

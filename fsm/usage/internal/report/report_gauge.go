@@ -9,13 +9,27 @@ import (
 	"acquired/fsm/usage/internal/plan"
 )
 
+// gaugeMonths names a gauge of a plan, and some months.
+type gaugeMonths struct {
+	resource     uint64
+	plan, metric string
+	from, until  int64
+}
+
 // windowsOf returns the windows of a gauge in the months that have begun, newest first like lines and points.
-func (b *builder) windowsOf(s *bill.Series, name string, from, until int64) (windows []plan.Window) {
+// All projects share the result.
+func (b *builder) windowsOf(s *bill.Series, name string, from, until int64) []plan.Window {
+	key := gaugeMonths{s.Resource, s.Plan, name, from, until}
+	windows, ok := b.gaugeWindows[key]
+	if ok {
+		return windows
+	}
 	versions := b.versions(s)
 	for month := from; month < until && month <= b.v.Time; _, month = calendar.Month(month) {
 		windows = append(windows, versions.Windows(name, month)...)
 	}
 	slices.Reverse(windows)
+	b.gaugeWindows[key] = windows
 	return windows
 }
 

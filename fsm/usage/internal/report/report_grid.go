@@ -4,65 +4,82 @@ import (
 	"math/big"
 
 	"acquired/fsm/calendar"
+	"acquired/fsm/command"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/daily"
 	"acquired/fsm/usage/internal/schema"
 )
 
-// Many stored sums belong to one row of a report. Grids add them up by numbers, so that names are looked up
-// and compared only once for each row.
+// Many stored sums belong to one row of a report. Grids add them up by numbers, with one lookup for all
+// metrics of a sum, so that names are looked up and compared only once for each row.
 
-// maxCells bounds the memory of a report's grids. They are emptied when they reach it.
-const maxCells = 50_000
+// maxTallies bounds the memory of a report's grids. They are emptied when they reach it.
+const maxTallies = 50_000
 
-// gridKey determines a grid's template, and is faster to look up. The rate implies a metric and an asset.
+// gridKey determines a grid's template, and is faster to look up.
 type gridKey struct {
 	// bill has a month and a project only if the report has their columns.
-	bill   schema.BillKey
-	rate   *rate
-	isLate bool
-	// counts is set for only one of the metrics in a row, so that a record counts once.
-	counts bool
+	bill    schema.BillKey
+	pricing *pricing
 }
 
-// grid has the quantities at one rate, for rows that differ only in day, consumer and place.
+// grid is what the sums share that differ only in day, consumer and place.
 type grid struct {
 	gridKey
-	template  row
-	cells     []cell
-	positions map[cellKey]int
-	// recent has the position that was last used for each day of a month, which saves most look-ups.
-	recent [32]int32
+	// template lacks the metric and the asset, which come from the pricing.
+	template row
 }
 
-// cellKey has 0 for a column that the report lacks.
+// cellKey has 0 for a column that the report lacks. It spells out the fields of a consumer, because a key
+// without padding is hashed in one step.
 type cellKey struct {
-	day int32
-	// owner is the number of a place, or a position in grids.consumerList.
-	owner uint32
+	grid                *grid
+	day                 int64
+	person, labelIndex  uint64
+	labelCounter, place uint32
+}
+
+func (k *cellKey) consumer() daily.Consumer {
+	return daily.Consumer{Person: k.person, Label: command.ID{Index: k.labelIndex, Counter: k.labelCounter}}
 }
 
 type cell struct {
 	cellKey
-	daily.Tally
+	tallies daily.Tallies
 }
 
 // grids are those of one report.
 type grids struct {
-	gridList  []*grid
-	gridByKey map[gridKey]*grid
-	cellCount int
-
-	consumerList      []daily.Consumer
-	consumerPositions map[daily.Consumer]uint32
+	pricings
+	gridByKey    map[gridKey]*grid
+	cells        []cell
+	talliesByKey map[cellKey]daily.Tallies
+	tallyCount   int
+	// recent has the cell that was last used for each day of a month, which saves most lookups by day.
+	recent [32]cell
 }
 
 func newGrids() grids {
-	return grids{gridByKey: make(map[gridKey]*grid), consumerPositions: make(map[daily.Consumer]uint32)}
+	return grids{pricings: newPricings(), gridByKey: make(map[gridKey]*grid), talliesByKey: make(map[cellKey]daily.Tallies)}
 }
 
-func (r *monthsReport) gridFor(s *bill.Series, month int64, line bill.LineID, at *rate, counts bool) *grid {
-	key := gridKey{schema.BillKey{Month: month, ProjectPlanKey: s.PlanKey()}, at, line.Late != 0, counts}
+// reset empties the grids, and keeps their memory.
+func (all *grids) reset() {
+	clear(all.gridByKey)
+	clear(all.talliesByKey)
+	*all = grids{pricings: newPricings(), gridByKey: all.gridByKey, cells: all.cells[:0], talliesByKey: all.talliesByKey}
+}
+
+// gridFor returns nil if the sums of a group do not belong on the page.
+func (r *monthsReport) gridFor(group *daily.Group) *grid {
+	s := r.readable[group.ProjectPlanKey]
+	if s == nil || !r.usesSumsOf(group.BillKey) || !r.mayBeOnPage(s, group) {
+		return nil
+	}
+	key := gridKey{group.BillKey, r.pricingOf(s, group)}
+	if key.pricing == nil {
+		return nil
+	}
 	if !r.by[monthColumn] {
 		key.bill.Month = 0
 	}
@@ -71,100 +88,105 @@ func (r *monthsReport) gridFor(s *bill.Series, month int64, line bill.LineID, at
 	}
 	g := r.gridByKey[key]
 	if g == nil {
-		g = &grid{gridKey: key, template: r.rowOf(s, month, line, at.asset), positions: make(map[cellKey]int)}
+		g = &grid{key, r.rowOf(s, group.Month, bill.LineID{Late: group.Late}, "")}
 		r.gridByKey[key] = g
-		r.gridList = append(r.gridList, g)
 	}
 	return g
 }
 
-func (all *grids) positionOf(c daily.Consumer) uint32 {
-	position, ok := all.consumerPositions[c]
+func (all *grids) talliesAt(key *cellKey) daily.Tallies {
+	tallies, ok := all.talliesByKey[*key]
 	if !ok {
-		position = uint32(len(all.consumerList))
-		all.consumerPositions[c] = position
-		all.consumerList = append(all.consumerList, c)
+		tallies = make(daily.Tallies, key.grid.pricing.metrics)
+		all.talliesByKey[*key] = tallies
+		all.cells = append(all.cells, cell{*key, tallies})
+		all.tallyCount += len(tallies)
 	}
-	return position
+	return tallies
 }
 
-func (all *grids) cellAt(g *grid, key cellKey) *cell {
-	recent := &g.recent[uint(key.day)%uint(len(g.recent))]
-	if len(g.cells) > 0 && g.cells[*recent].cellKey == key {
-		return &g.cells[*recent]
-	}
-	position, ok := g.positions[key]
-	if !ok {
-		position = len(g.cells)
-		g.positions[key] = position
-		g.cells = append(g.cells, cell{cellKey: key})
-		all.cellCount++
-	}
-	*recent = int32(position)
-	return &g.cells[position]
-}
-
-func (r *monthsReport) addStored(t *target, stored *daily.Row) {
-	if t.skipsZero && stored.Total.Quantity(new(big.Int), t.metric).Sign() == 0 {
-		return
-	}
-	var key cellKey
+func (r *monthsReport) addStored(g *grid, stored *daily.Row) {
+	key := cellKey{grid: g}
 	switch {
 	case r.by[consumerColumn]:
-		key.owner = r.positionOf(stored.Key.Consumer)
+		key.person, key.labelIndex, key.labelCounter = stored.Key.Person, stored.Key.Label.Index, stored.Key.Label.Counter
 	case r.isByPlace():
-		key.owner = stored.Key.Place
+		key.place = stored.Key.Place
 	}
-	if !r.by[dayColumn] {
-		r.cellAt(t.grid, key).Add(stored.Total, t.metric)
-		return
+	switch {
+	case r.by[dayColumn]:
+		r.addDays(key, stored)
+	case g.pricing.skipsZero:
+		r.talliesAt(&key).AddNonZero(stored.Total)
+	default:
+		r.talliesAt(&key).Add(stored.Total)
 	}
+}
+
+func (all *grids) addDays(key cellKey, stored *daily.Row) {
 	for day, sum := range stored.PackedDays() {
-		r.cellAt(t.grid, cellKey{int32(day / calendar.Day), key.owner}).Add(sum, t.metric)
+		key.day = day
+		recent := &all.recent[uint(day/calendar.Day)%uint(len(all.recent))]
+		if recent.cellKey != key {
+			*recent = cell{key, all.talliesAt(&key)}
+		}
+		recent.tallies.Add(sum)
 	}
 }
 
 // flushGrids moves the cells to the rows of the report.
 func (r *monthsReport) flushGrids() {
-	names := make([]string, len(r.consumerList))
-	for i, c := range r.consumerList {
-		names[i] = r.nameOf(c)
+	r.expect(len(r.cells))
+	scratch := new(big.Int)
+	for i := range r.cells {
+		r.flushCell(&r.cells[i], scratch)
 	}
-	r.expect(len(names))
-	quantity := new(big.Int)
-	for _, g := range r.gridList {
-		for _, c := range g.cells {
-			named := r.rowOfCell(g, c.cellKey, names)
-			sum := r.sumsOf(&named)
-			if sum == nil {
-				continue
-			}
-			sum.add(g.rate, c.Quantity(quantity))
-			if g.counts {
-				sum.records += c.Records
-			}
-		}
-	}
-	r.grids = newGrids()
+	r.grids.reset()
 }
 
-func (r *monthsReport) rowOfCell(g *grid, key cellKey, consumerNames []string) row {
-	named := g.template
+func (r *monthsReport) flushCell(c *cell, scratch *big.Int) {
+	named := r.rowOfCell(&c.cellKey)
+	var sum *sums
+	for _, t := range c.grid.pricing.targets {
+		tally := &c.tallies[t.metric]
+		if c.grid.pricing.skipsZero && tally.Records == 0 {
+			continue
+		}
+		if r.by[metricColumn] {
+			named.of[metricColumn] = t.rate.metric
+		}
+		isSameRow := sum != nil && !r.by[metricColumn] && named.asset == t.rate.asset
+		if !isSameRow {
+			named.asset = t.rate.asset
+			sum = r.sumsOf(&named)
+		}
+		if sum == nil {
+			continue
+		}
+		sum.add(t.rate, tally.Quantity(scratch))
+		if t.counts {
+			sum.records += tally.Records
+		}
+	}
+}
+
+func (r *monthsReport) rowOfCell(key *cellKey) row {
+	named := key.grid.template
 	if r.by[dayColumn] {
-		named.of[dayColumn] = r.dayName(int64(key.day) * calendar.Day)
+		named.of[dayColumn] = r.dayName(key.day)
 	}
 	if r.by[consumerColumn] {
-		named.of[consumerColumn] = consumerNames[key.owner]
+		named.of[consumerColumn] = r.nameOf(key.consumer())
 	}
 	if !r.isByPlace() {
 		return named
 	}
-	places, _ := daily.Places(r.v, g.bill.Resource)
+	places, _ := daily.Places(r.v, key.grid.bill.Resource)
 	if r.by[spaceColumn] {
-		named.of[spaceColumn] = places[key.owner].Space
+		named.of[spaceColumn] = places[key.place].Space
 	}
 	if r.by[instanceColumn] {
-		named.of[instanceColumn] = places[key.owner].Instance
+		named.of[instanceColumn] = places[key.place].Instance
 	}
 	return named
 }

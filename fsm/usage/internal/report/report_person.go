@@ -25,7 +25,11 @@ func (b *builder) nameOf(c daily.Consumer) string {
 	if !b.isByPerson {
 		return b.names.Label(c)
 	}
-	person := b.names.WhoseRow(c).Person
+	return cached(&b.personNames, c, func() string { return b.personOf(c) })
+}
+
+func (b *builder) personOf(c daily.Consumer) string {
+	person := b.names.PersonOfRow(c)
 	if person.Born != 0 && b.told.Known(person.Current(b.v)) {
 		return past.Show(b.v, b.told, person)
 	}

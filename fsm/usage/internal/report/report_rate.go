@@ -51,7 +51,7 @@ type sums struct {
 	// quantity and amount do not include what is unpriced.
 	quantity, amount fraction
 	unpriced         []ratedQuantity
-	// metric and unit are those of all that was added; mixed says that they differ.
+	// metric and unit are those of all that was added; mixed says that they differ, and quantity is then unused.
 	metric, unit string
 	mixed        bool
 	// uncounted says that some records are missing from records.
@@ -75,6 +75,9 @@ func (s *sums) add(r *rate, n *big.Int) {
 		s.metric, s.unit = r.metric, r.unit
 	}
 	s.mixed = s.mixed || s.metric != r.metric || s.unit != r.unit
+	if s.mixed && r.cost.Sign() == 0 { // it changes nothing that is shown
+		return
+	}
 	if len(s.unpriced) == maxUnpriced {
 		s.price()
 	}
@@ -84,7 +87,9 @@ func (s *sums) add(r *rate, n *big.Int) {
 // price brings quantity and amount up to date.
 func (s *sums) price() {
 	for _, one := range s.unpriced {
-		s.quantity.addProduct(one.quantity, one.rate.units)
+		if !s.mixed {
+			s.quantity.addProduct(one.quantity, one.rate.units)
+		}
 		s.amount.addProduct(one.quantity, one.rate.cost)
 	}
 	s.unpriced = s.unpriced[:0]

@@ -37,14 +37,19 @@ func (r *monthsReport) addSpan(span schema.Span) {
 		read = daily.ByConsumer
 	}
 	var group daily.Group
-	var targets []target
+	var g *grid
 	for stored := range read(r.v.View, span) {
-		if stored.Key.Group != group || r.cellCount >= maxCells {
+		if stored.Key.Group != group {
 			group = stored.Key.Group
-			targets = r.appendTargets(targets[:0], &group)
+			g = r.gridFor(&group)
 		}
-		for i := range targets {
-			r.addStored(&targets[i], stored)
+		if g == nil {
+			continue
+		}
+		r.addStored(g, stored)
+		if r.tallyCount >= maxTallies {
+			r.flushGrids()
+			g = r.gridFor(&group)
 		}
 	}
 	if !r.by[dayColumn] && !r.isByPerson {
@@ -70,55 +75,6 @@ func (b *builder) isSummed(key schema.BillKey, m *plan.Metric) bool {
 
 func (b *builder) usesSumsOf(key schema.BillKey) bool {
 	return b.usesSums && !b.incomplete[key] && b.hasPlacesOf(key.Resource)
-}
-
-// target says where one of the quantities of a stored row is added.
-type target struct {
-	metric int
-	line   bill.LineID
-	rate   *rate
-	grid   *grid
-	// skipsZero is for a gauge's late record. Its sums have no row if they are 0, except by day or with counts.
-	skipsZero bool
-}
-
-// appendTargets appends none if the rows of a group do not belong on the page. Earlier targets become invalid.
-func (r *monthsReport) appendTargets(targets []target, group *daily.Group) []target {
-	if r.cellCount >= maxCells {
-		r.flushGrids()
-	}
-	s := r.readable[group.ProjectPlanKey]
-	if s == nil || !r.usesSumsOf(group.BillKey) || !r.mayBeOnPage(s, group) {
-		return targets
-	}
-	versions := r.versions(s)
-	skipsZero := group.Late != 0 && !r.by[dayColumn] && !r.count && len(versions.Gauges()) > 0
-	for i, m := range daily.Metrics(&versions[group.Version-1]) {
-		line := bill.LineID{Metric: m.Name, Revision: m.Revision, Late: group.Late}
-		for _, rate := range r.ratesOf(s, group.Month, line, paidIf(group.Paid)) {
-			targets = append(targets, target{metric: i, line: line, rate: rate, skipsZero: skipsZero})
-		}
-	}
-	for i := range targets {
-		t := &targets[i]
-		t.grid = r.gridFor(s, group.Month, t.line, t.rate, r.count && r.countsRecords(targets, i))
-	}
-	return targets
-}
-
-// countsRecords reports whether the ith target of a group counts its records. They count once for each
-// asset, and in a row without an asset only if they have no other.
-func (r *monthsReport) countsRecords(targets []target, i int) bool {
-	own := &targets[i]
-	for j, other := range targets {
-		if r.by[metricColumn] && other.metric != own.metric {
-			continue
-		}
-		if j < i && other.rate.asset == own.rate.asset || own.rate.asset == "" && other.rate.asset != "" {
-			return false
-		}
-	}
-	return true
 }
 
 func (r *monthsReport) mayBeOnPage(s *bill.Series, group *daily.Group) bool {
