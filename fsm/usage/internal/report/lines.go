@@ -73,7 +73,7 @@ func (scan lineScan) near(from, until int64) iter.Seq[bill.Line] {
 				if !yield(l) {
 					return
 				}
-				skipped = l.Key.Month < from || l.Key.Month >= until
+				skipped = l.Key.Month < from || l.Key.Month > until // stepping over one month is cheaper than a seek
 				if skipped {
 					next = skipFrom(l.Key, until)
 					break

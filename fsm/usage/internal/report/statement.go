@@ -15,7 +15,6 @@ import (
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
-	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -44,6 +43,7 @@ type statement struct {
 	told      *acl.Names
 	reads     *acl.History
 	sums      *sumReader
+	series    *seriesFinder
 	billed    *meter.BilledMonths
 	// It covers the months from month on and before end.
 	month, end      int64
@@ -62,7 +62,7 @@ func statementOf(v *command.Reading, req *pb.UsageStatementRequest) (*pb.UsageSt
 	top := cmp.Or(in.Project, tree.Projects)
 	s := &statement{
 		v: v, told: acl.NamesFor(v, &v.Caller, v.Time), reads: acl.HistoryFor(v), assets: make(map[string]*assetStatement),
-		withoutPayments: req.WithoutPayments, known: req.Cursor != "", sums: newSumReader(v),
+		withoutPayments: req.WithoutPayments, known: req.Cursor != "", sums: newSumReader(v), series: newSeriesFinder(v),
 		fromPostings: req.FromPostings && HasAllPostings(v), billed: new(meter.BilledMonths),
 	}
 	if err := s.setMonths(req); err != nil {
@@ -184,7 +184,7 @@ func (s *statement) addFigures(of tree.Ref) {
 		s.addFromPostings(of)
 		return
 	}
-	charged := make(map[schema.BillKey][]billRow)
+	charged := newChargedBills()
 	for b := range bill.Table.Between(s.v, schema.FirstBillKey(of.Born, 0), schema.FirstBillKey(of.Born, s.end)) {
 		if b.Key.Month >= s.end {
 			continue
@@ -203,7 +203,7 @@ func (s *statement) addFigures(of tree.Ref) {
 			case b.Key.Month >= s.month:
 				s.listBill(b.Key, row, s.asset(row.Asset).add)
 				if !row.Uncharged {
-					charged[b.Key] = append(charged[b.Key], row)
+					charged.add(b.Key, row)
 				}
 			case !row.Uncharged:
 				a := s.asset(row.Asset)
@@ -211,7 +211,7 @@ func (s *statement) addFigures(of tree.Ref) {
 			}
 		}
 	}
-	if len(charged) > 0 {
+	if len(charged.keys) > 0 {
 		s.addConsumers(of.Born, charged)
 	}
 	for month := s.month; month < s.end && month <= s.v.Time; _, month = calendar.Month(month) {
@@ -251,7 +251,7 @@ func (s *statement) listBill(key schema.BillKey, b billRow, add func(statementLi
 		l.metric, l.quantity, l.unit, l.price, l.position = of.Metric, of.Quantity, of.Unit, of.Price, i
 		l.class, l.billed = of.Class, key.Month
 		if s.withoutPayments {
-			l.priceVersion = plan.VersionByID(s.v, plan.ID{Resource: key.Resource, Name: key.Plan, Version: b.items[i].Revision}).VersionNumber()
+			l.priceVersion = s.sums.versionsOf(key.ProjectPlanKey)[b.items[i].Revision-1].VersionNumber()
 		}
 		add(l, schema.ParseMinorUnits(of.Amount))
 		rest.Sub(rest, schema.ParseMinorUnits(of.Amount))

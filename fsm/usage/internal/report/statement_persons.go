@@ -12,6 +12,39 @@ import (
 	"acquired/fsm/usage/internal/schema"
 )
 
+// chargedBills has the rows that a statement charges to one project.
+type chargedBills struct {
+	keys []schema.BillKey
+	rows map[schema.BillKey][]billRow
+}
+
+func newChargedBills() *chargedBills { return &chargedBills{rows: make(map[schema.BillKey][]billRow)} }
+
+func (c *chargedBills) add(key schema.BillKey, row billRow) {
+	if c.rows[key] == nil {
+		c.keys = append(c.keys, key)
+	}
+	c.rows[key] = append(c.rows[key], row)
+}
+
+// hasAmount reports whether a line of a bill has anything to divide.
+func (c *chargedBills) hasAmount(key schema.BillKey, line bill.LineID) bool {
+	return slices.ContainsFunc(c.rows[key], func(row billRow) bool {
+		_, amount := row.own(line)
+		return amount.Sign() != 0
+	})
+}
+
+// unsummedResources returns the resources of the bills that are not summed, each once.
+func (c *chargedBills) unsummedResources(summed map[schema.BillKey]bool) (resources []uint64) {
+	for _, key := range c.keys {
+		if !summed[key] && !slices.Contains(resources, key.Resource) {
+			resources = append(resources, key.Resource)
+		}
+	}
+	return resources
+}
+
 // consumerUse has the quantity of each consumer, for the lines of a project's bills.
 type consumerUse struct {
 	lines  []lineOfBill
@@ -35,29 +68,29 @@ func (u *consumerUse) of(key schema.BillKey, metric string, revision uint32) *sc
 
 // addConsumers divides the lines of a project's bills among the consumers that its records name, in
 // proportion to their quantities.
-func (s *statement) addConsumers(born uint64, charged map[schema.BillKey][]billRow) {
+func (s *statement) addConsumers(born uint64, charged *chargedBills) {
 	used := &consumerUse{byLine: make(map[lineOfBill]*schema.Tally[string])}
 	summed := s.summedBills(born, charged)
 	for month := s.month; month < s.end && len(summed) > 0; _, month = calendar.Month(month) {
-		s.readSums(used, schema.Span{Month: month, First: born, Last: born}, summed)
+		s.readSums(used, schema.Span{Month: month, First: born, Last: born}, charged, summed)
 	}
-	if len(summed) < len(charged) {
-		for one := range bill.SeriesByProject.Scan(s.v, schema.NodeID(born), nil, false) {
-			for month := s.month; month < s.end; _, month = calendar.Month(month) {
-				key := schema.BillKey{Month: month, ProjectPlanKey: one.PlanKey()}
-				if !summed[key] && charged[key] != nil {
-					s.readSeries(used, &one, key, s.nameOfSeries(&one))
-				}
+	for one := range s.series.find(born, charged.unsummedResources(summed)) {
+		for month := s.month; month < s.end; _, month = calendar.Month(month) {
+			key := schema.BillKey{Month: month, ProjectPlanKey: one.PlanKey()}
+			if !summed[key] && charged.rows[key] != nil {
+				s.readSeries(used, &one, key, s.nameOfSeries(&one))
 			}
 		}
 	}
 	for _, line := range used.lines {
-		s.divideLine(line.LineID, charged[line.bill], used.byLine[line])
+		if charged.hasAmount(line.bill, line.LineID) {
+			s.divideLine(line.LineID, charged.rows[line.bill], used.byLine[line])
+		}
 	}
 }
 
 // summedBills returns the charged bills whose usage is exactly that of their daily sums.
-func (s *statement) summedBills(born uint64, charged map[schema.BillKey][]billRow) map[schema.BillKey]bool {
+func (s *statement) summedBills(born uint64, charged *chargedBills) map[schema.BillKey]bool {
 	if !s.sums.hasSums {
 		return nil
 	}
@@ -72,14 +105,14 @@ func (s *statement) summedBills(born uint64, charged map[schema.BillKey][]billRo
 	summed := make(map[schema.BillKey]bool)
 	for _, l := range lines {
 		key := billOfLine(&l.Key)
-		if charged[key] != nil && !unusable[key] && !daily.IsIncomplete(s.v, key) {
+		if charged.rows[key] != nil && !unusable[key] && !daily.IsIncomplete(s.v, key) {
 			summed[key] = true
 		}
 	}
 	return summed
 }
 
-func (s *statement) readSums(used *consumerUse, span schema.Span, summed map[schema.BillKey]bool) {
+func (s *statement) readSums(used *consumerUse, span schema.Span, charged *chargedBills, summed map[schema.BillKey]bool) {
 	var group daily.Group
 	var rows []rowOfBill
 	var tallies []*schema.Tally[string]
@@ -89,15 +122,15 @@ func (s *statement) readSums(used *consumerUse, span schema.Span, summed map[sch
 			continue
 		}
 		if stored.Key.Group != group {
-			group, tallies = stored.Key.Group, nil
-			for _, m := range daily.Metrics(&s.sums.versionsOf(group.ProjectPlanKey)[group.Version-1]) {
-				tallies = append(tallies, used.of(group.BillKey, m.Name, m.Revision))
-			}
+			group = stored.Key.Group
+			tallies = s.talliesOf(used, &group, charged)
 		}
 		name := s.nameOfRow(stored.Key.Consumer)
 		rows = append(rows, rowOfBill{stored.Key.BillKey, stored.Key.Consumer})
 		for i, tally := range tallies {
-			tally.Add(name, stored.Total.Quantity(quantity, i))
+			if tally != nil {
+				tally.Add(name, stored.Total.Quantity(quantity, i))
+			}
 		}
 	}
 	// An exception is taken out of the sums, and read by itself.
@@ -114,6 +147,18 @@ func (s *statement) readSums(used *consumerUse, span schema.Span, summed map[sch
 		}
 		s.readSeries(used, one, e.Bill, name)
 	}
+}
+
+// talliesOf returns a tally for each metric of a group, or nil for a metric that costs nothing.
+func (s *statement) talliesOf(used *consumerUse, group *daily.Group, charged *chargedBills) []*schema.Tally[string] {
+	metrics := daily.Metrics(&s.sums.versionsOf(group.ProjectPlanKey)[group.Version-1])
+	tallies := make([]*schema.Tally[string], len(metrics))
+	for i, m := range metrics {
+		if charged.hasAmount(group.BillKey, bill.LineID{Metric: m.Name, Revision: m.Revision}) {
+			tallies[i] = used.of(group.BillKey, m.Name, m.Revision)
+		}
+	}
+	return tallies
 }
 
 func (s *statement) readSeries(used *consumerUse, one *bill.Series, key schema.BillKey, name string) {

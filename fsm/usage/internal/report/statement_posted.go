@@ -48,7 +48,7 @@ func (s *statement) addFromPostings(of tree.Ref) {
 func (s *statement) covers(month int64) bool { return s.month <= month && month < s.end }
 
 func (p *postedProject) readBills() {
-	charged := make(map[schema.BillKey][]billRow)
+	charged := newChargedBills()
 	for b := range bill.Table.Between(p.v, schema.FirstBillKey(p.of.Born, 0), schema.FirstBillKey(p.of.Born, p.end)) {
 		if b.Key.Month >= p.end {
 			continue
@@ -65,11 +65,11 @@ func (p *postedProject) readBills() {
 			p.readLines(&b, row)
 			p.addOwed(&b, row)
 			if p.covers(b.Key.Month) && !row.Uncharged {
-				charged[b.Key] = append(charged[b.Key], row)
+				charged.add(b.Key, row)
 			}
 		}
 	}
-	if len(charged) > 0 {
+	if len(charged.keys) > 0 {
 		p.addConsumers(p.of.Born, charged)
 	}
 }

@@ -6,10 +6,14 @@ import (
 	"strings"
 
 	"acquired/fsm/internal/input"
+	"acquired/fsm/money"
 )
 
 // FormatSigned formats minor units with all digits of their asset, such as "-12.50".
 func FormatSigned(n *big.Int, scale uint8) string {
+	if n.IsUint64() { // most are, and need no fraction
+		return money.FromBig(n).Format(scale)
+	}
 	return new(big.Rat).SetFrac(n, Pow10(int(scale))).FloatString(int(scale))
 }
 
