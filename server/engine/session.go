@@ -13,31 +13,33 @@ import (
 // has to open a file on every level, which costs more than the seek. Open iterators keep replaced files
 // and memtables alive, so a session must be short.
 type session struct {
-	of *snapshot
-	// idle has the iterators that are not in use.
-	idle map[iteratorKind]*pebble.Iterator
+	of   *snapshot
+	idle map[string]*idleIterators
 }
 
-type iteratorKind struct {
-	table  string
-	isScan bool
-}
+// idleIterators are those of one table. Each is nil until it is opened, and while it is in use.
+type idleIterators struct{ get, scan *pebble.Iterator }
 
 // Session returns the same state for a series of reads by one goroutine. It must be closed before s.
 func (s *snapshot) Session() kv.Snapshot {
-	return &session{of: s, idle: make(map[iteratorKind]*pebble.Iterator)}
+	return &session{of: s, idle: make(map[string]*idleIterators)}
 }
 
-// tableOf only affects speed: any iterator can read any key.
-func tableOf(key []byte) string {
-	name, _, _ := bytes.Cut(key, []byte{0})
-	return string(name)
+// idleFor returns the iterators of a key's table. This only affects speed: any iterator can read any key.
+func (s *session) idleFor(key []byte) *idleIterators {
+	table, _, _ := bytes.Cut(key, []byte{0})
+	idle := s.idle[string(table)]
+	if idle == nil {
+		idle = new(idleIterators)
+		s.idle[string(table)] = idle
+	}
+	return idle
 }
 
-func (s *session) take(kind iteratorKind) *pebble.Iterator {
-	it := s.idle[kind]
+func (s *session) take(slot **pebble.Iterator) *pebble.Iterator {
+	it := *slot
 	if it != nil {
-		s.idle[kind] = nil
+		*slot = nil
 		return it
 	}
 	it, err := s.of.state.NewIter(&lookup)
@@ -48,18 +50,18 @@ func (s *session) take(kind iteratorKind) *pebble.Iterator {
 }
 
 // release also reports the iterator's error, which the next seek would clear.
-func (s *session) release(kind iteratorKind, it *pebble.Iterator) {
-	if it.Error() != nil || s.idle[kind] != nil { // a nested scan has left its own
+func (s *session) release(slot **pebble.Iterator, it *pebble.Iterator) {
+	if it.Error() != nil || *slot != nil { // a nested scan has left its own
 		s.of.closeIterator(it)
 		return
 	}
-	s.idle[kind] = it
+	*slot = it
 }
 
 func (s *session) Get(key []byte) (value []byte, ok bool) {
-	kind := iteratorKind{table: tableOf(key)}
-	it := s.take(kind)
-	defer s.release(kind, it)
+	slot := &s.idleFor(key).get
+	it := s.take(slot)
+	defer s.release(slot, it)
 	if !it.SeekPrefixGE(key) {
 		return nil, false
 	}
@@ -72,18 +74,21 @@ func (s *session) Scan(from, to []byte, backward bool) iter.Seq2[[]byte, []byte]
 		return s.of.Scan(from, to, backward)
 	}
 	return func(yield func(key, value []byte) bool) {
-		kind := iteratorKind{table: tableOf(from), isScan: true}
-		it := s.take(kind)
-		defer s.release(kind, it)
+		slot := &s.idleFor(from).scan
+		it := s.take(slot)
+		defer s.release(slot, it)
 		it.SetBounds(from, to)
 		yieldPairs(it, backward, yield)
 	}
 }
 
 func (s *session) Close() {
-	for _, it := range s.idle {
-		if it != nil {
-			s.of.closeIterator(it)
+	for _, idle := range s.idle {
+		if idle.get != nil {
+			s.of.closeIterator(idle.get)
+		}
+		if idle.scan != nil {
+			s.of.closeIterator(idle.scan)
 		}
 	}
 }
