@@ -107,7 +107,11 @@ func compareLines(a, b *pb.UsageStatementLine) int {
 func addSubtotals(parts []*pb.UsageSubtotal) (all []*pb.UsageSubtotal) {
 	sums := make(map[string]string)
 	for _, part := range parts {
-		sums[part.Name] = addAmounts(sums[part.Name], part.Amount)
+		sum := part.Amount
+		if earlier, ok := sums[part.Name]; ok {
+			sum = addAmounts(earlier, sum)
+		}
+		sums[part.Name] = sum
 	}
 	for _, name := range slices.Sorted(maps.Keys(sums)) {
 		if !isZero(sums[name]) {

@@ -24,10 +24,21 @@ func AppendCSVRow(text []byte, fields ...string) []byte {
 		if first, _ := utf8.DecodeRuneInString(field); field != "" && strings.ContainsRune(formulaStarts, first) && !negativeNumber.MatchString(field) {
 			field = "'" + field
 		}
-		if strings.ContainsAny(field, "\",\r\n") {
+		if needsQuotes(field) {
 			field = `"` + strings.ReplaceAll(field, `"`, `""`) + `"`
 		}
 		text = append(text, field...)
 	}
 	return append(text, "\r\n"...)
+}
+
+// needsQuotes avoids strings.ContainsAny, which is slow for short fields.
+func needsQuotes(field string) bool {
+	for i := range len(field) {
+		switch field[i] {
+		case '"', ',', '\r', '\n':
+			return true
+		}
+	}
+	return false
 }

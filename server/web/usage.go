@@ -48,6 +48,8 @@ type share struct {
 	// Page is where the name leads, if anywhere.
 	Page    string
 	Percent int
+	// size is the approximate amount.
+	size float64
 }
 
 // Largest returns the first shares, and Rest the others.
@@ -57,16 +59,17 @@ func (b breakdown) Rest() []share    { return b.Shares[len(b.Largest()):] }
 func newBreakdown(asset string, amounts map[string]*total) breakdown {
 	b, sum := breakdown{Asset: asset}, &total{}
 	for _, name := range slices.Sorted(maps.Keys(amounts)) {
-		b.Shares = append(b.Shares, share{Name: name, Amount: amounts[name].String()})
-		sum.add(amounts[name].String())
+		amount := amounts[name].String()
+		b.Shares = append(b.Shares, share{Name: name, Amount: amount, size: approximate(amount)})
+		sum.add(amount)
 	}
 	b.Total = sum.String()
-	for i, s := range b.Shares {
-		if whole := approximate(b.Total); whole > 0 {
-			b.Shares[i].Percent = int(100*approximate(s.Amount)/whole + 0.5)
+	if whole := approximate(b.Total); whole > 0 {
+		for i, s := range b.Shares {
+			b.Shares[i].Percent = int(100*s.size/whole + 0.5)
 		}
 	}
-	slices.SortStableFunc(b.Shares, func(x, y share) int { return cmp.Compare(approximate(y.Amount), approximate(x.Amount)) })
+	slices.SortStableFunc(b.Shares, func(x, y share) int { return cmp.Compare(y.size, x.size) })
 	return b
 }
 
