@@ -24,13 +24,25 @@ func (v *View) stored() Snapshot {
 	if v.session != nil {
 		return v.session
 	}
-	opener, ok := v.v.snapshot.(sessionOpener)
-	if !ok || !v.inSession {
+	if !v.inSession {
 		return v.v.snapshot
 	}
-	v.session = &session{Snapshot: opener.Session()}
+	v.session = &session{Snapshot: openSession(v.v.snapshot)}
 	return v.session
 }
+
+// openSession also serves engines without sessions, so that queries run the same code on every engine.
+func openSession(snapshot Snapshot) Snapshot {
+	if opener, ok := snapshot.(sessionOpener); ok {
+		return opener.Session()
+	}
+	return borrowedSnapshot{snapshot}
+}
+
+// borrowedSnapshot is closed by its owner.
+type borrowedSnapshot struct{ Snapshot }
+
+func (borrowedSnapshot) Close() {}
 
 // session remembers its latest reads. A query that goes through all projects reads the plan and the funds
 // of each several times in a row.
@@ -39,6 +51,7 @@ type session struct {
 	values     map[string]found
 	valueBytes int
 	scans      scans
+	memos      map[any]memo
 }
 
 // At maxSessionBytes, a session forgets its values, or its scans.

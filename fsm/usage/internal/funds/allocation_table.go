@@ -53,6 +53,17 @@ func AllocationsOfProject(r kv.Reader, project uint64) iter.Seq[Allocation] {
 	return allocationsByProject.Scan(r, schema.NodeID(project), nil, true)
 }
 
+// sharedAllocationsOf is AllocationsOfProject for callers that need them all, and change none.
+func sharedAllocationsOf(r kv.Reader, project uint64) []*Allocation {
+	type allocationsKey uint64
+	return kv.Memoize(r, allocationsKey(project), func() (all []*Allocation) {
+		for a := range AllocationsOfProject(r, project) {
+			all = append(all, &a)
+		}
+		return all
+	})
+}
+
 // AllocationsAfterID returns the allocations of all projects that have a higher id, oldest first.
 func AllocationsAfterID(r kv.Reader, id uint64) iter.Seq[Allocation] {
 	return Allocations.Before(r, allocationKey(id))

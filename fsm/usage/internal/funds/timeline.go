@@ -26,7 +26,7 @@ type Timeline struct {
 type FundsOwner struct {
 	Project tree.Ref
 	// allocations are in the order of their ends, which is that in which they are spent.
-	allocations []Allocation
+	allocations []*Allocation
 	payers      []project.Payer
 	classes     []ClassPeriod
 }
@@ -36,13 +36,13 @@ func TimelineOf(r kv.Reader, of, resource path.Path, versions plan.Versions) Tim
 	t := Timeline{IgnoreAfter: schema.MaxTime}
 	for ; tree.IsProject(of); of = of.Parent() {
 		owner := FundsOwner{Project: tree.RefTo(r, of)}
-		for a := range AllocationsOfProject(r, owner.Project.Born) {
+		for _, a := range sharedAllocationsOf(r, owner.Project.Born) {
 			_, priced := versions.PaidTo(a.Asset)
 			if priced && a.Start < a.End && a.Covers(r, resource) {
 				owner.allocations = append(owner.allocations, a)
 			}
 		}
-		slices.SortStableFunc(owner.allocations, func(a, b Allocation) int { return cmp.Compare(a.End, b.End) })
+		slices.SortStableFunc(owner.allocations, func(a, b *Allocation) int { return cmp.Compare(a.End, b.End) })
 		owner.payers = project.OwnPayersFor(r, of, resource)
 		owner.classes = classesOf(r, owner.Project.Born)
 		t.Owners = append(t.Owners, owner)
@@ -109,7 +109,7 @@ func (t Timeline) validDuring(p schema.TimeRange) (f Funds, ok bool) {
 func (t Timeline) Overlapping(owner *FundsOwner, p schema.TimeRange) (allocations []Allocation, payers []project.Payer) {
 	for _, a := range owner.allocations {
 		if a.Created <= t.IgnoreAfter && p.Overlaps(a.Start, a.End) {
-			allocations = append(allocations, a)
+			allocations = append(allocations, *a)
 		}
 	}
 	for _, payer := range owner.payers {

@@ -20,8 +20,14 @@ const UnchargedSuffix = "#uncharged"
 func IsUncharged(plan string) bool { return strings.HasSuffix(plan, UnchargedSuffix) }
 
 // VersionsOf returns the versions of a resource's plan, or none if there is no such plan.
-func VersionsOf(r kv.Reader, resource uint64, name string) (versions Versions) {
+func VersionsOf(r kv.Reader, resource uint64, name string) Versions {
+	type versionsKey ID
 	name = strings.TrimSuffix(name, UnchargedSuffix)
+	shared := kv.Memoize(r, versionsKey{Resource: resource, Name: name}, func() Versions { return readVersions(r, resource, name) })
+	return slices.Clone(shared)
+}
+
+func readVersions(r kv.Reader, resource uint64, name string) (versions Versions) {
 	for version := range Table.From(r, ID{resource, name, 0}) {
 		if version.ID.Resource != resource || version.ID.Name != name {
 			break
