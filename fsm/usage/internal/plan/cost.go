@@ -75,6 +75,9 @@ func (v *Version) PriceOfOne(measure, asset string) *big.Rat {
 	price := new(big.Rat)
 	for i := range v.Metrics {
 		m := &v.Metrics[i]
+		if m.PriceIn(asset) < 0 {
+			continue
+		}
 		price.Add(price, v.Price(m, asset, m.quantity([]Measure{{measure, schema.Pow10(int(v.Digits))}}, v.Digits)))
 	}
 	return v.InMinorUnits(asset, price)

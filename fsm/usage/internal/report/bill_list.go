@@ -62,7 +62,7 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 	}
 	firstMonth := func(uint64) (int64, bool) { return month, true }
 	if req.Overdue && in.Project == "" { // most projects have no bill to look at
-		scheduled := scheduledSince(v)
+		scheduled := bill.FindOldestScheduled(v)
 		firstMonth = func(born uint64) (int64, bool) {
 			oldest, ok := scheduled[born]
 			return max(oldest, month), ok && oldest < end
@@ -141,15 +141,4 @@ func subtreeFrom(r kv.Reader, top, first path.Path) iter.Seq[*tree.Node] {
 		}
 		tree.Subtree(r, top, first)(yield)
 	}
-}
-
-// scheduledSince returns, for each project with a bill that awaits a settlement, the month of its oldest.
-func scheduledSince(r kv.Reader) map[uint64]int64 {
-	oldest := make(map[uint64]int64)
-	for d := range bill.SettlementQueue.All(r) {
-		if month, ok := oldest[d.Bill.Project]; !ok || d.Bill.Month < month {
-			oldest[d.Bill.Project] = d.Bill.Month
-		}
-	}
-	return oldest
 }

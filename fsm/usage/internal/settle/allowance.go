@@ -12,8 +12,8 @@ import (
 )
 
 // LoadAllowance returns a project's allowance for a resource, with its funds, price and debts. The
-// allowance need not exist yet.
-func LoadAllowance(r kv.Reader, of, resource *tree.Node, planName, measure string, now int64) *funds.AllowanceState {
+// allowance need not exist yet. scheduled only saves time, and may be nil.
+func LoadAllowance(r kv.Reader, of, resource *tree.Node, planName, measure string, now int64, scheduled bill.OldestScheduled) *funds.AllowanceState {
 	state := &funds.AllowanceState{Now: now}
 	key := funds.AllowanceKey{Project: of.Born, Resource: resource.Born}
 	state.Allowance, state.Stored = funds.Allowances.Get(r, key)
@@ -27,12 +27,12 @@ func LoadAllowance(r kv.Reader, of, resource *tree.Node, planName, measure strin
 		}
 	}
 	state.Price = funds.HighestPrice(r, plan.VersionsOf(r, resource.Born, planName), measure, state.Asset, now, funds.ClassesBelow(r, of.Path, now))
-	addUpBills(r, state)
+	addUpBills(r, state, scheduled)
 	return state
 }
 
 // addUpBills finds the debts that the allowance's funds will pay, and what they paid in this month.
-func addUpBills(r kv.Reader, state *funds.AllowanceState) {
+func addUpBills(r kv.Reader, state *funds.AllowanceState, scheduled bill.OldestScheduled) {
 	format := system.CurrentFormat(r)
 	if format < 4 {
 		bill.AddUpBillsFormat3(r, state)
@@ -40,12 +40,14 @@ func addUpBills(r kv.Reader, state *funds.AllowanceState) {
 	}
 	month, _ := calendar.Month(state.Now)
 	for n := range tree.Subtree(r, state.ProjectPath, "") {
-		for _, b := range bill.OfProject(r, n.Born) {
+		first := schema.FirstBillKey(n.Born, scheduled.FirstToRead(n.Born, month))
+		for b := range bill.Table.Between(r, first, schema.FirstBillKey(n.Born+1, 0)) {
 			ofResource := b.Key.Resource == state.Key.Resource
 			if b.Next == 0 && !(ofResource && b.Key.Month == month) {
 				continue
 			}
-			due, paid := read(r, format, &b, plan.VersionsOf(r, b.Key.Resource, b.Key.Plan), state.Now).AllowanceShare(state)
+			row := b // only the bills that are read move to the heap
+			due, paid := read(r, format, &row, plan.VersionsOf(r, b.Key.Resource, b.Key.Plan), state.Now).AllowanceShare(state)
 			state.Due = schema.ClampToAmount(schema.Add(state.Due.Big(), due))
 			if ofResource && due.Sign() > 0 {
 				state.Unpaid = append(state.Unpaid, b.Key)

@@ -203,10 +203,10 @@ func countAndPay(tx *command.Tx, records []*pb.UsageRecord) ([]*pb.UsageResult, 
 }
 
 func applySize(tx *command.Tx, of, resource *tree.Node, req *pb.AllowRequest, size *pb.AllowanceSize) *pb.AllowanceState {
-	state := settle.LoadAllowance(tx, of, resource, req.Plan, req.Measure, tx.Time)
+	state := settle.LoadAllowance(tx, of, resource, req.Plan, req.Measure, tx.Time, nil)
 	if len(state.Unpaid) > 0 { // later, they would be paid from money that is meant for jobs
 		settle.Each(tx, state.Unpaid)
-		state = settle.LoadAllowance(tx, of, resource, req.Plan, req.Measure, tx.Time)
+		state = settle.LoadAllowance(tx, of, resource, req.Plan, req.Measure, tx.Time, nil)
 	}
 	if !state.Stored {
 		state.Reservation.Name = "allowance#" + tx.NewID().String()

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/meter"
 	"acquired/fsm/usage/internal/schema"
@@ -31,7 +32,25 @@ const (
 	rosterMembers = 20_000
 	// maxSubprojects is how many subprojects an allowance lists.
 	maxSubprojects = 1000
+	// longPage is the number of allowances after which a page reads the settlement queue of the whole centre,
+	// instead of all bills of each project.
+	longPage = 16
 )
+
+// allowanceLoader loads the allowances of one page.
+type allowanceLoader struct {
+	v         *command.Reading
+	loaded    int
+	scheduled bill.OldestScheduled
+}
+
+func (l *allowanceLoader) load(of, resource *tree.Node, planName, measure string) *funds.AllowanceState {
+	if l.loaded == longPage {
+		l.scheduled = bill.FindOldestScheduled(l.v)
+	}
+	l.loaded++
+	return settle.LoadAllowance(l.v, of, resource, planName, measure, l.v.Time, l.scheduled)
+}
 
 func maySeeRoster(_ kv.Reader, req *pb.RosterRequest) ([]command.Need, error) {
 	if _, err := command.Lines(req.Limit); err != nil {
@@ -68,6 +87,7 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 	}
 	most, _ := command.Lines(req.Limit)
 	reads, sees, members := acl.MayOne(v, &v.Caller, v.Time, command.Read), acl.MayOne(v, &v.Caller, v.Time, command.View), 0
+	loader := &allowanceLoader{v: v}
 	for n := range tree.Descendants(v, tree.Projects, path.Path(req.Cursor)) {
 		if n.Kind != tree.Kept || !reads(n.Path) {
 			continue
@@ -106,7 +126,7 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 			p.Payer = string(valid.Of)
 		}
 		if p.Payer == p.Path || funds.Allowances.Ref(v, key) != nil {
-			p.Allowance = settle.LoadAllowance(v, n, resource, req.Plan, req.Measure, v.Time).Describe(v)
+			p.Allowance = loader.load(n, resource, req.Plan, req.Measure).Describe(v)
 		}
 		if res.Restored != nil {
 			describeAccess(v, p, n, resource, req.Cluster)
@@ -140,6 +160,7 @@ func listAllowances(v *command.Reading, req *pb.AllowancesRequest) (*pb.Allowanc
 	after, _ := schema.DecodeCursor(req.Cursor, (*funds.AllowanceKey).Fields)
 	res, last := &pb.AllowancesResponse{}, after
 	reads, told := acl.MayOne(v, &v.Caller, v.Time, command.Read), acl.NamesFor(v, &v.Caller, v.Time)
+	loader := &allowanceLoader{v: v}
 	for a := range funds.Allowances.From(v, funds.AllowanceKey{Project: after.Project, Resource: after.Resource + 1}) {
 		if in.Project != "" && !in.Project.Covers(a.ProjectPath) && !a.ProjectPath.Covers(in.Project) || in.Resource != "" && !in.Resource.Covers(a.ResourcePath) {
 			continue
@@ -156,7 +177,7 @@ func listAllowances(v *command.Reading, req *pb.AllowancesRequest) (*pb.Allowanc
 			res.Cursor = schema.EncodeCursor(last.Fields)
 			break
 		}
-		shown := describeAllowance(v, &a, told, whole)
+		shown := describeAllowance(v, loader, &a, told, whole)
 		shown.Subprojects, shown.MoreSubprojects = subprojects, more
 		last, res.Allowances = a.Key, append(res.Allowances, shown)
 	}
@@ -185,9 +206,9 @@ func subprojectsOf(v *command.Reading, a *funds.Allowance, wanted func(path.Path
 	return found, false
 }
 
-func describeAllowance(v *command.Reading, a *funds.Allowance, told *acl.Names, withAmounts bool) *pb.Allowance {
+func describeAllowance(v *command.Reading, loader *allowanceLoader, a *funds.Allowance, told *acl.Names, withAmounts bool) *pb.Allowance {
 	c, _ := funds.Connectors.Get(v, schema.NodeID(a.Key.Resource))
-	state := settle.LoadAllowance(v, tree.Find(v, a.ProjectPath), tree.Find(v, a.ResourcePath), c.Plan, c.Measure, v.Time)
+	state := loader.load(tree.Find(v, a.ProjectPath), tree.Find(v, a.ResourcePath), c.Plan, c.Measure)
 	shown := &pb.Allowance{
 		Project: told.Of(a.ProjectPath), Resource: told.Of(a.ResourcePath), Asset: state.Asset, WaitingJobs: uint64(len(a.Jobs)), UpdatedUnixNanos: c.Seen,
 	}

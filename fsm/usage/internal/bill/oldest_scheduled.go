@@ -1,0 +1,30 @@
+package bill
+
+import "acquired/fsm/kv"
+
+// OldestScheduled maps the Born of each project that has a scheduled bill to the month of its oldest one.
+// With it, a list of all projects can skip their years of settled bills.
+type OldestScheduled map[uint64]int64
+
+// FindOldestScheduled reads the whole settlement queue. The result is never nil.
+func FindOldestScheduled(r kv.Reader) OldestScheduled {
+	oldest := make(OldestScheduled)
+	for d := range SettlementQueue.All(r) {
+		if month, ok := oldest[d.Bill.Project]; !ok || d.Bill.Month < month {
+			oldest[d.Bill.Project] = d.Bill.Month
+		}
+	}
+	return oldest
+}
+
+// FirstToRead returns the month at which to start reading a project's bills, in order to find all scheduled
+// ones and those of the current month. A nil map skips nothing.
+func (oldest OldestScheduled) FirstToRead(project uint64, currentMonth int64) int64 {
+	if oldest == nil {
+		return 0
+	}
+	if month, ok := oldest[project]; ok {
+		return min(month, currentMonth)
+	}
+	return currentMonth
+}
