@@ -155,6 +155,9 @@ type Tx struct {
 	ChangesFrom int
 	// Disclosed are the paths that the command's refusal may name even if the caller may not View them.
 	Disclosed []path.Path
+	// AccessTrial is set while a query tries a command only to learn whether the caller may run it. The command
+	// may then skip final steps that check no permission and cannot fail. It is never set for a log entry.
+	AccessTrial bool
 
 	note *Note
 }

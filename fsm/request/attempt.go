@@ -82,6 +82,11 @@ func (r *request) concerns(tx *command.Tx) (concerned bool) {
 	if tx.Within(budget.Command, func() { concerned = r.try(tx).concerned }) {
 		return concerned
 	}
+	return hasLargerBudget(tx)
+}
+
+// hasLargerBudget reports whether the caller is an operator or administers the root.
+func hasLargerBudget(tx *command.Tx) bool {
 	alone := tx.Caller
 	alone.Second = ""
 	return alone.Operator || acl.MayOne(tx, &alone, tx.Time, command.Admin)(path.Root)

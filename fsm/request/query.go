@@ -35,7 +35,10 @@ type reader struct {
 }
 
 func newReader(v *command.Reading) *reader {
-	return &reader{v, acl.NamesFor(v, &v.Caller, v.Time), v.Trial(system.CurrentFormat(v)), ledProjects(v)}
+	trial := v.Trial(system.CurrentFormat(v))
+	// Other callers can decide a request only if all of its work fits their budget, so they must try all of it.
+	trial.AccessTrial = hasLargerBudget(trial)
+	return &reader{v, acl.NamesFor(v, &v.Caller, v.Time), trial, ledProjects(v)}
 }
 
 // sees reports whether the reader may read the request.

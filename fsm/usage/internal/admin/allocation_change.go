@@ -132,7 +132,9 @@ func grant(tx *command.Tx, req *pb.GrantAllocationRequest, importedAs string) (*
 // commitAllocation stores the allocation, lets it pay what is due, and returns the result.
 func commitAllocation(tx *command.Tx, a *funds.Allocation) *pb.AllocationResponse {
 	a.Update(tx)
-	updateAllocations(tx, a.Project)
+	if !tx.AccessTrial {
+		updateAllocations(tx, a.Project)
+	}
 	return responseFor(tx, a)
 }
 
