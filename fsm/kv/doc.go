@@ -29,7 +29,7 @@
 //   - Encoding and hashing: fields.go, codec.go, hash.go, dump.go
 //   - Engines: engine.go, memory.go
 //   - In-memory structures: root.go, cell.go, trie.go
-//   - Avoiding reads of the engine: filter.go, floor.go, recent.go, scans.go, session.go, kept.go
+//   - Avoiding reads of the engine: filter.go, floor.go, recent.go, scans.go, session.go, kept.go, memo.go
 //   - The cost of reads and writes: cost.go
 //   - Tables that a later format adds: since.go
 //   - History: history*.go, undo.go, past.go, timeline.go

@@ -8174,7 +8174,8 @@ class UsageService(Service):
         cursor: str = "",
         timeout: t.Optional[float] = None,
     ) -> m.FailedUsageResponse:
-        """Failed lists the records that could not be counted, oldest first. Requires Read on the resource.
+        """Failed lists the records that could not be counted, oldest first. Requires Read or Admin on the
+        resource.
 
         limit: At most 1000; 0 is 100.
 

@@ -5840,7 +5840,7 @@ class CallOptions:
     alone: bool = False
     """The node does more than run one command or query. The call cannot be batched."""
     unhurried: bool = False
-    """The call may wait for nodes to join or leave, so it has no server-side timeout."""
+    """The call may take minutes, so the client sets no timeout on an attempt."""
     command: str = ""
     """The command that the call proposes, if its name differs from the call's."""
     open: bool = False

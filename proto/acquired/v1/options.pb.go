@@ -30,7 +30,7 @@ type CallOptions struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The node does more than run one command or query. The call cannot be batched.
 	Alone bool `protobuf:"varint,1,opt,name=alone,proto3" json:"alone,omitempty"`
-	// The call may wait for nodes to join or leave, so it has no server-side timeout.
+	// The call may take minutes, so the client sets no timeout on an attempt.
 	Unhurried bool `protobuf:"varint,2,opt,name=unhurried,proto3" json:"unhurried,omitempty"`
 	// The command that the call proposes, if its name differs from the call's.
 	Command string `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`

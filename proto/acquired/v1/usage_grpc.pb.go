@@ -193,7 +193,7 @@ type UsageClient interface {
 	// Records lists counted or voided records, newest first. Requires Read on the project or the
 	// resource, or to have sent the record.
 	Records(ctx context.Context, in *UsageRecordsRequest, opts ...grpc.CallOption) (*UsageRecordsResponse, error)
-	// Failed lists the records that could not be counted, oldest first. Requires Read on the resource.
+	// Failed lists the records that could not be counted, oldest first. Requires Read or Admin on the resource.
 	Failed(ctx context.Context, in *FailedUsageRequest, opts ...grpc.CallOption) (*FailedUsageResponse, error)
 	// Terms returns when months close and how long records are kept. Requires View on `/resource`.
 	Terms(ctx context.Context, in *UsageTermsRequest, opts ...grpc.CallOption) (*UsageTermsResponse, error)
@@ -934,7 +934,7 @@ type UsageServer interface {
 	// Records lists counted or voided records, newest first. Requires Read on the project or the
 	// resource, or to have sent the record.
 	Records(context.Context, *UsageRecordsRequest) (*UsageRecordsResponse, error)
-	// Failed lists the records that could not be counted, oldest first. Requires Read on the resource.
+	// Failed lists the records that could not be counted, oldest first. Requires Read or Admin on the resource.
 	Failed(context.Context, *FailedUsageRequest) (*FailedUsageResponse, error)
 	// Terms returns when months close and how long records are kept. Requires View on `/resource`.
 	Terms(context.Context, *UsageTermsRequest) (*UsageTermsResponse, error)

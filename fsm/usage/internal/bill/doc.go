@@ -10,7 +10,7 @@
 //
 //   - Usage: record*.go, series.go, total.go, gauge.go
 //   - Lines and their cost: line*.go, adjustment.go, cost.go
-//   - Bills: bill.go, find.go, schedule.go, summary.go
+//   - Bills: bill.go, find.go, schedule.go, oldest_scheduled.go, summary.go
 //   - Payments and waivers: movement.go, purpose.go, waiver.go
 //   - Corrections: correction.go, price_correction.go
 //   - Auditing and personal data: facts.go, personal.go
