@@ -30,7 +30,7 @@ func TestAllowancesDoNotDependOnThePageSize(t *testing.T) {
 		e.at(now)
 		for _, size := range resize.Sizes {
 			user := size.Project + []string{"", "/team"}[random.IntN(2)]
-			e.ran(fmt.Sprintf("hpc %s billing=%d project=%s", now, random.IntN(9), user))
+			e.ran(fmt.Sprintf("%s billing=%d project=%s", now, random.IntN(9), user))
 		}
 		e.wantSameAllowancesOneByOne(len(resize.Sizes))
 	}

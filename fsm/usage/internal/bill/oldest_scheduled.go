@@ -6,10 +6,15 @@ import "acquired/fsm/kv"
 // With it, a list of all projects can skip their years of settled bills.
 type OldestScheduled map[uint64]int64
 
-// FindOldestScheduled reads the whole settlement queue. The result is never nil.
-func FindOldestScheduled(r kv.Reader) OldestScheduled {
+// FindOldestScheduled reads the settlement queue. It returns nil only if that has more than limit bills.
+func FindOldestScheduled(r kv.Reader, limit int) OldestScheduled {
 	oldest := make(OldestScheduled)
+	read := 0
 	for d := range SettlementQueue.All(r) {
+		if read == limit {
+			return nil
+		}
+		read++
 		if month, ok := oldest[d.Bill.Project]; !ok || d.Bill.Month < month {
 			oldest[d.Bill.Project] = d.Bill.Month
 		}

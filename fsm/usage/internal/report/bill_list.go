@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"iter"
+	"math"
 	"slices"
 
 	"acquired/fsm/acl"
@@ -62,7 +63,7 @@ func listBills(v *command.Reading, req *pb.UsageBillsRequest) (*pb.UsageBillsRes
 	}
 	firstMonth := func(uint64) (int64, bool) { return month, true }
 	if req.Overdue && in.Project == "" { // most projects have no bill to look at
-		scheduled := bill.FindOldestScheduled(v)
+		scheduled := bill.FindOldestScheduled(v, math.MaxInt)
 		firstMonth = func(born uint64) (int64, bool) {
 			oldest, ok := scheduled[born]
 			return max(oldest, month), ok && oldest < end

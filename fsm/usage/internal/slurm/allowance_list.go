@@ -35,6 +35,8 @@ const (
 	// longPage is the number of allowances after which a page reads the settlement queue of the whole centre,
 	// instead of all bills of each project.
 	longPage = 16
+	// maxScheduledRead is the longest queue that is worth reading for one page.
+	maxScheduledRead = 10_000
 )
 
 // allowanceLoader loads the allowances of one page.
@@ -46,7 +48,7 @@ type allowanceLoader struct {
 
 func (l *allowanceLoader) load(of, resource *tree.Node, planName, measure string) *funds.AllowanceState {
 	if l.loaded == longPage {
-		l.scheduled = bill.FindOldestScheduled(l.v)
+		l.scheduled = bill.FindOldestScheduled(l.v, maxScheduledRead)
 	}
 	l.loaded++
 	return settle.LoadAllowance(l.v, of, resource, planName, measure, l.v.Time, l.scheduled)
