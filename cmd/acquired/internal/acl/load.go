@@ -118,6 +118,9 @@ func (f *universeFlags) plan(ctx context.Context, c *client.Client, u universe.U
 		notes = markNewPrincipals(u.Nodes, existing)
 	}
 	plan, err = u.Plan(existing, mode)
+	if mode == universe.Merge {
+		notes = append(notes, keptClauseNotes(plan.Changes, existing)...)
+	}
 	plan.Notes = append(plan.Notes, notes...)
 	if errors.Is(err, fault.Exists) {
 		err = cli.WithHint(err, "--merge adds what is missing, --replace makes the tree match the file; --dry-run shows what would change")
@@ -278,6 +281,9 @@ func (o *loadOptions) load(ctx context.Context, g *cli.Globals, cmd *cobra.Comma
 	}
 	if principals > 0 {
 		warnOfLosses(ctx, c, cmd.ErrOrStderr(), plan, o.force)
+	}
+	if o.dryRun && len(plan.Changes) > 0 {
+		warnOfConflict(ctx, c, cmd.ErrOrStderr(), plan, o.force)
 	}
 	done := describePlan(plan, notes, o.dryRun)
 	if o.dryRun || len(plan.Changes) == 0 && !cmd.Flags().Changed("demo") {

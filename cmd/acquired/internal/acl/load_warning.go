@@ -2,6 +2,7 @@ package acl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -9,12 +10,15 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/access/universe"
+	"acquired/cmd/acquired/cli"
 	fsmacl "acquired/fsm/acl"
+	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
-// lossCheckTimeout bounds how long a warning delays a load.
-const lossCheckTimeout = 10 * time.Second
+// simulationTimeout bounds how long a warning delays a load.
+const simulationTimeout = 10 * time.Second
 
 // warnOfLosses says if a plan that changes clauses takes access from somebody. The cluster
 // warns of single changes only, so this simulates the plan.
@@ -22,7 +26,7 @@ func warnOfLosses(ctx context.Context, c *client.Client, notes io.Writer, plan u
 	if !changesExistingRules(plan.Changes) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, lossCheckTimeout)
+	ctx, cancel := context.WithTimeout(ctx, simulationTimeout)
 	defer cancel()
 	change := &pb.ChangeRequest{Changes: plan.Changes, Force: force || plan.Force}
 	page, err := c.Acl.Simulate(ctx, &pb.SimulateRequest{Change: change, Limit: fsmacl.MaxPage})
@@ -54,4 +58,40 @@ func changesExistingRules(changes []*pb.Change) bool {
 		}
 	}
 	return false
+}
+
+// warnOfConflict tells a dry run if the cluster's state rules the plan out, as when it removes a project's
+// manager. Other errors say nothing about the load, because a simulation has its own permissions and limits.
+func warnOfConflict(ctx context.Context, c *client.Client, notes io.Writer, plan universe.Plan, force bool) {
+	ctx, cancel := context.WithTimeout(ctx, simulationTimeout)
+	defer cancel()
+	change := &pb.ChangeRequest{Changes: plan.Changes, Force: force || plan.Force}
+	_, err := c.Acl.Simulate(ctx, &pb.SimulateRequest{Change: change, Limit: 1})
+	if errors.Is(err, fault.Conflict) {
+		fmt.Fprintln(notes, "warning: the load would be refused:", cli.Printable(err.Error()))
+	}
+}
+
+// keptClauseNotes names the clauses that a merge adds beside an existing one for the same operation.
+// Somebody who has edited a clause in the file expects it to be replaced.
+func keptClauseNotes(changes []*pb.Change, existing []*pb.ExportedNode) []universe.Note {
+	type rule struct{ path, operation string }
+	hasClause := make(map[rule]bool)
+	for _, n := range existing {
+		for _, annotation := range n.Annotations {
+			if clause := annotation.GetClause(); clause != nil {
+				hasClause[rule{n.Node.Path, clause.Operation}] = true
+			}
+		}
+	}
+	var notes []universe.Note
+	for _, change := range changes {
+		written := change.GetAnnotate()
+		added := rule{written.GetPath(), written.GetAnnotation().GetClause().GetOperation()}
+		if hasClause[added] {
+			text := fmt.Sprintf("the existing clause for %s stays, and callers must meet both; to widen it, use acl allow", added.operation)
+			notes = append(notes, universe.Note{Path: path.Path(added.path), Text: text})
+		}
+	}
+	return notes
 }
