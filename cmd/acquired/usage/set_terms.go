@@ -12,7 +12,7 @@ var setTerms = cli.Verb{
 	Method: pb.Usage_SetTerms_FullMethodName,
 	Use:    "set-terms",
 	Short:  "Set when months close, and how long records are kept",
-	Says:   "Months now close {slack_days} days after their end, and records are kept for {keep_days} more days",
+	Says:   "Months now close {slack_days} days after their end, and records are kept for {keep_days} days after that",
 	Long: `set-terms applies from the current month on. It does not reopen closed months. A longer retention
 also applies to the earlier months whose records are still kept. A request for approval requires
 both flags.`,
