@@ -50,6 +50,12 @@ func run(args []string) error {
 	if err != nil {
 		return err
 	}
+	sharedState, removeSharedState, err := createSharedState()
+	if err != nil {
+		return err
+	}
+	defer removeSharedState()
+	variables = append(variables, sharedState)
 	cmd := attachedCommand(args[1], args[2:])
 	cmd.Env = append(os.Environ(), variables...)
 	return cmd.Run()
