@@ -213,7 +213,10 @@ func TestSupervisorsAreReused(t *testing.T) {
 		return supervisor, fmt.Sprint(len(open), strings.Fields(string(result.Stdout))[1:])
 	}
 	first, before := run()
-	usual, _ := exec.Command("ls", "/proc/self/fd").Output() // the test may have inherited some itself
+	// The test may have inherited files itself. A supervisor replaces descriptor 3, so close that one.
+	list := exec.Command("ls", "/proc/self/fd")
+	list.ExtraFiles = []*os.File{nil}
+	usual, _ := list.Output()
 	if !strings.HasSuffix(before, fmt.Sprint(strings.Fields(string(usual)))) {
 		t.Errorf("the job has the files %s, want %q", before, usual)
 	}
