@@ -304,7 +304,7 @@ playwright: ## install what drives the browser in tests; needs Node.js 20
 
 screens: playwright ## draw the pages, with Debian's chromium, into dist/screens and docs/screens
 	mkdir -p dist/screens docs/screens
-	go test -count 1 -run '^(TestScreens|TestEverydayTasks)$$' ./cmd/acquired -screens $(CURDIR)/dist/screens
+	go test -count 1 -timeout 30m -run '^(TestScreens|TestEverydayTasks)$$' ./cmd/acquired -screens $(CURDIR)/dist/screens
 	for page in overview project allocations; do cp dist/screens/sample-$$page.webp docs/screens/$$page.webp; done
 	cp dist/screens/account-light-wide.webp docs/screens/account.webp
 	cp dist/screens/why-dark-wide.webp docs/screens/why.webp
