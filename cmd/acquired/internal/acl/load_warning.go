@@ -63,9 +63,13 @@ func changesExistingRules(changes []*pb.Change) bool {
 // warnOfConflict tells a dry run if the cluster's state rules the plan out, as when it removes a project's
 // manager. Other errors say nothing about the load, because a simulation has its own permissions and limits.
 func warnOfConflict(ctx context.Context, c *client.Client, notes io.Writer, plan universe.Plan, force bool) {
+	if plan.Force && !force {
+		fmt.Fprintln(notes, "warning: the load would be refused: the file names roles that do not exist")
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, simulationTimeout)
 	defer cancel()
-	change := &pb.ChangeRequest{Changes: plan.Changes, Force: force || plan.Force}
+	change := &pb.ChangeRequest{Changes: plan.Changes, Force: force}
 	_, err := c.Acl.Simulate(ctx, &pb.SimulateRequest{Change: change, Limit: 1})
 	if errors.Is(err, fault.Conflict) {
 		fmt.Fprintln(notes, "warning: the load would be refused:", cli.Printable(err.Error()))
@@ -91,6 +95,7 @@ func keptClauseNotes(changes []*pb.Change, existing []*pb.ExportedNode) []univer
 		if hasClause[added] {
 			text := fmt.Sprintf("the existing clause for %s stays, and callers must meet both; to widen it, use acl allow", added.operation)
 			notes = append(notes, universe.Note{Path: path.Path(added.path), Text: text})
+			delete(hasClause, added) // one note is enough
 		}
 	}
 	return notes
