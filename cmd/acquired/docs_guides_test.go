@@ -15,7 +15,7 @@ var guideDirectories = []string{"start", "use", "manage", "connect", "operate", 
 
 var olderRelease = regexp.MustCompile(`(?i)\b(formats?\s+\d|(earlier|older|previous)\s+releases?|release\s+v?\d)`)
 
-// TestGuidesDescribeThisRelease keeps out of the guides what only an upgraded site needs.
+// TestGuidesDescribeThisRelease checks that the guides do not mention old formats or releases.
 func TestGuidesDescribeThisRelease(t *testing.T) {
 	t.Parallel()
 	for _, page := range documents(t) {

@@ -90,7 +90,8 @@ func completeBudget(cmd *cobra.Command, g *cli.Globals, req *pb.SetPayerRequest,
 		req.Accounts, req.Shares = payer.Accounts, payer.Shares
 	}
 	if !cmd.Flags().Changed("resource") {
-		if req.Resources = payer.GetResources(); payer == nil {
+		req.Resources = payer.GetResources()
+		if payer == nil {
 			req.Resources = []string{"/resource"}
 		}
 	}

@@ -158,7 +158,7 @@ func (t *timesFlag) register(flags *pflag.FlagSet) {
 	flags.StringVar(&t.end, "end", "", "when it expires"+datehelp.End+" (default: never)")
 }
 
-// parse gives the times in nanoseconds since 1970; 0 is none.
+// parse returns the start and end in Unix nanoseconds, or 0 for one that is not set.
 func (t *timesFlag) parse(now time.Time) (start, end int64, err error) {
 	if start, err = cli.ParseInstant("start", t.start, now); err != nil {
 		return 0, 0, err

@@ -62,7 +62,7 @@ func StandingOf(a *pb.AccountResponse) (s Standing, err error) {
 	return s, err
 }
 
-// sumOfAmounts gives the sum of some amounts less that of others.
+// sumOfAmounts adds up the amounts in more, and subtracts those in less.
 func sumOfAmounts(more, less []string) (*big.Int, error) {
 	sum := new(big.Int)
 	for i, amount := range append(slices.Clone(more), less...) {

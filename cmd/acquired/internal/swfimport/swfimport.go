@@ -33,7 +33,7 @@ type importFlags struct {
 	// prefix is above the accounts of the users, and payee is who is paid.
 	prefix, payee string
 	asset         string
-	// scale is that of an asset that is yet to be created.
+	// scale is the number of decimal places to use if the asset must be created.
 	scale      uint32
 	scaleGiven bool
 	price, per string
@@ -237,7 +237,7 @@ func (i *importer) run(ctx context.Context, in io.Reader) (*reconciliation, erro
 	return i.reconcile(ctx)
 }
 
-// plan gives the summary of what an import would charge.
+// plan summarizes what an import would charge.
 func (i *importer) plan() (*reconciliation, error) {
 	done, now := i.summary(), new(big.Int)
 	for c, err := range i.charges() {
@@ -256,7 +256,7 @@ func (i *importer) plan() (*reconciliation, error) {
 	return done, nil
 }
 
-// account gives the path of a user's account.
+// account returns the path of a user's account.
 func (i *importer) account(user logUser) string {
 	return i.flags.prefix + "/user-" + user.name()
 }
