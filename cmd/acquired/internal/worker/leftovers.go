@@ -61,6 +61,11 @@ func (r *runner) sweep() (left []leftover) {
 			continue
 		}
 		if j, err := loadJSON[*journal](w.journal()); err == nil && j != nil && time.Since(j.Ended) < keepFor {
+			if j.Collected {
+				// The worker may have been killed before collect removed these files. They include the inputs,
+				// and rescue would mistake the emptied directories for results.
+				_ = removeTree(w.job()) // discard reports what is left
+			}
 			left = append(left, leftover{w, j, from, new(atomic.Bool)})
 			continue
 		}

@@ -83,3 +83,37 @@ func TestCollectingGoesOnAfterAKill(t *testing.T) {
 		}
 	}
 }
+
+// TestSweepRemovesScratchFilesOnceCollected starts where a worker was killed just after it saved a journal.
+func TestSweepRemovesScratchFilesOnceCollected(t *testing.T) {
+	t.Parallel()
+	for _, isCollected := range []bool{false, true} {
+		r, err := newRunner(Config{Scratch: t.TempDir(), Host: "n1"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		w, err := newWorkspace(r.parent(), r.home, "7.1", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		input := filepath.Join(w.scratch(), "input")
+		result := filepath.Join(w.collected(), "result")
+		err = errors.Join(
+			os.WriteFile(input, nil, 0o600),
+			os.Mkdir(w.collected(), 0o700),
+			os.WriteFile(result, nil, 0o600),
+			saveJSON(w.journal(), journal{Ended: time.Now(), Collected: isCollected}),
+			syscall.Flock(int(w.lock.Fd()), syscall.LOCK_UN),
+			w.lock.Close(),
+		)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if left := r.sweep(); len(left) != 1 || !exists(result) {
+			t.Errorf("collected=%v: the results were not kept", isCollected)
+		}
+		if isRemoved := !exists(w.job()); isRemoved != isCollected {
+			t.Errorf("collected=%v: the job's directory was removed: %v", isCollected, isRemoved)
+		}
+	}
+}
