@@ -117,7 +117,7 @@ func (s *site) startStepping(random *rand.Rand, number int) *steppingJob {
 }
 
 func (s *site) continueStepping(random *rand.Rand, j *steppingJob, isLast bool) {
-	s.awaitEnd(j.id)
+	ended := s.awaitEnd(j.id)
 	if copies, _ := os.ReadFile(filepath.Join(j.control, "copies")); j.resumes && len(copies) == 0 {
 		s.t.Errorf("job %s had its earlier results only on the worker's disk after %q", j.id, j.history)
 	}
@@ -136,12 +136,14 @@ func (s *site) continueStepping(random *rand.Rand, j *steppingJob, isLast bool) 
 		change = "nothing"
 	}
 	next := []string{"retry", "submit"}[random.IntN(2)]
-	if j.fails && !strings.Contains(string(j.spec.Script), "ACQUIRED_SCRATCH") && random.IntN(2) == 0 {
+	wantsOtherFolder := j.fails && !strings.Contains(string(j.spec.Script), "ACQUIRED_SCRATCH") && random.IntN(2) == 0
+	// Stopping the worker can interrupt a run that was about to fail. It then continues only in its original output folder.
+	if wantsOtherFolder && ended.Reason != "lost" {
 		next = "other folder"
 		j.spec.Output = s.createDrive("after"+j.id, nil) + "/out"
 	}
 	j.resumes = j.checkpoints && change != "remove the checkpoints"
-	j.history = append(j.history, change, next)
+	j.history = append(j.history, ended.Reason, change, next)
 	if next != "retry" {
 		j.id = s.submit(j.spec, "")
 		return
