@@ -35,6 +35,7 @@ type Transaction struct {
 	Claim      pb.ClaimClient
 	Drive      pb.DriveClient
 	History    pb.HistoryClient
+	Permission pb.PermissionClient
 	Identity   pb.IdentityClient
 	Job        pb.JobClient
 	Ledger     pb.LedgerClient
@@ -62,6 +63,7 @@ func NewTransaction(conn grpc.ClientConnInterface) *Transaction {
 	tx.Claim = pb.NewClaimClient(tx)
 	tx.Drive = pb.NewDriveClient(tx)
 	tx.History = pb.NewHistoryClient(tx)
+	tx.Permission = pb.NewPermissionClient(tx)
 	tx.Identity = pb.NewIdentityClient(tx)
 	tx.Job = pb.NewJobClient(tx)
 	tx.Ledger = pb.NewLedgerClient(tx)

@@ -93,7 +93,8 @@ class AclService(Service):
         timeout: t.Optional[float] = None,
     ) -> m.ExplainResponse:
         """Explain shows why access is allowed or denied: every clause from "/" to the path, with the roles that
-        it requires and those that the principal holds. Permissions are as for Check.
+        it requires and those that the principal holds, and the principal's grants and denials. Permissions
+        are as for Check.
         """
         return self._call(m.ExplainResponse, "acl/explain", {
             "principal": principal or None,
@@ -366,8 +367,9 @@ class AclService(Service):
         watch can resume on any node without missing or repeating a change. At least the newest 1,048,576
         changes are kept. Asking for older ones is a conflict whose detail "after" is the first index that
         works: read the tree again and continue from there. Requires no permission. Whether the caller sees a
-        change depends on the path's View clauses at the time of the change, and on the caller's current
-        roles. To keep a cache of permissions, follow check_again instead of the events.
+        change depends on the path's View clauses and denials at the time of the change, and on the caller's
+        current roles, grants and denials. To keep a cache of permissions, follow check_again instead of the
+        events.
 
         after: Changes after this index are sent.
 
@@ -5512,6 +5514,187 @@ class PeopleService(Service):
         }, timeout)
 
 
+class PermissionService(Service):
+    """Permission gives access with grants, and refuses it with denials. Both apply to their path and
+    everything below it, follow their subject through a rename, and end when it is removed. An operation
+    is allowed if no denial names the principal, the principal meets every clause that is not a default,
+    and either it has a grant, or at least one clause applies and it meets the defaults too. Every
+    operation also requires View. These calls need format 7.
+    """
+
+    def grant(
+        self,
+        *,
+        path: str = "",
+        operations: t.Sequence[str] = (),
+        to: t.Sequence[str] = (),
+        end_unix_nanos: int = 0,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.ChangePermissionResponse:
+        """Grant gives operations. Repeating it succeeds. Requires Admin on the path, and UseRole on a role,
+        Admin on a project, or View on a user or workload. A grant that a clause blocks is stored, with a
+        warning.
+
+        to: 1 to 100 subjects: the path of a role, a user or a workload, a project for its members, or
+        "everyone".
+
+        end_unix_nanos: The log time at which the grants expire; 0 means never. It replaces the end of an
+        existing grant.
+        """
+        return self._call(m.ChangePermissionResponse, "permission/grant", {
+            "path": path or None,
+            "operations": operations,
+            "to": to,
+            "end_unix_nanos": end_unix_nanos or None,
+        }, timeout, idempotency_key)
+
+    def revoke(
+        self,
+        *,
+        path: str = "",
+        operations: t.Sequence[str] = (),
+        to: t.Sequence[str] = (),
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.ChangePermissionResponse:
+        """Revoke removes grants. Repeating it succeeds. Requires Admin on the path and View on the subjects."""
+        return self._call(m.ChangePermissionResponse, "permission/revoke", {
+            "path": path or None,
+            "operations": operations,
+            "to": to,
+        }, timeout, idempotency_key)
+
+    def deny(
+        self,
+        *,
+        path: str = "",
+        operations: t.Sequence[str] = (),
+        to: t.Sequence[str] = (),
+        remove: bool = False,
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.ChangePermissionResponse:
+        """Deny adds or removes denials. Repeating it succeeds. Requires Admin on the path and View on the
+        subjects.
+
+        to: 1 to 100 users or workloads.
+
+        remove: Removes the denials instead.
+        """
+        return self._call(m.ChangePermissionResponse, "permission/deny", {
+            "path": path or None,
+            "operations": operations,
+            "to": to,
+            "remove": remove or None,
+        }, timeout, idempotency_key)
+
+    def list(
+        self,
+        *,
+        path: str = "",
+        to: str = "",
+        inherited: bool = False,
+        cursor: str = "",
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> m.ListPermissionsResponse:
+        """List returns the grants and denials at and below a path, sorted by path. Requires View on the path.
+        Those of another user or workload are omitted unless the caller has Admin or Audit on their path, or
+        Read on their subject.
+
+        path: Empty means "/".
+
+        to: Only those that name this subject, as in GrantPermissionRequest; empty means all. Requires View
+        on it.
+
+        inherited: Lists those that apply to the path instead: its own, and those of its ancestors.
+
+        limit: At most 10,000; 0 means 1,000. A page may exceed it to finish one subject at one path.
+        """
+        return self._call(m.ListPermissionsResponse, "permission/list", {
+            "path": path or None,
+            "to": to or None,
+            "inherited": inherited or None,
+            "cursor": cursor or None,
+            "limit": limit or None,
+        }, timeout)
+
+    def iter_list(
+        self,
+        *,
+        path: str = "",
+        to: str = "",
+        inherited: bool = False,
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> t.Iterator[m.PermissionEntry]:
+        """Yields the permissions of all pages of list().
+
+        path: Empty means "/".
+
+        to: Only those that name this subject, as in GrantPermissionRequest; empty means all. Requires View
+        on it.
+
+        inherited: Lists those that apply to the path instead: its own, and those of its ancestors.
+
+        limit: At most 10,000; 0 means 1,000. A page may exceed it to finish one subject at one path.
+        """
+        return self._pages(m.PermissionEntry, "permissions", "permission/list", {
+            "path": path or None,
+            "to": to or None,
+            "inherited": inherited or None,
+            "limit": limit or None,
+        }, timeout)
+
+    def holders(
+        self,
+        *,
+        path: str = "",
+        operations: t.Sequence[str] = (),
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> m.PermissionHoldersResponse:
+        """Holders reports who may perform each operation on a path, and why. Requires View on the path. It
+        names the principals that the caller could Check. For an administrator of the path, it also names the
+        subjects of its grants and the members of projects that the caller may Read, and counts the others
+        that the caller may View.
+
+        operations: Only these operations; empty means all.
+
+        limit: How many principals are named for each operation. At most 10,000; 0 means 1,000.
+        """
+        return self._call(m.PermissionHoldersResponse, "permission/holders", {
+            "path": path or None,
+            "operations": operations,
+            "limit": limit or None,
+        }, timeout)
+
+    def preview(
+        self,
+        *,
+        change: t.Optional[m.ChangeRequest] = None,
+        project: t.Optional[m.ChangeProjectRequest] = None,
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> m.PreviewPermissionsResponse:
+        """Preview summarizes who would gain or lose access through a change, without applying it. It is refused
+        if the change would be. It counts the principals that the caller may View, and names them as Holders
+        does. Acl.Simulate lists every single difference.
+
+        change: Changes of the tree, including grants, denials and moves.
+
+        project: A change of a project's manager.
+
+        limit: How many principals are named. At most 10,000; 0 means 1,000.
+        """
+        return self._call(m.PreviewPermissionsResponse, "permission/preview", {
+            "change": change,
+            "project": project,
+            "limit": limit or None,
+        }, timeout)
+
+
 class ProjectService(Service):
     """Project manages projects and their members. A project is a path below /project, and projects can be
     nested. Membership is a role: the members of /project/a hold /role/in/a/+member, which any clause may
@@ -8856,6 +9039,7 @@ class Services:
         self.notify = NotifyService(transport)
         self.oauth = OauthService(transport)
         self.people = PeopleService(transport)
+        self.permission = PermissionService(transport)
         self.project = ProjectService(transport)
         self.request = RequestService(transport)
         self.source = SourceService(transport)

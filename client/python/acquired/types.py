@@ -41,6 +41,8 @@ class Changed:
     """Says that the change takes access away, or does not give the access that it seems to. For a clause,
     it is only set if the request has no other change.
     """
+    permissions: int = 0
+    """For a grant, a revocation or a denial: as "changed" in ChangePermissionResponse."""
 
 
 @dc.dataclass
@@ -50,6 +52,10 @@ class Change:
     move: t.Optional[MoveNode] = None
     annotate: t.Optional[Annotate] = None
     unannotate: t.Optional[Unannotate] = None
+    grant: t.Optional[GrantPermissionRequest] = None
+    """These three are the calls of the service Permission, and require the same."""
+    revoke: t.Optional[RevokePermissionRequest] = None
+    deny: t.Optional[DenyPermissionRequest] = None
 
 
 @dc.dataclass
@@ -83,13 +89,20 @@ class MoveNode:
     """
     path: str = ""
     name: str = ""
+    parent: str = ""
+    """Moves a node below /data into this directory, with its own rules and those of its descendants. That
+    also requires Write on the directory, Admin on the node, and Admin wherever a denial or a clause that
+    is not a default would stop applying. It is refused if the node would leave a two-person rule, a
+    required security level or its credential provider.
+    """
 
 
 @dc.dataclass
 class Annotate:
     """Annotate writes an annotation. Requires Admin on the node. Applying a role also requires ApplyRole on
-    it, and project roles cannot be applied this way. A clause requires UseRole on every role in it and
-    in the clause that it replaces; for a project role, Admin on the project instead.
+    it, and project roles cannot be applied this way. For a role, a grant of ApplyRole on the user or
+    workload can take the place of Admin. A clause requires UseRole on every role in it and in the clause
+    that it replaces; for a project role, Admin on the project instead.
     """
     path: str = ""
     annotation: t.Optional[Annotation] = None
@@ -117,7 +130,9 @@ class Annotation:
     unique: int = 0
     """When writing, 0 selects the next free number."""
     version: int = 0
-    """Starts at 1 and increases with each change. Ignored when writing."""
+    """Starts at 1 and increases with each change. If its number may have been used on the node before, it
+    starts above the versions of that time. Ignored when writing.
+    """
     start_unix_nanos: int = 0
     """The log time at which it takes effect; 0 means it always applied."""
     end_unix_nanos: int = 0
@@ -143,6 +158,10 @@ class Clause:
     sets: t.List[RoleSet] = dc.field(default_factory=builtins.list)
     end_widens: bool = False
     """Must be set for a clause that expires, to acknowledge that its expiry may widen access."""
+    is_default: t.Optional[bool] = None
+    """A default clause does not bind principals that have a grant. When a clause is replaced, leaving this
+    unset keeps its mark. Answers only set it if it is true.
+    """
 
 
 @dc.dataclass
@@ -197,13 +216,15 @@ class ExplainResponse:
     visible: bool = False
     reason: str = ""
     """"allowed"; "not-found"; "no-clause" (no clause covers the operation); "clause" (at least one is not
-    met); "operator" (operators may do everything); or "disabled" (the principal may do nothing, whatever
-    the clauses say).
+    met); "denied" (a denial names the principal); "operator" (operators may do everything); or
+    "disabled" (the principal may do nothing, whatever the clauses say).
     """
     clauses: t.List[ExplainedClause] = dc.field(default_factory=builtins.list)
     """From the root down. If View is denied, its clauses come first."""
     operation: str = ""
     """The operation that is denied: View if the path is not visible."""
+    permissions: t.List[PermissionEntry] = dc.field(default_factory=builtins.list)
+    """The grants and denials of the operation and of View that apply to the principal, from the root down."""
 
 
 @dc.dataclass
@@ -216,6 +237,9 @@ class ExplainedClause:
     met: bool = False
     sets: t.List[ExplainedSet] = dc.field(default_factory=builtins.list)
     """In the order of the clause."""
+    is_default: bool = False
+    waived: bool = False
+    """The clause is a default, and a grant exempts the principal from it."""
 
 
 @dc.dataclass
@@ -403,12 +427,14 @@ class Event:
     index: int = 0
     unix_nanos: int = 0
     what: str = ""
-    """"created", "removed", "moved", "annotated" or "unannotated"."""
+    """"created", "removed", "moved", "annotated" or "unannotated". A node that moves to another directory
+    is "removed" and "created", because different callers may see the two paths.
+    """
     path: str = ""
     from_: str = ""
     """For "moved": the previous path."""
     tag: str = ""
-    """For "annotated" and "unannotated"."""
+    """For "annotated" and "unannotated". Grants and denials have the tag "permission", and no number."""
     unique: int = 0
 
 
@@ -2541,6 +2567,8 @@ class PastExplainResponse:
     """The principal was disabled."""
     principals_now: t.List[str] = dc.field(default_factory=builtins.list)
     """As in PastCheckResponse."""
+    permission_origins: t.List[ChangeOrigin] = dc.field(default_factory=builtins.list)
+    """One for each grant and denial of the explanation, in order: its last change."""
 
 
 @dc.dataclass
@@ -2675,15 +2703,15 @@ class AccessReviewResponse:
 class AccessReviewRow:
     """AccessReviewRow is what one role, share, link or key gives one principal on one path."""
     path: str = ""
-    """The reviewed path, or a node below it that has clauses of its own. A path that ends in "/*" stands
-    for the children of a node whose local clauses make it differ from them.
+    """The reviewed path, or a node below it that has rules of its own. A path that ends in "/*" stands for
+    the children of a node whose local clauses make it differ from them.
     """
     principal: str = ""
     """For a share, one recipient, which may be a role, or a directory such as /user/uni/*. For a key, its
     borrower. Empty for a link.
     """
     role: str = ""
-    """Empty if the clauses allow everyone, and for delegated access."""
+    """Empty if the rules allow everyone, for a grant to the principal itself, and for delegated access."""
     operations: t.List[str] = dc.field(default_factory=builtins.list)
     """What the role allows there. View is left out. A role of a project may allow nothing."""
     since_unix_nanos: int = 0
@@ -2691,7 +2719,9 @@ class AccessReviewRow:
     it was created.
     """
     grant: t.Optional[RoleGrant] = None
-    """Not set if the clauses allow everyone. For delegated access, it has only the expiry and the origin."""
+    """Not set if the clauses allow everyone. For delegated access, and for a grant to the principal or to
+    everyone, it has only the expiry and the origin.
+    """
     disabled: bool = False
     last_login_unix_nanos: int = 0
     """The principal's last login as of today, to the hour; 0 if none is known."""
@@ -2705,6 +2735,8 @@ class AccessReviewRow:
     """Set for a share, a link or a lent key, without "with" and "span". The path is then the drive or the
     dataset.
     """
+    permission: t.Optional[PermissionEntry] = None
+    """Set if the access comes from a grant instead of the clauses. Its operation is empty."""
 
 
 @dc.dataclass
@@ -6079,6 +6111,164 @@ class ErasuresResponse:
     erasures: t.List[Erasure] = dc.field(default_factory=builtins.list)
     cursor: str = ""
     """The cursor for the next page; empty on the last page."""
+
+
+@dc.dataclass
+class ChangePermissionResponse:
+    index: int = 0
+    changed: int = 0
+    """How many grants or denials were added, changed or removed. It is 0 for a repeated request."""
+    warnings: t.List[str] = dc.field(default_factory=builtins.list)
+    """Say that a grant is blocked, or that a subject keeps its access in another way."""
+
+
+@dc.dataclass
+class ListPermissionsRequest:
+    path: str = ""
+    """Empty means "/"."""
+    to: str = ""
+    """Only those that name this subject, as in GrantPermissionRequest; empty means all. Requires View on
+    it.
+    """
+    inherited: bool = False
+    """Lists those that apply to the path instead: its own, and those of its ancestors."""
+    cursor: str = ""
+    limit: int = 0
+    """At most 10,000; 0 means 1,000. A page may exceed it to finish one subject at one path."""
+
+
+@dc.dataclass
+class ListPermissionsResponse:
+    permissions: t.List[PermissionEntry] = dc.field(default_factory=builtins.list)
+    cursor: str = ""
+    """Empty at the end."""
+
+
+@dc.dataclass
+class PermissionHoldersRequest:
+    path: str = ""
+    operations: t.List[str] = dc.field(default_factory=builtins.list)
+    """Only these operations; empty means all."""
+    limit: int = 0
+    """How many principals are named for each operation. At most 10,000; 0 means 1,000."""
+
+
+@dc.dataclass
+class PermissionHoldersResponse:
+    operations: t.List[OperationHolders] = dc.field(default_factory=builtins.list)
+
+
+@dc.dataclass
+class OperationHolders:
+    operation: str = ""
+    everyone: bool = False
+    """The clauses allow every principal, and no denial applies. Then none is listed."""
+    holders: t.List[PermissionHolder] = dc.field(default_factory=builtins.list)
+    """Sorted. Operators and auditors, who need no rule, are not among them."""
+    others: int = 0
+    """How many further principals the caller could be told of, or may count."""
+    incomplete: bool = False
+    """True unless the caller is an operator or an auditor: there may be principals that are hidden from it."""
+
+
+@dc.dataclass
+class PermissionHolder:
+    principal: str = ""
+    disabled: bool = False
+    """It would have access if it were enabled."""
+    by_clause: bool = False
+    """Set if the clauses allow it without a grant."""
+    roles: t.List[str] = dc.field(default_factory=builtins.list)
+    """With by_clause: the roles of the lowest clause that it holds. Empty if the clauses name none."""
+    grants: t.List[PermissionEntry] = dc.field(default_factory=builtins.list)
+    """The grants that give it the operation."""
+
+
+@dc.dataclass
+class PreviewPermissionsRequest:
+    change: t.Optional[ChangeRequest] = None
+    """Changes of the tree, including grants, denials and moves."""
+    project: t.Optional[ChangeProjectRequest] = None
+    """A change of a project's manager."""
+    limit: int = 0
+    """How many principals are named. At most 10,000; 0 means 1,000."""
+
+
+@dc.dataclass
+class PreviewPermissionsResponse:
+    gaining: int = 0
+    """How many principals gain an operation somewhere, and how many lose one. If the only change is a move
+    or a rename, each node is compared with itself at its new path.
+    """
+    losing: int = 0
+    effects: t.List[AccessEffect] = dc.field(default_factory=builtins.list)
+    """Those that are named, sorted."""
+    others: int = 0
+    """How many more are affected."""
+    consequences: t.List[str] = dc.field(default_factory=builtins.list)
+    """What ends with the change, such as a share whose backer loses access, and what outlasts it, such as
+    temporary S3 keys. These are sentences for people.
+    """
+    warnings: t.List[str] = dc.field(default_factory=builtins.list)
+    """The warnings that the change would return."""
+
+
+@dc.dataclass
+class AccessEffect:
+    principal: str = ""
+    gained: t.List[str] = dc.field(default_factory=builtins.list)
+    """The operations that it gains or loses on at least one path."""
+    lost: t.List[str] = dc.field(default_factory=builtins.list)
+    path: str = ""
+    """The first of those paths."""
+
+
+@dc.dataclass
+class GrantPermissionRequest:
+    """GrantPermissionRequest gives operations on a path and below it."""
+    path: str = ""
+    operations: t.List[str] = dc.field(default_factory=builtins.list)
+    to: t.List[str] = dc.field(default_factory=builtins.list)
+    """1 to 100 subjects: the path of a role, a user or a workload, a project for its members, or
+    "everyone".
+    """
+    end_unix_nanos: int = 0
+    """The log time at which the grants expire; 0 means never. It replaces the end of an existing grant."""
+
+
+@dc.dataclass
+class RevokePermissionRequest:
+    """RevokePermissionRequest removes grants. Its fields are as in GrantPermissionRequest."""
+    path: str = ""
+    operations: t.List[str] = dc.field(default_factory=builtins.list)
+    to: t.List[str] = dc.field(default_factory=builtins.list)
+
+
+@dc.dataclass
+class DenyPermissionRequest:
+    """DenyPermissionRequest refuses operations on a path and below it."""
+    path: str = ""
+    operations: t.List[str] = dc.field(default_factory=builtins.list)
+    to: t.List[str] = dc.field(default_factory=builtins.list)
+    """1 to 100 users or workloads."""
+    remove: bool = False
+    """Removes the denials instead."""
+
+
+@dc.dataclass
+class PermissionEntry:
+    """PermissionEntry is a grant or a denial of one operation."""
+    path: str = ""
+    """The path that it is attached to."""
+    operation: str = ""
+    to: str = ""
+    """The current path of a role, a user or a workload, or "everyone". A name that the caller may not View
+    ends in "~hidden".
+    """
+    denied: bool = False
+    """True for a denial."""
+    end_unix_nanos: int = 0
+    """The log time at which a grant expires; 0 means never."""
 
 
 @dc.dataclass

@@ -148,7 +148,9 @@ type Changed struct {
 	GrantedBy string `protobuf:"bytes,3,opt,name=granted_by,json=grantedBy,proto3" json:"granted_by,omitempty"`
 	// Says that the change takes access away, or does not give the access that it seems to. For a
 	// clause, it is only set if the request has no other change.
-	Warning       string `protobuf:"bytes,4,opt,name=warning,proto3" json:"warning,omitempty"`
+	Warning string `protobuf:"bytes,4,opt,name=warning,proto3" json:"warning,omitempty"`
+	// For a grant, a revocation or a denial: as "changed" in ChangePermissionResponse.
+	Permissions   uint32 `protobuf:"varint,5,opt,name=permissions,proto3" json:"permissions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -211,6 +213,13 @@ func (x *Changed) GetWarning() string {
 	return ""
 }
 
+func (x *Changed) GetPermissions() uint32 {
+	if x != nil {
+		return x.Permissions
+	}
+	return 0
+}
+
 type Change struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Change:
@@ -220,6 +229,9 @@ type Change struct {
 	//	*Change_Move
 	//	*Change_Annotate
 	//	*Change_Unannotate
+	//	*Change_Grant
+	//	*Change_Revoke
+	//	*Change_Deny
 	Change        isChange_Change `protobuf_oneof:"change"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -307,6 +319,33 @@ func (x *Change) GetUnannotate() *Unannotate {
 	return nil
 }
 
+func (x *Change) GetGrant() *GrantPermissionRequest {
+	if x != nil {
+		if x, ok := x.Change.(*Change_Grant); ok {
+			return x.Grant
+		}
+	}
+	return nil
+}
+
+func (x *Change) GetRevoke() *RevokePermissionRequest {
+	if x != nil {
+		if x, ok := x.Change.(*Change_Revoke); ok {
+			return x.Revoke
+		}
+	}
+	return nil
+}
+
+func (x *Change) GetDeny() *DenyPermissionRequest {
+	if x != nil {
+		if x, ok := x.Change.(*Change_Deny); ok {
+			return x.Deny
+		}
+	}
+	return nil
+}
+
 type isChange_Change interface {
 	isChange_Change()
 }
@@ -331,6 +370,19 @@ type Change_Unannotate struct {
 	Unannotate *Unannotate `protobuf:"bytes,5,opt,name=unannotate,proto3,oneof"`
 }
 
+type Change_Grant struct {
+	// These three are the calls of the service Permission, and require the same.
+	Grant *GrantPermissionRequest `protobuf:"bytes,6,opt,name=grant,proto3,oneof"`
+}
+
+type Change_Revoke struct {
+	Revoke *RevokePermissionRequest `protobuf:"bytes,7,opt,name=revoke,proto3,oneof"`
+}
+
+type Change_Deny struct {
+	Deny *DenyPermissionRequest `protobuf:"bytes,8,opt,name=deny,proto3,oneof"`
+}
+
 func (*Change_Create) isChange_Change() {}
 
 func (*Change_Remove) isChange_Change() {}
@@ -340,6 +392,12 @@ func (*Change_Move) isChange_Change() {}
 func (*Change_Annotate) isChange_Change() {}
 
 func (*Change_Unannotate) isChange_Change() {}
+
+func (*Change_Grant) isChange_Change() {}
+
+func (*Change_Revoke) isChange_Change() {}
+
+func (*Change_Deny) isChange_Change() {}
 
 // CreateNode creates a directory or a leaf. Requires Write on the parent. It is refused if the node
 // exists or the parent is a leaf, for new top-level names, and for nodes that other services
@@ -465,9 +523,14 @@ func (x *RemoveNode) GetRecursive() bool {
 // MoveNode renames a node within its parent. It has the same permissions and restrictions as a
 // recursive RemoveNode. Top-level directories cannot be renamed.
 type MoveNode struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// Moves a node below /data into this directory, with its own rules and those of its descendants. That
+	// also requires Write on the directory, Admin on the node, and Admin wherever a denial or a clause that
+	// is not a default would stop applying. It is refused if the node would leave a two-person rule, a
+	// required security level or its credential provider.
+	Parent        string `protobuf:"bytes,3,opt,name=parent,proto3" json:"parent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -516,9 +579,17 @@ func (x *MoveNode) GetName() string {
 	return ""
 }
 
+func (x *MoveNode) GetParent() string {
+	if x != nil {
+		return x.Parent
+	}
+	return ""
+}
+
 // Annotate writes an annotation. Requires Admin on the node. Applying a role also requires
-// ApplyRole on it, and project roles cannot be applied this way. A clause requires UseRole on every
-// role in it and in the clause that it replaces; for a project role, Admin on the project instead.
+// ApplyRole on it, and project roles cannot be applied this way. For a role, a grant of ApplyRole on
+// the user or workload can take the place of Admin. A clause requires UseRole on every role in it and
+// in the clause that it replaces; for a project role, Admin on the project instead.
 type Annotate struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Path       string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -658,7 +729,8 @@ type Annotation struct {
 	Tag string `protobuf:"bytes,1,opt,name=tag,proto3" json:"tag,omitempty"`
 	// When writing, 0 selects the next free number.
 	Unique uint64 `protobuf:"varint,2,opt,name=unique,proto3" json:"unique,omitempty"`
-	// Starts at 1 and increases with each change. Ignored when writing.
+	// Starts at 1 and increases with each change. If its number may have been used on the node before, it
+	// starts above the versions of that time. Ignored when writing.
 	Version uint64 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
 	// The log time at which it takes effect; 0 means it always applied.
 	StartUnixNanos int64 `protobuf:"varint,4,opt,name=start_unix_nanos,json=startUnixNanos,proto3" json:"start_unix_nanos,omitempty"`
@@ -808,7 +880,10 @@ type Clause struct {
 	Local bool       `protobuf:"varint,2,opt,name=local,proto3" json:"local,omitempty"`
 	Sets  []*RoleSet `protobuf:"bytes,3,rep,name=sets,proto3" json:"sets,omitempty"`
 	// Must be set for a clause that expires, to acknowledge that its expiry may widen access.
-	EndWidens     bool `protobuf:"varint,4,opt,name=end_widens,json=endWidens,proto3" json:"end_widens,omitempty"`
+	EndWidens bool `protobuf:"varint,4,opt,name=end_widens,json=endWidens,proto3" json:"end_widens,omitempty"`
+	// A default clause does not bind principals that have a grant. When a clause is replaced, leaving this
+	// unset keeps its mark. Answers only set it if it is true.
+	IsDefault     *bool `protobuf:"varint,5,opt,name=is_default,json=isDefault,proto3,oneof" json:"is_default,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -867,6 +942,13 @@ func (x *Clause) GetSets() []*RoleSet {
 func (x *Clause) GetEndWidens() bool {
 	if x != nil {
 		return x.EndWidens
+	}
+	return false
+}
+
+func (x *Clause) GetIsDefault() bool {
+	if x != nil && x.IsDefault != nil {
+		return *x.IsDefault
 	}
 	return false
 }
@@ -1211,13 +1293,15 @@ type ExplainResponse struct {
 	Allowed bool                   `protobuf:"varint,1,opt,name=allowed,proto3" json:"allowed,omitempty"`
 	Visible bool                   `protobuf:"varint,2,opt,name=visible,proto3" json:"visible,omitempty"`
 	// "allowed"; "not-found"; "no-clause" (no clause covers the operation); "clause" (at least one is
-	// not met); "operator" (operators may do everything); or "disabled" (the principal may do nothing,
-	// whatever the clauses say).
+	// not met); "denied" (a denial names the principal); "operator" (operators may do everything); or
+	// "disabled" (the principal may do nothing, whatever the clauses say).
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// From the root down. If View is denied, its clauses come first.
 	Clauses []*ExplainedClause `protobuf:"bytes,4,rep,name=clauses,proto3" json:"clauses,omitempty"`
 	// The operation that is denied: View if the path is not visible.
-	Operation     string `protobuf:"bytes,5,opt,name=operation,proto3" json:"operation,omitempty"`
+	Operation string `protobuf:"bytes,5,opt,name=operation,proto3" json:"operation,omitempty"`
+	// The grants and denials of the operation and of View that apply to the principal, from the root down.
+	Permissions   []*PermissionEntry `protobuf:"bytes,6,rep,name=permissions,proto3" json:"permissions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1287,6 +1371,13 @@ func (x *ExplainResponse) GetOperation() string {
 	return ""
 }
 
+func (x *ExplainResponse) GetPermissions() []*PermissionEntry {
+	if x != nil {
+		return x.Permissions
+	}
+	return nil
+}
+
 type ExplainedClause struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The path that the clause is attached to.
@@ -1296,7 +1387,10 @@ type ExplainedClause struct {
 	Local     bool   `protobuf:"varint,4,opt,name=local,proto3" json:"local,omitempty"`
 	Met       bool   `protobuf:"varint,5,opt,name=met,proto3" json:"met,omitempty"`
 	// In the order of the clause.
-	Sets          []*ExplainedSet `protobuf:"bytes,6,rep,name=sets,proto3" json:"sets,omitempty"`
+	Sets      []*ExplainedSet `protobuf:"bytes,6,rep,name=sets,proto3" json:"sets,omitempty"`
+	IsDefault bool            `protobuf:"varint,7,opt,name=is_default,json=isDefault,proto3" json:"is_default,omitempty"`
+	// The clause is a default, and a grant exempts the principal from it.
+	Waived        bool `protobuf:"varint,8,opt,name=waived,proto3" json:"waived,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1371,6 +1465,20 @@ func (x *ExplainedClause) GetSets() []*ExplainedSet {
 		return x.Sets
 	}
 	return nil
+}
+
+func (x *ExplainedClause) GetIsDefault() bool {
+	if x != nil {
+		return x.IsDefault
+	}
+	return false
+}
+
+func (x *ExplainedClause) GetWaived() bool {
+	if x != nil {
+		return x.Waived
+	}
+	return false
 }
 
 type ExplainedSet struct {
@@ -2652,12 +2760,13 @@ type Event struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Index     uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	UnixNanos int64                  `protobuf:"varint,2,opt,name=unix_nanos,json=unixNanos,proto3" json:"unix_nanos,omitempty"`
-	// "created", "removed", "moved", "annotated" or "unannotated".
+	// "created", "removed", "moved", "annotated" or "unannotated". A node that moves to another directory
+	// is "removed" and "created", because different callers may see the two paths.
 	What string `protobuf:"bytes,3,opt,name=what,proto3" json:"what,omitempty"`
 	Path string `protobuf:"bytes,4,opt,name=path,proto3" json:"path,omitempty"`
 	// For "moved": the previous path.
 	From string `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`
-	// For "annotated" and "unannotated".
+	// For "annotated" and "unannotated". Grants and denials have the tag "permission", and no number.
 	Tag           string `protobuf:"bytes,6,opt,name=tag,proto3" json:"tag,omitempty"`
 	Unique        uint64 `protobuf:"varint,7,opt,name=unique,proto3" json:"unique,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2747,7 +2856,7 @@ var File_acquired_v1_acl_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_acl_proto_rawDesc = "" +
 	"\n" +
-	"\x15acquired/v1/acl.proto\x12\vacquired.v1\x1a\x1aacquired/v1/identity.proto\x1a\x19acquired/v1/options.proto\"v\n" +
+	"\x15acquired/v1/acl.proto\x12\vacquired.v1\x1a\x1aacquired/v1/identity.proto\x1a\x19acquired/v1/options.proto\x1a!acquired/v1/permission_item.proto\"v\n" +
 	"\rChangeRequest\x12-\n" +
 	"\achanges\x18\x01 \x03(\v2\x13.acquired.v1.ChangeR\achanges\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x17\n" +
@@ -2755,13 +2864,14 @@ const file_acquired_v1_acl_proto_rawDesc = "" +
 	"\x05_demo\"V\n" +
 	"\x0eChangeResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12.\n" +
-	"\achanged\x18\x02 \x03(\v2\x14.acquired.v1.ChangedR\achanged\"\x80\x01\n" +
+	"\achanged\x18\x02 \x03(\v2\x14.acquired.v1.ChangedR\achanged\"\xa8\x01\n" +
 	"\aChanged\x12\x16\n" +
 	"\x06unique\x18\x01 \x01(\x04R\x06unique\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12#\n" +
 	"\n" +
 	"granted_by\x18\x03 \x01(\tB\x04\x80\xa6&\x01R\tgrantedBy\x12\x1e\n" +
-	"\awarning\x18\x04 \x01(\tB\x04\x80\xa6&\x01R\awarning\"\x95\x02\n" +
+	"\awarning\x18\x04 \x01(\tB\x04\x80\xa6&\x01R\awarning\x12&\n" +
+	"\vpermissions\x18\x05 \x01(\rB\x04\x80\xa6&\x01R\vpermissions\"\xcc\x03\n" +
 	"\x06Change\x121\n" +
 	"\x06create\x18\x01 \x01(\v2\x17.acquired.v1.CreateNodeH\x00R\x06create\x121\n" +
 	"\x06remove\x18\x02 \x01(\v2\x17.acquired.v1.RemoveNodeH\x00R\x06remove\x12+\n" +
@@ -2769,7 +2879,10 @@ const file_acquired_v1_acl_proto_rawDesc = "" +
 	"\bannotate\x18\x04 \x01(\v2\x15.acquired.v1.AnnotateH\x00R\bannotate\x129\n" +
 	"\n" +
 	"unannotate\x18\x05 \x01(\v2\x17.acquired.v1.UnannotateH\x00R\n" +
-	"unannotateB\b\n" +
+	"unannotate\x12;\n" +
+	"\x05grant\x18\x06 \x01(\v2#.acquired.v1.GrantPermissionRequestH\x00R\x05grant\x12>\n" +
+	"\x06revoke\x18\a \x01(\v2$.acquired.v1.RevokePermissionRequestH\x00R\x06revoke\x128\n" +
+	"\x04deny\x18\b \x01(\v2\".acquired.v1.DenyPermissionRequestH\x00R\x04denyB\b\n" +
 	"\x06change\"X\n" +
 	"\n" +
 	"CreateNode\x12\x12\n" +
@@ -2779,10 +2892,11 @@ const file_acquired_v1_acl_proto_rawDesc = "" +
 	"\n" +
 	"RemoveNode\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1c\n" +
-	"\trecursive\x18\x02 \x01(\bR\trecursive\"2\n" +
+	"\trecursive\x18\x02 \x01(\bR\trecursive\"P\n" +
 	"\bMoveNode\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"v\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1c\n" +
+	"\x06parent\x18\x03 \x01(\tB\x04\x80\xa6&\x01R\x06parent\"v\n" +
 	"\bAnnotate\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x127\n" +
 	"\n" +
@@ -2807,13 +2921,16 @@ const file_acquired_v1_acl_proto_rawDesc = "" +
 	"\x06clause\x18\x06 \x01(\v2\x13.acquired.v1.ClauseH\x00R\x06clause\x12+\n" +
 	"\x04role\x18\a \x01(\v2\x15.acquired.v1.RoleNameH\x00R\x04role\x12\x14\n" +
 	"\x04text\x18\b \x01(\tH\x00R\x04textB\t\n" +
-	"\acontent\"\x85\x01\n" +
+	"\acontent\"\xbe\x01\n" +
 	"\x06Clause\x12\x1c\n" +
 	"\toperation\x18\x01 \x01(\tR\toperation\x12\x14\n" +
 	"\x05local\x18\x02 \x01(\bR\x05local\x12(\n" +
 	"\x04sets\x18\x03 \x03(\v2\x14.acquired.v1.RoleSetR\x04sets\x12\x1d\n" +
 	"\n" +
-	"end_widens\x18\x04 \x01(\bR\tendWidens\"6\n" +
+	"end_widens\x18\x04 \x01(\bR\tendWidens\x12(\n" +
+	"\n" +
+	"is_default\x18\x05 \x01(\bB\x04\x80\xa6&\x01H\x00R\tisDefault\x88\x01\x01B\r\n" +
+	"\v_is_default\"6\n" +
 	"\aRoleSet\x12+\n" +
 	"\x05roles\x18\x01 \x03(\v2\x15.acquired.v1.RoleNameR\x05roles\"^\n" +
 	"\fCheckRequest\x12\x1c\n" +
@@ -2835,20 +2952,24 @@ const file_acquired_v1_acl_proto_rawDesc = "" +
 	"\x0eExplainRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1c\n" +
 	"\toperation\x18\x02 \x01(\tR\toperation\x12\x12\n" +
-	"\x04path\x18\x03 \x01(\tR\x04path\"\xb3\x01\n" +
+	"\x04path\x18\x03 \x01(\tR\x04path\"\xf9\x01\n" +
 	"\x0fExplainResponse\x12\x18\n" +
 	"\aallowed\x18\x01 \x01(\bR\aallowed\x12\x18\n" +
 	"\avisible\x18\x02 \x01(\bR\avisible\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x126\n" +
 	"\aclauses\x18\x04 \x03(\v2\x1c.acquired.v1.ExplainedClauseR\aclauses\x12\x1c\n" +
-	"\toperation\x18\x05 \x01(\tR\toperation\"\xae\x01\n" +
+	"\toperation\x18\x05 \x01(\tR\toperation\x12D\n" +
+	"\vpermissions\x18\x06 \x03(\v2\x1c.acquired.v1.PermissionEntryB\x04\x80\xa6&\x01R\vpermissions\"\xf1\x01\n" +
 	"\x0fExplainedClause\x12\x0e\n" +
 	"\x02at\x18\x01 \x01(\tR\x02at\x12\x16\n" +
 	"\x06unique\x18\x02 \x01(\x04R\x06unique\x12\x1c\n" +
 	"\toperation\x18\x03 \x01(\tR\toperation\x12\x14\n" +
 	"\x05local\x18\x04 \x01(\bR\x05local\x12\x10\n" +
 	"\x03met\x18\x05 \x01(\bR\x03met\x12-\n" +
-	"\x04sets\x18\x06 \x03(\v2\x19.acquired.v1.ExplainedSetR\x04sets\"x\n" +
+	"\x04sets\x18\x06 \x03(\v2\x19.acquired.v1.ExplainedSetR\x04sets\x12#\n" +
+	"\n" +
+	"is_default\x18\a \x01(\bB\x04\x80\xa6&\x01R\tisDefault\x12\x1c\n" +
+	"\x06waived\x18\b \x01(\bB\x04\x80\xa6&\x01R\x06waived\"x\n" +
 	"\fExplainedSet\x12\x10\n" +
 	"\x03met\x18\x01 \x01(\bR\x03met\x12+\n" +
 	"\x05roles\x18\x02 \x03(\v2\x15.acquired.v1.RoleNameR\x05roles\x12)\n" +
@@ -2981,48 +3102,52 @@ func file_acquired_v1_acl_proto_rawDescGZIP() []byte {
 
 var file_acquired_v1_acl_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_acquired_v1_acl_proto_goTypes = []any{
-	(*ChangeRequest)(nil),        // 0: acquired.v1.ChangeRequest
-	(*ChangeResponse)(nil),       // 1: acquired.v1.ChangeResponse
-	(*Changed)(nil),              // 2: acquired.v1.Changed
-	(*Change)(nil),               // 3: acquired.v1.Change
-	(*CreateNode)(nil),           // 4: acquired.v1.CreateNode
-	(*RemoveNode)(nil),           // 5: acquired.v1.RemoveNode
-	(*MoveNode)(nil),             // 6: acquired.v1.MoveNode
-	(*Annotate)(nil),             // 7: acquired.v1.Annotate
-	(*Unannotate)(nil),           // 8: acquired.v1.Unannotate
-	(*Annotation)(nil),           // 9: acquired.v1.Annotation
-	(*Clause)(nil),               // 10: acquired.v1.Clause
-	(*RoleSet)(nil),              // 11: acquired.v1.RoleSet
-	(*CheckRequest)(nil),         // 12: acquired.v1.CheckRequest
-	(*CheckResponse)(nil),        // 13: acquired.v1.CheckResponse
-	(*CheckManyRequest)(nil),     // 14: acquired.v1.CheckManyRequest
-	(*CheckManyResponse)(nil),    // 15: acquired.v1.CheckManyResponse
-	(*ExplainRequest)(nil),       // 16: acquired.v1.ExplainRequest
-	(*ExplainResponse)(nil),      // 17: acquired.v1.ExplainResponse
-	(*ExplainedClause)(nil),      // 18: acquired.v1.ExplainedClause
-	(*ExplainedSet)(nil),         // 19: acquired.v1.ExplainedSet
-	(*CapabilitiesRequest)(nil),  // 20: acquired.v1.CapabilitiesRequest
-	(*CapabilitiesResponse)(nil), // 21: acquired.v1.CapabilitiesResponse
-	(*WhoCanRequest)(nil),        // 22: acquired.v1.WhoCanRequest
-	(*WhoCanResponse)(nil),       // 23: acquired.v1.WhoCanResponse
-	(*WhatCanRequest)(nil),       // 24: acquired.v1.WhatCanRequest
-	(*WhatCanResponse)(nil),      // 25: acquired.v1.WhatCanResponse
-	(*SimulateRequest)(nil),      // 26: acquired.v1.SimulateRequest
-	(*SimulateResponse)(nil),     // 27: acquired.v1.SimulateResponse
-	(*Difference)(nil),           // 28: acquired.v1.Difference
-	(*ListRequest)(nil),          // 29: acquired.v1.ListRequest
-	(*ListResponse)(nil),         // 30: acquired.v1.ListResponse
-	(*Node)(nil),                 // 31: acquired.v1.Node
-	(*DescribeRequest)(nil),      // 32: acquired.v1.DescribeRequest
-	(*DescribeResponse)(nil),     // 33: acquired.v1.DescribeResponse
-	(*InheritedAnnotation)(nil),  // 34: acquired.v1.InheritedAnnotation
-	(*ExportRequest)(nil),        // 35: acquired.v1.ExportRequest
-	(*ExportResponse)(nil),       // 36: acquired.v1.ExportResponse
-	(*ExportedNode)(nil),         // 37: acquired.v1.ExportedNode
-	(*WatchRequest)(nil),         // 38: acquired.v1.WatchRequest
-	(*WatchResponse)(nil),        // 39: acquired.v1.WatchResponse
-	(*Event)(nil),                // 40: acquired.v1.Event
-	(*RoleName)(nil),             // 41: acquired.v1.RoleName
+	(*ChangeRequest)(nil),           // 0: acquired.v1.ChangeRequest
+	(*ChangeResponse)(nil),          // 1: acquired.v1.ChangeResponse
+	(*Changed)(nil),                 // 2: acquired.v1.Changed
+	(*Change)(nil),                  // 3: acquired.v1.Change
+	(*CreateNode)(nil),              // 4: acquired.v1.CreateNode
+	(*RemoveNode)(nil),              // 5: acquired.v1.RemoveNode
+	(*MoveNode)(nil),                // 6: acquired.v1.MoveNode
+	(*Annotate)(nil),                // 7: acquired.v1.Annotate
+	(*Unannotate)(nil),              // 8: acquired.v1.Unannotate
+	(*Annotation)(nil),              // 9: acquired.v1.Annotation
+	(*Clause)(nil),                  // 10: acquired.v1.Clause
+	(*RoleSet)(nil),                 // 11: acquired.v1.RoleSet
+	(*CheckRequest)(nil),            // 12: acquired.v1.CheckRequest
+	(*CheckResponse)(nil),           // 13: acquired.v1.CheckResponse
+	(*CheckManyRequest)(nil),        // 14: acquired.v1.CheckManyRequest
+	(*CheckManyResponse)(nil),       // 15: acquired.v1.CheckManyResponse
+	(*ExplainRequest)(nil),          // 16: acquired.v1.ExplainRequest
+	(*ExplainResponse)(nil),         // 17: acquired.v1.ExplainResponse
+	(*ExplainedClause)(nil),         // 18: acquired.v1.ExplainedClause
+	(*ExplainedSet)(nil),            // 19: acquired.v1.ExplainedSet
+	(*CapabilitiesRequest)(nil),     // 20: acquired.v1.CapabilitiesRequest
+	(*CapabilitiesResponse)(nil),    // 21: acquired.v1.CapabilitiesResponse
+	(*WhoCanRequest)(nil),           // 22: acquired.v1.WhoCanRequest
+	(*WhoCanResponse)(nil),          // 23: acquired.v1.WhoCanResponse
+	(*WhatCanRequest)(nil),          // 24: acquired.v1.WhatCanRequest
+	(*WhatCanResponse)(nil),         // 25: acquired.v1.WhatCanResponse
+	(*SimulateRequest)(nil),         // 26: acquired.v1.SimulateRequest
+	(*SimulateResponse)(nil),        // 27: acquired.v1.SimulateResponse
+	(*Difference)(nil),              // 28: acquired.v1.Difference
+	(*ListRequest)(nil),             // 29: acquired.v1.ListRequest
+	(*ListResponse)(nil),            // 30: acquired.v1.ListResponse
+	(*Node)(nil),                    // 31: acquired.v1.Node
+	(*DescribeRequest)(nil),         // 32: acquired.v1.DescribeRequest
+	(*DescribeResponse)(nil),        // 33: acquired.v1.DescribeResponse
+	(*InheritedAnnotation)(nil),     // 34: acquired.v1.InheritedAnnotation
+	(*ExportRequest)(nil),           // 35: acquired.v1.ExportRequest
+	(*ExportResponse)(nil),          // 36: acquired.v1.ExportResponse
+	(*ExportedNode)(nil),            // 37: acquired.v1.ExportedNode
+	(*WatchRequest)(nil),            // 38: acquired.v1.WatchRequest
+	(*WatchResponse)(nil),           // 39: acquired.v1.WatchResponse
+	(*Event)(nil),                   // 40: acquired.v1.Event
+	(*GrantPermissionRequest)(nil),  // 41: acquired.v1.GrantPermissionRequest
+	(*RevokePermissionRequest)(nil), // 42: acquired.v1.RevokePermissionRequest
+	(*DenyPermissionRequest)(nil),   // 43: acquired.v1.DenyPermissionRequest
+	(*RoleName)(nil),                // 44: acquired.v1.RoleName
+	(*PermissionEntry)(nil),         // 45: acquired.v1.PermissionEntry
 }
 var file_acquired_v1_acl_proto_depIdxs = []int32{
 	3,  // 0: acquired.v1.ChangeRequest.changes:type_name -> acquired.v1.Change
@@ -3032,57 +3157,61 @@ var file_acquired_v1_acl_proto_depIdxs = []int32{
 	6,  // 4: acquired.v1.Change.move:type_name -> acquired.v1.MoveNode
 	7,  // 5: acquired.v1.Change.annotate:type_name -> acquired.v1.Annotate
 	8,  // 6: acquired.v1.Change.unannotate:type_name -> acquired.v1.Unannotate
-	9,  // 7: acquired.v1.Annotate.annotation:type_name -> acquired.v1.Annotation
-	10, // 8: acquired.v1.Annotation.clause:type_name -> acquired.v1.Clause
-	41, // 9: acquired.v1.Annotation.role:type_name -> acquired.v1.RoleName
-	11, // 10: acquired.v1.Clause.sets:type_name -> acquired.v1.RoleSet
-	41, // 11: acquired.v1.RoleSet.roles:type_name -> acquired.v1.RoleName
-	18, // 12: acquired.v1.ExplainResponse.clauses:type_name -> acquired.v1.ExplainedClause
-	19, // 13: acquired.v1.ExplainedClause.sets:type_name -> acquired.v1.ExplainedSet
-	41, // 14: acquired.v1.ExplainedSet.roles:type_name -> acquired.v1.RoleName
-	41, // 15: acquired.v1.ExplainedSet.held:type_name -> acquired.v1.RoleName
-	0,  // 16: acquired.v1.SimulateRequest.change:type_name -> acquired.v1.ChangeRequest
-	28, // 17: acquired.v1.SimulateResponse.differences:type_name -> acquired.v1.Difference
-	31, // 18: acquired.v1.ListResponse.nodes:type_name -> acquired.v1.Node
-	31, // 19: acquired.v1.DescribeResponse.node:type_name -> acquired.v1.Node
-	9,  // 20: acquired.v1.DescribeResponse.annotations:type_name -> acquired.v1.Annotation
-	34, // 21: acquired.v1.DescribeResponse.inherited:type_name -> acquired.v1.InheritedAnnotation
-	9,  // 22: acquired.v1.InheritedAnnotation.annotation:type_name -> acquired.v1.Annotation
-	37, // 23: acquired.v1.ExportResponse.nodes:type_name -> acquired.v1.ExportedNode
-	31, // 24: acquired.v1.ExportedNode.node:type_name -> acquired.v1.Node
-	9,  // 25: acquired.v1.ExportedNode.annotations:type_name -> acquired.v1.Annotation
-	40, // 26: acquired.v1.WatchResponse.events:type_name -> acquired.v1.Event
-	0,  // 27: acquired.v1.Acl.Change:input_type -> acquired.v1.ChangeRequest
-	12, // 28: acquired.v1.Acl.Check:input_type -> acquired.v1.CheckRequest
-	14, // 29: acquired.v1.Acl.CheckMany:input_type -> acquired.v1.CheckManyRequest
-	14, // 30: acquired.v1.Acl.CheckStream:input_type -> acquired.v1.CheckManyRequest
-	16, // 31: acquired.v1.Acl.Explain:input_type -> acquired.v1.ExplainRequest
-	20, // 32: acquired.v1.Acl.Capabilities:input_type -> acquired.v1.CapabilitiesRequest
-	22, // 33: acquired.v1.Acl.WhoCan:input_type -> acquired.v1.WhoCanRequest
-	24, // 34: acquired.v1.Acl.WhatCan:input_type -> acquired.v1.WhatCanRequest
-	26, // 35: acquired.v1.Acl.Simulate:input_type -> acquired.v1.SimulateRequest
-	29, // 36: acquired.v1.Acl.List:input_type -> acquired.v1.ListRequest
-	32, // 37: acquired.v1.Acl.Describe:input_type -> acquired.v1.DescribeRequest
-	35, // 38: acquired.v1.Acl.Export:input_type -> acquired.v1.ExportRequest
-	38, // 39: acquired.v1.Acl.Watch:input_type -> acquired.v1.WatchRequest
-	1,  // 40: acquired.v1.Acl.Change:output_type -> acquired.v1.ChangeResponse
-	13, // 41: acquired.v1.Acl.Check:output_type -> acquired.v1.CheckResponse
-	15, // 42: acquired.v1.Acl.CheckMany:output_type -> acquired.v1.CheckManyResponse
-	15, // 43: acquired.v1.Acl.CheckStream:output_type -> acquired.v1.CheckManyResponse
-	17, // 44: acquired.v1.Acl.Explain:output_type -> acquired.v1.ExplainResponse
-	21, // 45: acquired.v1.Acl.Capabilities:output_type -> acquired.v1.CapabilitiesResponse
-	23, // 46: acquired.v1.Acl.WhoCan:output_type -> acquired.v1.WhoCanResponse
-	25, // 47: acquired.v1.Acl.WhatCan:output_type -> acquired.v1.WhatCanResponse
-	27, // 48: acquired.v1.Acl.Simulate:output_type -> acquired.v1.SimulateResponse
-	30, // 49: acquired.v1.Acl.List:output_type -> acquired.v1.ListResponse
-	33, // 50: acquired.v1.Acl.Describe:output_type -> acquired.v1.DescribeResponse
-	36, // 51: acquired.v1.Acl.Export:output_type -> acquired.v1.ExportResponse
-	39, // 52: acquired.v1.Acl.Watch:output_type -> acquired.v1.WatchResponse
-	40, // [40:53] is the sub-list for method output_type
-	27, // [27:40] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	41, // 7: acquired.v1.Change.grant:type_name -> acquired.v1.GrantPermissionRequest
+	42, // 8: acquired.v1.Change.revoke:type_name -> acquired.v1.RevokePermissionRequest
+	43, // 9: acquired.v1.Change.deny:type_name -> acquired.v1.DenyPermissionRequest
+	9,  // 10: acquired.v1.Annotate.annotation:type_name -> acquired.v1.Annotation
+	10, // 11: acquired.v1.Annotation.clause:type_name -> acquired.v1.Clause
+	44, // 12: acquired.v1.Annotation.role:type_name -> acquired.v1.RoleName
+	11, // 13: acquired.v1.Clause.sets:type_name -> acquired.v1.RoleSet
+	44, // 14: acquired.v1.RoleSet.roles:type_name -> acquired.v1.RoleName
+	18, // 15: acquired.v1.ExplainResponse.clauses:type_name -> acquired.v1.ExplainedClause
+	45, // 16: acquired.v1.ExplainResponse.permissions:type_name -> acquired.v1.PermissionEntry
+	19, // 17: acquired.v1.ExplainedClause.sets:type_name -> acquired.v1.ExplainedSet
+	44, // 18: acquired.v1.ExplainedSet.roles:type_name -> acquired.v1.RoleName
+	44, // 19: acquired.v1.ExplainedSet.held:type_name -> acquired.v1.RoleName
+	0,  // 20: acquired.v1.SimulateRequest.change:type_name -> acquired.v1.ChangeRequest
+	28, // 21: acquired.v1.SimulateResponse.differences:type_name -> acquired.v1.Difference
+	31, // 22: acquired.v1.ListResponse.nodes:type_name -> acquired.v1.Node
+	31, // 23: acquired.v1.DescribeResponse.node:type_name -> acquired.v1.Node
+	9,  // 24: acquired.v1.DescribeResponse.annotations:type_name -> acquired.v1.Annotation
+	34, // 25: acquired.v1.DescribeResponse.inherited:type_name -> acquired.v1.InheritedAnnotation
+	9,  // 26: acquired.v1.InheritedAnnotation.annotation:type_name -> acquired.v1.Annotation
+	37, // 27: acquired.v1.ExportResponse.nodes:type_name -> acquired.v1.ExportedNode
+	31, // 28: acquired.v1.ExportedNode.node:type_name -> acquired.v1.Node
+	9,  // 29: acquired.v1.ExportedNode.annotations:type_name -> acquired.v1.Annotation
+	40, // 30: acquired.v1.WatchResponse.events:type_name -> acquired.v1.Event
+	0,  // 31: acquired.v1.Acl.Change:input_type -> acquired.v1.ChangeRequest
+	12, // 32: acquired.v1.Acl.Check:input_type -> acquired.v1.CheckRequest
+	14, // 33: acquired.v1.Acl.CheckMany:input_type -> acquired.v1.CheckManyRequest
+	14, // 34: acquired.v1.Acl.CheckStream:input_type -> acquired.v1.CheckManyRequest
+	16, // 35: acquired.v1.Acl.Explain:input_type -> acquired.v1.ExplainRequest
+	20, // 36: acquired.v1.Acl.Capabilities:input_type -> acquired.v1.CapabilitiesRequest
+	22, // 37: acquired.v1.Acl.WhoCan:input_type -> acquired.v1.WhoCanRequest
+	24, // 38: acquired.v1.Acl.WhatCan:input_type -> acquired.v1.WhatCanRequest
+	26, // 39: acquired.v1.Acl.Simulate:input_type -> acquired.v1.SimulateRequest
+	29, // 40: acquired.v1.Acl.List:input_type -> acquired.v1.ListRequest
+	32, // 41: acquired.v1.Acl.Describe:input_type -> acquired.v1.DescribeRequest
+	35, // 42: acquired.v1.Acl.Export:input_type -> acquired.v1.ExportRequest
+	38, // 43: acquired.v1.Acl.Watch:input_type -> acquired.v1.WatchRequest
+	1,  // 44: acquired.v1.Acl.Change:output_type -> acquired.v1.ChangeResponse
+	13, // 45: acquired.v1.Acl.Check:output_type -> acquired.v1.CheckResponse
+	15, // 46: acquired.v1.Acl.CheckMany:output_type -> acquired.v1.CheckManyResponse
+	15, // 47: acquired.v1.Acl.CheckStream:output_type -> acquired.v1.CheckManyResponse
+	17, // 48: acquired.v1.Acl.Explain:output_type -> acquired.v1.ExplainResponse
+	21, // 49: acquired.v1.Acl.Capabilities:output_type -> acquired.v1.CapabilitiesResponse
+	23, // 50: acquired.v1.Acl.WhoCan:output_type -> acquired.v1.WhoCanResponse
+	25, // 51: acquired.v1.Acl.WhatCan:output_type -> acquired.v1.WhatCanResponse
+	27, // 52: acquired.v1.Acl.Simulate:output_type -> acquired.v1.SimulateResponse
+	30, // 53: acquired.v1.Acl.List:output_type -> acquired.v1.ListResponse
+	33, // 54: acquired.v1.Acl.Describe:output_type -> acquired.v1.DescribeResponse
+	36, // 55: acquired.v1.Acl.Export:output_type -> acquired.v1.ExportResponse
+	39, // 56: acquired.v1.Acl.Watch:output_type -> acquired.v1.WatchResponse
+	44, // [44:57] is the sub-list for method output_type
+	31, // [31:44] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_acl_proto_init() }
@@ -3092,6 +3221,7 @@ func file_acquired_v1_acl_proto_init() {
 	}
 	file_acquired_v1_identity_proto_init()
 	file_acquired_v1_options_proto_init()
+	file_acquired_v1_permission_item_proto_init()
 	file_acquired_v1_acl_proto_msgTypes[0].OneofWrappers = []any{}
 	file_acquired_v1_acl_proto_msgTypes[3].OneofWrappers = []any{
 		(*Change_Create)(nil),
@@ -3099,12 +3229,16 @@ func file_acquired_v1_acl_proto_init() {
 		(*Change_Move)(nil),
 		(*Change_Annotate)(nil),
 		(*Change_Unannotate)(nil),
+		(*Change_Grant)(nil),
+		(*Change_Revoke)(nil),
+		(*Change_Deny)(nil),
 	}
 	file_acquired_v1_acl_proto_msgTypes[9].OneofWrappers = []any{
 		(*Annotation_Clause)(nil),
 		(*Annotation_Role)(nil),
 		(*Annotation_Text)(nil),
 	}
+	file_acquired_v1_acl_proto_msgTypes[10].OneofWrappers = []any{}
 	file_acquired_v1_acl_proto_msgTypes[39].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

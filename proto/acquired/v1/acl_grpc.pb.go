@@ -60,7 +60,8 @@ type AclClient interface {
 	// request.
 	CheckStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[CheckManyRequest, CheckManyResponse], error)
 	// Explain shows why access is allowed or denied: every clause from "/" to the path, with the
-	// roles that it requires and those that the principal holds. Permissions are as for Check.
+	// roles that it requires and those that the principal holds, and the principal's grants and denials.
+	// Permissions are as for Check.
 	Explain(ctx context.Context, in *ExplainRequest, opts ...grpc.CallOption) (*ExplainResponse, error)
 	// Capabilities returns all operations that a principal may perform on a path. Permissions are as
 	// for Check.
@@ -88,9 +89,9 @@ type AclClient interface {
 	// newest 1,048,576 changes are kept. Asking for older ones is a conflict whose detail "after" is
 	// the first index that works: read the tree again and continue from there.
 	//
-	// Requires no permission. Whether the caller sees a change depends on the path's View clauses at
-	// the time of the change, and on the caller's current roles. To keep a cache of permissions, follow
-	// check_again instead of the events.
+	// Requires no permission. Whether the caller sees a change depends on the path's View clauses and
+	// denials at the time of the change, and on the caller's current roles, grants and denials. To keep a
+	// cache of permissions, follow check_again instead of the events.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
 }
 
@@ -270,7 +271,8 @@ type AclServer interface {
 	// request.
 	CheckStream(grpc.BidiStreamingServer[CheckManyRequest, CheckManyResponse]) error
 	// Explain shows why access is allowed or denied: every clause from "/" to the path, with the
-	// roles that it requires and those that the principal holds. Permissions are as for Check.
+	// roles that it requires and those that the principal holds, and the principal's grants and denials.
+	// Permissions are as for Check.
 	Explain(context.Context, *ExplainRequest) (*ExplainResponse, error)
 	// Capabilities returns all operations that a principal may perform on a path. Permissions are as
 	// for Check.
@@ -298,9 +300,9 @@ type AclServer interface {
 	// newest 1,048,576 changes are kept. Asking for older ones is a conflict whose detail "after" is
 	// the first index that works: read the tree again and continue from there.
 	//
-	// Requires no permission. Whether the caller sees a change depends on the path's View clauses at
-	// the time of the change, and on the caller's current roles. To keep a cache of permissions, follow
-	// check_again instead of the events.
+	// Requires no permission. Whether the caller sees a change depends on the path's View clauses and
+	// denials at the time of the change, and on the caller's current roles, grants and denials. To keep a
+	// cache of permissions, follow check_again instead of the events.
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
 	mustEmbedUnimplementedAclServer()
 }

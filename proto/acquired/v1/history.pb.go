@@ -446,8 +446,10 @@ type PastExplainResponse struct {
 	Disabled bool `protobuf:"varint,5,opt,name=disabled,proto3" json:"disabled,omitempty"`
 	// As in PastCheckResponse.
 	PrincipalsNow []string `protobuf:"bytes,6,rep,name=principals_now,json=principalsNow,proto3" json:"principals_now,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// One for each grant and denial of the explanation, in order: its last change.
+	PermissionOrigins []*ChangeOrigin `protobuf:"bytes,7,rep,name=permission_origins,json=permissionOrigins,proto3" json:"permission_origins,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *PastExplainResponse) Reset() {
@@ -518,6 +520,13 @@ func (x *PastExplainResponse) GetDisabled() bool {
 func (x *PastExplainResponse) GetPrincipalsNow() []string {
 	if x != nil {
 		return x.PrincipalsNow
+	}
+	return nil
+}
+
+func (x *PastExplainResponse) GetPermissionOrigins() []*ChangeOrigin {
+	if x != nil {
+		return x.PermissionOrigins
 	}
 	return nil
 }
@@ -1353,20 +1362,21 @@ func (x *AccessReviewResponse) GetIncomplete() bool {
 // AccessReviewRow is what one role, share, link or key gives one principal on one path.
 type AccessReviewRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The reviewed path, or a node below it that has clauses of its own. A path that ends in "/*" stands
+	// The reviewed path, or a node below it that has rules of its own. A path that ends in "/*" stands
 	// for the children of a node whose local clauses make it differ from them.
 	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	// For a share, one recipient, which may be a role, or a directory such as /user/uni/*. For a key, its
 	// borrower. Empty for a link.
 	Principal string `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
-	// Empty if the clauses allow everyone, and for delegated access.
+	// Empty if the rules allow everyone, for a grant to the principal itself, and for delegated access.
 	Role string `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"`
 	// What the role allows there. View is left out. A role of a project may allow nothing.
 	Operations []string `protobuf:"bytes,4,rep,name=operations,proto3" json:"operations,omitempty"`
 	// Since when the principal has held the role; 0 if since before the history. For delegated access,
 	// when it was created.
 	SinceUnixNanos int64 `protobuf:"varint,5,opt,name=since_unix_nanos,json=sinceUnixNanos,proto3" json:"since_unix_nanos,omitempty"`
-	// Not set if the clauses allow everyone. For delegated access, it has only the expiry and the origin.
+	// Not set if the clauses allow everyone. For delegated access, and for a grant to the principal or to
+	// everyone, it has only the expiry and the origin.
 	Grant    *RoleGrant `protobuf:"bytes,6,opt,name=grant,proto3" json:"grant,omitempty"`
 	Disabled bool       `protobuf:"varint,7,opt,name=disabled,proto3" json:"disabled,omitempty"`
 	// The principal's last login as of today, to the hour; 0 if none is known.
@@ -1379,7 +1389,9 @@ type AccessReviewRow struct {
 	Cause  *ChangeOrigin `protobuf:"bytes,12,opt,name=cause,proto3" json:"cause,omitempty"`
 	// Set for a share, a link or a lent key, without "with" and "span". The path is then the drive or
 	// the dataset.
-	Delegated     *DelegatedAccess `protobuf:"bytes,13,opt,name=delegated,proto3" json:"delegated,omitempty"`
+	Delegated *DelegatedAccess `protobuf:"bytes,13,opt,name=delegated,proto3" json:"delegated,omitempty"`
+	// Set if the access comes from a grant instead of the clauses. Its operation is empty.
+	Permission    *PermissionEntry `protobuf:"bytes,14,opt,name=permission,proto3" json:"permission,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1501,6 +1513,13 @@ func (x *AccessReviewRow) GetCause() *ChangeOrigin {
 func (x *AccessReviewRow) GetDelegated() *DelegatedAccess {
 	if x != nil {
 		return x.Delegated
+	}
+	return nil
+}
+
+func (x *AccessReviewRow) GetPermission() *PermissionEntry {
+	if x != nil {
+		return x.Permission
 	}
 	return nil
 }
@@ -1696,7 +1715,7 @@ var File_acquired_v1_history_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_history_proto_rawDesc = "" +
 	"\n" +
-	"\x19acquired/v1/history.proto\x12\vacquired.v1\x1a\x15acquired/v1/acl.proto\x1a\x19acquired/v1/options.proto\"g\n" +
+	"\x19acquired/v1/history.proto\x12\vacquired.v1\x1a\x15acquired/v1/acl.proto\x1a\x19acquired/v1/options.proto\x1a!acquired/v1/permission_item.proto\"g\n" +
 	"\rHistoryPeriod\x12&\n" +
 	"\x0ffrom_unix_nanos\x18\x01 \x01(\x03R\rfromUnixNanos\x12.\n" +
 	"\x10until_unix_nanos\x18\x02 \x01(\x03B\x04\x80\xa6&\x01R\x0euntilUnixNanos\"\x87\x01\n" +
@@ -1731,7 +1750,7 @@ const file_acquired_v1_history_proto_rawDesc = "" +
 	"\x05spans\x18\x04 \x03(\v2\x18.acquired.v1.HistorySpanR\x05spans\x12%\n" +
 	"\vother_paths\x18\x05 \x03(\tB\x04\x80\xa6&\x01R\n" +
 	"otherPaths\x12+\n" +
-	"\x0eprincipals_now\x18\x06 \x03(\tB\x04\x80\xa6&\x01R\rprincipalsNow\"\xb5\x02\n" +
+	"\x0eprincipals_now\x18\x06 \x03(\tB\x04\x80\xa6&\x01R\rprincipalsNow\"\x85\x03\n" +
 	"\x13PastExplainResponse\x12\x1d\n" +
 	"\n" +
 	"unix_nanos\x18\x01 \x01(\x03R\tunixNanos\x12>\n" +
@@ -1739,7 +1758,8 @@ const file_acquired_v1_history_proto_rawDesc = "" +
 	"\x0eclause_origins\x18\x03 \x03(\v2\x19.acquired.v1.ChangeOriginR\rclauseOrigins\x12.\n" +
 	"\x06grants\x18\x04 \x03(\v2\x16.acquired.v1.RoleGrantR\x06grants\x12 \n" +
 	"\bdisabled\x18\x05 \x01(\bB\x04\x80\xa6&\x01R\bdisabled\x12+\n" +
-	"\x0eprincipals_now\x18\x06 \x03(\tB\x04\x80\xa6&\x01R\rprincipalsNow\"\xcd\x02\n" +
+	"\x0eprincipals_now\x18\x06 \x03(\tB\x04\x80\xa6&\x01R\rprincipalsNow\x12N\n" +
+	"\x12permission_origins\x18\a \x03(\v2\x19.acquired.v1.ChangeOriginB\x04\x80\xa6&\x01R\x11permissionOrigins\"\xcd\x02\n" +
 	"\tRoleGrant\x12\x12\n" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12\x1d\n" +
 	"\n" +
@@ -1813,7 +1833,7 @@ const file_acquired_v1_history_proto_rawDesc = "" +
 	"\x06cursor\x18\x03 \x01(\tR\x06cursor\x12$\n" +
 	"\n" +
 	"incomplete\x18\x04 \x01(\bB\x04\x80\xa6&\x01R\n" +
-	"incomplete\"\x80\x04\n" +
+	"incomplete\"\xc4\x04\n" +
 	"\x0fAccessReviewRow\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x12\n" +
@@ -1831,7 +1851,10 @@ const file_acquired_v1_history_proto_rawDesc = "" +
 	" \x01(\bB\x04\x80\xa6&\x01R\aremoved\x12\x1c\n" +
 	"\x06change\x18\v \x01(\tB\x04\x80\xa6&\x01R\x06change\x125\n" +
 	"\x05cause\x18\f \x01(\v2\x19.acquired.v1.ChangeOriginB\x04\x80\xa6&\x01R\x05cause\x12@\n" +
-	"\tdelegated\x18\r \x01(\v2\x1c.acquired.v1.DelegatedAccessB\x04\x80\xa6&\x01R\tdelegated\"\x16\n" +
+	"\tdelegated\x18\r \x01(\v2\x1c.acquired.v1.DelegatedAccessB\x04\x80\xa6&\x01R\tdelegated\x12B\n" +
+	"\n" +
+	"permission\x18\x0e \x01(\v2\x1c.acquired.v1.PermissionEntryB\x04\x80\xa6&\x01R\n" +
+	"permission\"\x16\n" +
 	"\x14HistoryStatusRequest\"\x90\x01\n" +
 	"\rHistoryStatus\x12(\n" +
 	"\x10start_unix_nanos\x18\x01 \x01(\x03R\x0estartUnixNanos\x12%\n" +
@@ -1888,6 +1911,7 @@ var file_acquired_v1_history_proto_goTypes = []any{
 	(*SetHistoryRetentionRequest)(nil),  // 20: acquired.v1.SetHistoryRetentionRequest
 	(*SetHistoryRetentionResponse)(nil), // 21: acquired.v1.SetHistoryRetentionResponse
 	(*ExplainResponse)(nil),             // 22: acquired.v1.ExplainResponse
+	(*PermissionEntry)(nil),             // 23: acquired.v1.PermissionEntry
 }
 var file_acquired_v1_history_proto_depIdxs = []int32{
 	0,  // 0: acquired.v1.PastCheckRequest.period:type_name -> acquired.v1.HistoryPeriod
@@ -1896,48 +1920,50 @@ var file_acquired_v1_history_proto_depIdxs = []int32{
 	22, // 3: acquired.v1.PastExplainResponse.explanation:type_name -> acquired.v1.ExplainResponse
 	2,  // 4: acquired.v1.PastExplainResponse.clause_origins:type_name -> acquired.v1.ChangeOrigin
 	6,  // 5: acquired.v1.PastExplainResponse.grants:type_name -> acquired.v1.RoleGrant
-	2,  // 6: acquired.v1.RoleGrant.granted:type_name -> acquired.v1.ChangeOrigin
-	2,  // 7: acquired.v1.RoleGrant.changed:type_name -> acquired.v1.ChangeOrigin
-	0,  // 8: acquired.v1.PastWhoCanRequest.period:type_name -> acquired.v1.HistoryPeriod
-	0,  // 9: acquired.v1.PastWhoCanResponse.period:type_name -> acquired.v1.HistoryPeriod
-	9,  // 10: acquired.v1.PastWhoCanResponse.principals:type_name -> acquired.v1.PastAccess
-	10, // 11: acquired.v1.PastWhoCanResponse.delegated:type_name -> acquired.v1.DelegatedAccess
-	1,  // 12: acquired.v1.PastAccess.span:type_name -> acquired.v1.HistorySpan
-	1,  // 13: acquired.v1.DelegatedAccess.span:type_name -> acquired.v1.HistorySpan
-	0,  // 14: acquired.v1.PastMembersRequest.period:type_name -> acquired.v1.HistoryPeriod
-	0,  // 15: acquired.v1.PastRolesRequest.period:type_name -> acquired.v1.HistoryPeriod
-	0,  // 16: acquired.v1.PastRolesResponse.period:type_name -> acquired.v1.HistoryPeriod
-	14, // 17: acquired.v1.PastRolesResponse.roles:type_name -> acquired.v1.PastRole
-	9,  // 18: acquired.v1.PastRole.holder:type_name -> acquired.v1.PastAccess
-	6,  // 19: acquired.v1.PastRole.grant:type_name -> acquired.v1.RoleGrant
-	0,  // 20: acquired.v1.AccessReviewRequest.period:type_name -> acquired.v1.HistoryPeriod
-	0,  // 21: acquired.v1.AccessReviewResponse.period:type_name -> acquired.v1.HistoryPeriod
-	17, // 22: acquired.v1.AccessReviewResponse.rows:type_name -> acquired.v1.AccessReviewRow
-	6,  // 23: acquired.v1.AccessReviewRow.grant:type_name -> acquired.v1.RoleGrant
-	2,  // 24: acquired.v1.AccessReviewRow.cause:type_name -> acquired.v1.ChangeOrigin
-	10, // 25: acquired.v1.AccessReviewRow.delegated:type_name -> acquired.v1.DelegatedAccess
-	0,  // 26: acquired.v1.HistoryStatus.gaps:type_name -> acquired.v1.HistoryPeriod
-	3,  // 27: acquired.v1.History.Check:input_type -> acquired.v1.PastCheckRequest
-	3,  // 28: acquired.v1.History.Explain:input_type -> acquired.v1.PastCheckRequest
-	7,  // 29: acquired.v1.History.WhoCan:input_type -> acquired.v1.PastWhoCanRequest
-	11, // 30: acquired.v1.History.Members:input_type -> acquired.v1.PastMembersRequest
-	12, // 31: acquired.v1.History.Roles:input_type -> acquired.v1.PastRolesRequest
-	15, // 32: acquired.v1.History.Review:input_type -> acquired.v1.AccessReviewRequest
-	18, // 33: acquired.v1.History.Status:input_type -> acquired.v1.HistoryStatusRequest
-	20, // 34: acquired.v1.History.SetRetention:input_type -> acquired.v1.SetHistoryRetentionRequest
-	4,  // 35: acquired.v1.History.Check:output_type -> acquired.v1.PastCheckResponse
-	5,  // 36: acquired.v1.History.Explain:output_type -> acquired.v1.PastExplainResponse
-	8,  // 37: acquired.v1.History.WhoCan:output_type -> acquired.v1.PastWhoCanResponse
-	13, // 38: acquired.v1.History.Members:output_type -> acquired.v1.PastRolesResponse
-	13, // 39: acquired.v1.History.Roles:output_type -> acquired.v1.PastRolesResponse
-	16, // 40: acquired.v1.History.Review:output_type -> acquired.v1.AccessReviewResponse
-	19, // 41: acquired.v1.History.Status:output_type -> acquired.v1.HistoryStatus
-	21, // 42: acquired.v1.History.SetRetention:output_type -> acquired.v1.SetHistoryRetentionResponse
-	35, // [35:43] is the sub-list for method output_type
-	27, // [27:35] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	2,  // 6: acquired.v1.PastExplainResponse.permission_origins:type_name -> acquired.v1.ChangeOrigin
+	2,  // 7: acquired.v1.RoleGrant.granted:type_name -> acquired.v1.ChangeOrigin
+	2,  // 8: acquired.v1.RoleGrant.changed:type_name -> acquired.v1.ChangeOrigin
+	0,  // 9: acquired.v1.PastWhoCanRequest.period:type_name -> acquired.v1.HistoryPeriod
+	0,  // 10: acquired.v1.PastWhoCanResponse.period:type_name -> acquired.v1.HistoryPeriod
+	9,  // 11: acquired.v1.PastWhoCanResponse.principals:type_name -> acquired.v1.PastAccess
+	10, // 12: acquired.v1.PastWhoCanResponse.delegated:type_name -> acquired.v1.DelegatedAccess
+	1,  // 13: acquired.v1.PastAccess.span:type_name -> acquired.v1.HistorySpan
+	1,  // 14: acquired.v1.DelegatedAccess.span:type_name -> acquired.v1.HistorySpan
+	0,  // 15: acquired.v1.PastMembersRequest.period:type_name -> acquired.v1.HistoryPeriod
+	0,  // 16: acquired.v1.PastRolesRequest.period:type_name -> acquired.v1.HistoryPeriod
+	0,  // 17: acquired.v1.PastRolesResponse.period:type_name -> acquired.v1.HistoryPeriod
+	14, // 18: acquired.v1.PastRolesResponse.roles:type_name -> acquired.v1.PastRole
+	9,  // 19: acquired.v1.PastRole.holder:type_name -> acquired.v1.PastAccess
+	6,  // 20: acquired.v1.PastRole.grant:type_name -> acquired.v1.RoleGrant
+	0,  // 21: acquired.v1.AccessReviewRequest.period:type_name -> acquired.v1.HistoryPeriod
+	0,  // 22: acquired.v1.AccessReviewResponse.period:type_name -> acquired.v1.HistoryPeriod
+	17, // 23: acquired.v1.AccessReviewResponse.rows:type_name -> acquired.v1.AccessReviewRow
+	6,  // 24: acquired.v1.AccessReviewRow.grant:type_name -> acquired.v1.RoleGrant
+	2,  // 25: acquired.v1.AccessReviewRow.cause:type_name -> acquired.v1.ChangeOrigin
+	10, // 26: acquired.v1.AccessReviewRow.delegated:type_name -> acquired.v1.DelegatedAccess
+	23, // 27: acquired.v1.AccessReviewRow.permission:type_name -> acquired.v1.PermissionEntry
+	0,  // 28: acquired.v1.HistoryStatus.gaps:type_name -> acquired.v1.HistoryPeriod
+	3,  // 29: acquired.v1.History.Check:input_type -> acquired.v1.PastCheckRequest
+	3,  // 30: acquired.v1.History.Explain:input_type -> acquired.v1.PastCheckRequest
+	7,  // 31: acquired.v1.History.WhoCan:input_type -> acquired.v1.PastWhoCanRequest
+	11, // 32: acquired.v1.History.Members:input_type -> acquired.v1.PastMembersRequest
+	12, // 33: acquired.v1.History.Roles:input_type -> acquired.v1.PastRolesRequest
+	15, // 34: acquired.v1.History.Review:input_type -> acquired.v1.AccessReviewRequest
+	18, // 35: acquired.v1.History.Status:input_type -> acquired.v1.HistoryStatusRequest
+	20, // 36: acquired.v1.History.SetRetention:input_type -> acquired.v1.SetHistoryRetentionRequest
+	4,  // 37: acquired.v1.History.Check:output_type -> acquired.v1.PastCheckResponse
+	5,  // 38: acquired.v1.History.Explain:output_type -> acquired.v1.PastExplainResponse
+	8,  // 39: acquired.v1.History.WhoCan:output_type -> acquired.v1.PastWhoCanResponse
+	13, // 40: acquired.v1.History.Members:output_type -> acquired.v1.PastRolesResponse
+	13, // 41: acquired.v1.History.Roles:output_type -> acquired.v1.PastRolesResponse
+	16, // 42: acquired.v1.History.Review:output_type -> acquired.v1.AccessReviewResponse
+	19, // 43: acquired.v1.History.Status:output_type -> acquired.v1.HistoryStatus
+	21, // 44: acquired.v1.History.SetRetention:output_type -> acquired.v1.SetHistoryRetentionResponse
+	37, // [37:45] is the sub-list for method output_type
+	29, // [29:37] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_history_proto_init() }
@@ -1947,6 +1973,7 @@ func file_acquired_v1_history_proto_init() {
 	}
 	file_acquired_v1_acl_proto_init()
 	file_acquired_v1_options_proto_init()
+	file_acquired_v1_permission_item_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
