@@ -135,7 +135,7 @@ func TestTheMachineImportsNothingImpure(t *testing.T) {
 }
 
 // base is what every domain may import.
-const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/facts fsm/internal/input fsm/internal/migration fsm/internal/partial fsm/internal/past fsm/internal/pause fsm/internal/tenure fsm/internal/personal fsm/internal/userlimit "
+const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/facts fsm/internal/input fsm/internal/migration fsm/internal/partial fsm/internal/past fsm/internal/pause fsm/internal/permission fsm/internal/tenure fsm/internal/personal fsm/internal/userlimit "
 
 // billingBase is what every package of billing may import.
 const billingBase = base + "fsm/internal/pool fsm/internal/admission fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project "
@@ -172,6 +172,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/internal/partial", "proto/...", "it only reads responses"},
 	{"fsm/internal/salt", "fsm/command", "it only hashes"},
 	{"fsm/internal/pause", base, "domains define their effects in it"},
+	{"fsm/internal/permission", base, "the tree keeps its records with their nodes, and acl says what they mean"},
 	{"fsm/internal/userlimit", base, "every domain counts in it, the tree included"},
 	{"fsm/internal/userlimit/manage", base + "fsm/system fsm/tree fsm/identity fsm/acl", domainRule},
 	{"fsm/internal/history", base + "fsm/audit fsm/system fsm/policy fsm/tree fsm/identity fsm/acl fsm/project fsm/bucket fsm/drive", "it reads the past of other domains, which do not import it"},
@@ -182,7 +183,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/policy", "fsm/command", "it is the algebra of access; names and tables are in fsm/tree"},
 	{"fsm/tree", base + "fsm/policy", "it holds names; what they mean is said above it"},
 	{"fsm/identity", base + "fsm/audit fsm/system fsm/policy fsm/tree", domainRule},
-	{"fsm/acl", base + "fsm/system fsm/policy fsm/tree fsm/identity", domainRule},
+	{"fsm/acl", base + "fsm/audit fsm/system fsm/policy fsm/tree fsm/identity", domainRule},
 	{"fsm/audit", base + "fsm/internal/salt fsm/system fsm/tree", "it is told what to write by the machine"},
 	{"fsm/notify", base + "fsm/tree fsm/identity fsm/acl", "other domains emit events, and it knows none of them"},
 	{"fsm/internal/erasure/erasuretest", "proto/... fsm/...", "it erases people in tests"},

@@ -83,7 +83,7 @@ func NewClosure(names []string) *Closure {
 	if found, ok := interned.closures[key]; ok {
 		return found
 	}
-	made := &Closure{id: nextID(), roles: roles}
+	made := &Closure{id: nextID(), roles: roles, names: slices.Compact(slices.Sorted(slices.Values(names)))}
 	if len(interned.closures) >= maxInterned {
 		clear(interned.closures)
 	}

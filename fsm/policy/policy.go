@@ -43,7 +43,12 @@ type roleSet []uint32
 type Closure struct {
 	id    uint32
 	roles []uint32 // ascending
+	// names are those of the roles, sorted.
+	names []string
 }
+
+// Roles returns the names of the roles, sorted. Nobody may change the slice.
+func (c *Closure) Roles() []string { return c.names }
 
 // Meets says whether the closure holds a role of each set of the policy.
 func (c *Closure) Meets(p *Policy) bool {

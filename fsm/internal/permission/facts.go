@@ -1,0 +1,46 @@
+package permission
+
+import (
+	"strings"
+
+	"acquired/fsm/internal/facts"
+	"acquired/fsm/internal/personal"
+	"acquired/fsm/kv"
+)
+
+// What the audit log records of the package's tables: see package facts.
+
+var (
+	_ = facts.Watch(Grants.rules, Grants.describe)
+	_ = facts.Watch(Denials.rules, Denials.describe)
+	_ = facts.Ignore(facts.Derived, Grants.marks, Denials.marks, counts)
+)
+
+// describe puts the operation in the kind, so that every change says which permission it concerns.
+func (t *Table) describe(_ kv.Reader, rule *Rule, s *facts.Set) {
+	for _, entry := range rule.Entries {
+		at, kind := facts.Node(rule.At), t.Kind+" of "+entry.Operation.String()
+		var o *facts.Object
+		if rule.Subject == Everyone {
+			o = s.Add(at, kind, "everyone")
+		} else {
+			o = s.AddFor(at, kind, facts.Node(rule.Subject)).Names(facts.Node(rule.Subject))
+		}
+		if !rule.Subject.IsGroup() {
+			o.SeenBy(facts.Admins)
+		}
+		o.Time("until", entry.End)
+	}
+}
+
+// Describes reports whether an object is a grant or a denial.
+func Describes(o *facts.Object) bool {
+	kind, _, _ := strings.Cut(o.Kind, " of ")
+	return kind != o.Kind && (kind == Grants.Kind || kind == Denials.Kind)
+}
+
+// Personal exports the rules that name a person. They end with the removal that begins an erasure.
+var Personal = &personal.Hook{Rules: []personal.TableRule{
+	personal.Named("grants and denials", Grants.rules, Denials.rules, Grants.marks, Denials.marks),
+	personal.Skip(counts),
+}}

@@ -1,0 +1,139 @@
+// Package permission stores grants and denials. Package acl authorizes their changes and evaluates them.
+//
+// They change all day, and one folder can have thousands. So each subject at each path has a record of its
+// own, apart from the clauses, and writing one invalidates no cached policy.
+//
+// # Files
+//
+//   - The records: permission.go
+//   - Reading and writing them: table.go, write.go, expiry.go
+//   - Auditing and personal data: facts.go
+package permission
+
+import (
+	"encoding/binary"
+	"encoding/hex"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+)
+
+// Format is the first with grants, denials, default clauses and moves.
+const Format = 7
+
+// Schema lists the tables of the package.
+var Schema kv.Schema
+
+// Node is a node of the tree, like tree.Ref.
+type Node struct {
+	Path path.Path
+	Born uint64
+}
+
+func (n *Node) fields(f kv.Fields) kv.Fields { return f.Path(&n.Path).Uint(&n.Born) }
+
+// Everyone is the subject that stands for all principals.
+var Everyone = Node{}
+
+const roles path.Path = "/role"
+
+// IsGroup reports whether a subject is a role or Everyone, and not one principal.
+func (n Node) IsGroup() bool { return n == Everyone || roles.Covers(n.Path) }
+
+// Entry is one operation of a Rule.
+type Entry struct {
+	Operation command.Operation
+	// End is the log time at which a grant expires, or 0.
+	End int64
+}
+
+func (e *Entry) fields(f kv.Fields) kv.Fields { return f.Uint8((*uint8)(&e.Operation)).Int(&e.End) }
+
+// HoldsAt reports whether the entry has not expired at a log time.
+func (e Entry) HoldsAt(now int64) bool { return e.End == 0 || now < e.End }
+
+// Rule is what one subject is granted, or denied, at one node. Nobody may change a stored one.
+type Rule struct {
+	At Node
+	// Subject is identified by Born. Its path is the one that it had when the rule was created.
+	Subject Node
+	// Entries are ordered by operation. There is at least one.
+	Entries []Entry
+}
+
+func (x *Rule) fields(f kv.Fields) kv.Fields {
+	return kv.List(f.With(x.At.fields, x.Subject.fields), &x.Entries, uint64(command.OperationCount), (*Entry).fields)
+}
+
+// Entry returns the entry for an operation, unless it has expired. The rule may be nil.
+func (x *Rule) Entry(o command.Operation, now int64) (Entry, bool) {
+	if x == nil {
+		return Entry{}, false
+	}
+	for _, e := range x.Entries {
+		if e.Operation == o {
+			return e, e.HoldsAt(now)
+		}
+	}
+	return Entry{}, false
+}
+
+// Has reports whether the rule has an entry for one of the operations that has not expired.
+func (x *Rule) Has(now int64, operations ...command.Operation) bool {
+	return slices.ContainsFunc(operations, func(o command.Operation) bool {
+		_, ok := x.Entry(o, now)
+		return ok
+	})
+}
+
+// nextEnd returns the first end of an entry that is after a log time.
+func (x *Rule) nextEnd(after int64) (end int64, found bool) {
+	for _, e := range x.Entries {
+		if e.End > after && (!found || e.End < end) {
+			end, found = e.End, true
+		}
+	}
+	return end, found
+}
+
+// Key orders rules by path. At one path, those of groups come before those of principals.
+type Key string
+
+// AppendKey implements kv.Key.
+func (k Key) AppendKey(b []byte) []byte { return kv.StringKey(k).AppendKey(b) }
+
+// What follows the path in a key. All sort before any character of a path.
+const (
+	ofGroup     = "\x01g"
+	ofPrincipal = "\x01p"
+	afterRules  = "\x02"
+)
+
+// KeyOf returns the key of a subject's rule at a path.
+func KeyOf(p path.Path, subject Node) Key {
+	class := ofPrincipal
+	if subject.IsGroup() {
+		class = ofGroup
+	}
+	var born [8]byte
+	var digits [16]byte
+	binary.BigEndian.PutUint64(born[:], subject.Born)
+	hex.Encode(digits[:], born[:])
+	return Key(string(p) + class + string(digits[:]))
+}
+
+// Key returns the key of the rule.
+func (x Rule) Key() Key { return KeyOf(x.At.Path, x.Subject) }
+
+// Mark says that a node has rules. It changes only with the first and the last of them, so a check
+// passes the other nodes on its way with one lookup each.
+type Mark struct {
+	At                       Node
+	HasGroups, HasPrincipals bool
+}
+
+func (m *Mark) fields(f kv.Fields) kv.Fields {
+	return f.With(m.At.fields).Bool(&m.HasGroups).Bool(&m.HasPrincipals)
+}
