@@ -3,6 +3,7 @@ package fsm
 import (
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 )
@@ -20,7 +21,7 @@ func (m *Machine) notePassedBoundary(r kv.Reader, index uint64, previousTime, en
 
 // noteAccessWrites notes an entry that has written to the tables that decide permissions.
 func (m *Machine) noteAccessWrites(tx *command.Tx) {
-	if tree.ClausesChanged(tx.Tx) || identity.HeldChanged(tx.Tx) {
+	if tree.ClausesChanged(tx.Tx) || identity.HeldChanged(tx.Tx) || permission.Changed(tx.Tx) {
 		m.accessChanged.Store(tx.Index)
 	}
 }

@@ -1,12 +1,14 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/internal/facts"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 )
@@ -34,7 +36,7 @@ func (a *accessTracker) update(tx *command.Tx) {
 		}
 	default:
 		a.addCreatedNodes(tx)
-		a.widened = a.changedOldRule(tx) || a.gainedOldRole(tx)
+		a.widened = a.changedOldRule(tx) || a.movedOldNode(tx) || a.gainedOldRole(tx)
 	}
 	a.mark = tx.Changes()
 }
@@ -53,12 +55,42 @@ func (a *accessTracker) addCreatedNodes(tx *command.Tx) {
 	}
 }
 
-// changedOldRule reports whether a clause or two-person rule has changed on a node that existed before.
+// changedOldRule reports whether a clause, grant, denial or two-person rule has changed on a node that
+// existed before.
 func (a *accessTracker) changedOldRule(tx *command.Tx) bool {
 	before, after := facts.Changed(tx.Tx, a.mark)
 	for _, object := range slices.Concat(before.Objects, after.Objects) {
 		isRule := object.Kind == "clause" || object.Kind == "annotation" && strings.HasPrefix(object.Name, tree.TagTwoPeople)
+		isRule = isRule || permission.Describes(object)
 		if isRule && a.isOld(tx, object.Node.Path) {
+			return true
+		}
+	}
+	return false
+}
+
+// movedOldNode reports whether a node that existed before has gone to another directory.
+func (a *accessTracker) movedOldNode(tx *command.Tx) bool {
+	if tx.Format < permission.Format {
+		return false
+	}
+	formerly := make(map[path.Path]uint64) // the Born of the changed nodes, by their former paths
+	for before := range tree.NodesChangedSince(tx, a.mark) {
+		if before != nil {
+			formerly[before.Path] = before.Born
+		}
+	}
+	parents := make(map[uint64]uint64) // the Born of their former parents, by their own
+	for before := range tree.NodesChangedSince(tx, a.mark) {
+		if before != nil && !a.created[before.Born] {
+			parents[before.Born] = cmp.Or(formerly[before.Path.Parent()], tree.RefTo(tx, before.Path.Parent()).Born)
+		}
+	}
+	for _, after := range tree.NodesChangedSince(tx, a.mark) {
+		if after == nil {
+			continue
+		}
+		if former, ok := parents[after.Born]; ok && former != tree.RefTo(tx, after.Path.Parent()).Born {
 			return true
 		}
 	}
@@ -70,7 +102,7 @@ func (a *accessTracker) isOld(tx *command.Tx, p path.Path) bool {
 }
 
 // gainedOldRole reports whether the caller has gained a role that existed before, or that an old node's
-// clause names. Becoming the manager of a new project is neither.
+// clause or grant names. Becoming the manager of a new project is neither.
 func (a *accessTracker) gainedOldRole(tx *command.Tx) bool {
 	for _, role := range identity.CallerRoles(tx, &tx.Caller, tx.Time) {
 		if a.knownRoles[role] {
@@ -84,7 +116,22 @@ func (a *accessTracker) gainedOldRole(tx *command.Tx) bool {
 				return true
 			}
 		}
+		if a.isGrantedOldNode(tx, role) {
+			return true
+		}
 		a.knownRoles[role] = true
+	}
+	return false
+}
+
+func (a *accessTracker) isGrantedOldNode(tx *command.Tx, role path.Path) bool {
+	if permission.Grants.Empty(tx) {
+		return false
+	}
+	for grant := range permission.Grants.Naming(tx, tree.RefTo(tx, role).Born) {
+		if !a.created[grant.At.Born] {
+			return true
+		}
 	}
 	return false
 }

@@ -3,6 +3,7 @@ package acl
 import (
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/policy"
@@ -13,7 +14,7 @@ import (
 // Commands lists the package's commands and queries.
 var Commands command.Set
 
-// Schema is empty, because package tree stores the access rules.
+// Schema is empty, because packages tree and permission store the access rules.
 var Schema kv.Schema
 
 // Allow checks that the caller has all required permissions at the given log time. It returns
@@ -79,6 +80,13 @@ type subject struct {
 	supposing func(path.Path, bool)
 	// closure is the set of roles that the subject holds.
 	closure *policy.Closure
+	// clausesOnly makes it ignore grants and denials.
+	clausesOnly bool
+	// grantsAt, if it is after now, leaves out the grants that will have expired by then.
+	grantsAt int64
+	// node and groupNodes cache the results of self and groups.
+	node       permission.Node
+	groupNodes []permission.Node
 }
 
 // BarrenFor returns a function that reports whether the caller is certain to lack one of the operations

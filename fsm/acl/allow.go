@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
@@ -38,13 +39,22 @@ func (c *changer) allow(p path.Path, a *pb.Annotation) (written tree.Header, err
 	if len(rules) == 0 {
 		added := wanted
 		added.Local = wanted.Local || len(below) > 0 || !isComplete // it would restrict the clauses below
+		added.Default = added.Default || hasGrantsAround(c.tx, p)   // or the grants
 		written, err = c.storeClause(p, added)
 		rules = append(rules, rule{p, added})
 	} else {
 		written, err = c.widen(p, rules, wanted.Sets)
 	}
-	c.warning = c.limitsOfAllow(p, &wanted, rules, below)
+	c.warn(c.limitsOfAllow(p, &wanted, rules, below))
 	return written, err
+}
+
+// hasGrantsAround reports whether a grant applies to a path or to one below it.
+func hasGrantsAround(tx *command.Tx, p path.Path) bool {
+	for range permission.Grants.PathsBelow(tx, p) {
+		return true
+	}
+	return permission.Grants.AppliesTo(tx, p)
 }
 
 func (c *changer) parseAllow(a *pb.Annotation) (tree.Clause, error) {

@@ -44,6 +44,7 @@ func (c *changer) annotate(req *pb.Annotate) (written tree.Header, err error) {
 		}
 	case *pb.Annotation_Role:
 		written, err = c.applyRole(n.Path, header, content.Role, req.IfVersion)
+		c.warnOfHolder(n.Path)
 	default:
 		written, err = tree.PutText(c.tx, n.Path, tree.Text{Header: header, Tag: a.Tag, Text: a.GetText()}, req.IfVersion)
 		c.warnOfTag(a.Tag)
@@ -106,6 +107,9 @@ func (c *changer) putClause(p path.Path, header tree.Header, in *pb.Clause, ifVe
 		if err := CheckGrantEnd(c.tx, command.Admin, p, before.End); err != nil {
 			return header, err
 		}
+		if in.IsDefault == nil { // a program that does not know the mark must not remove it
+			clause.Default = before.Default
+		}
 		c.lost.rewritten(c.tx.Time, p, &before, &clause)
 	} else {
 		c.lost.clause(p, clause.Operation)
@@ -132,7 +136,12 @@ func parseClause(tx *command.Tx, in *pb.Clause) (tree.Clause, error) {
 	if err := tree.CheckSets(len(in.Sets), func(i int) int { return len(in.Sets[i].GetRoles()) }); err != nil {
 		return tree.Clause{}, err
 	}
-	clause := tree.Clause{Operation: o, Local: in.Local, EndWidens: in.EndWidens, Sets: make([][]path.Path, len(in.Sets))}
+	if in.GetIsDefault() {
+		if err := requireGrantFormat(tx, "a default clause"); err != nil {
+			return tree.Clause{}, err
+		}
+	}
+	clause := tree.Clause{Operation: o, Local: in.Local, EndWidens: in.EndWidens, Default: in.GetIsDefault(), Sets: make([][]path.Path, len(in.Sets))}
 	for i, set := range in.Sets {
 		names := make([]path.Path, len(set.GetRoles()))
 		for j, name := range set.GetRoles() {

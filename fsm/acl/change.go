@@ -2,6 +2,7 @@ package acl
 
 import (
 	"fmt"
+	"strings"
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
@@ -36,29 +37,38 @@ func mayChange(_ kv.Reader, req *pb.ChangeRequest) ([]command.Need, error) {
 	return needs, nil
 }
 
-func change(tx *command.Tx, req *pb.ChangeRequest) (res *pb.ChangeResponse, err error) {
+func change(tx *command.Tx, req *pb.ChangeRequest) (*pb.ChangeResponse, error) {
+	res, _, err := changeWithWarnings(tx, req)
+	return res, err
+}
+
+// changeWithWarnings also returns the warnings of the last change, one by one.
+func changeWithWarnings(tx *command.Tx, req *pb.ChangeRequest) (res *pb.ChangeResponse, warnings []string, err error) {
 	force := req.Force && tx.Caller.Operator
 	err = keepAdministrators(tx, force, func(lost *losses) (err error) {
 		c := &changer{tx: tx, force: force, lost: lost}
 		res, err = c.makeAll(req)
+		warnings = c.warnings
 		return err
 	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return res, nil
+	return res, warnings, nil
 }
 
 func (c *changer) makeAll(req *pb.ChangeRequest) (*pb.ChangeResponse, error) {
 	res := &pb.ChangeResponse{Index: c.tx.Index, Changed: make([]*pb.Changed, len(req.Changes))}
 	c.warns = c.tx.Format >= allowFormat && len(req.Changes) == 1
 	for i, one := range req.Changes {
-		c.grantedBy, c.warning = "", ""
+		c.grantedBy, c.warnings, c.permissions = "", nil, 0
 		header, err := c.make(one)
 		if err != nil {
 			return nil, within(i, len(req.Changes), err)
 		}
-		res.Changed[i] = &pb.Changed{Unique: header.Unique, Version: header.Version, GrantedBy: c.grantedBy, Warning: c.warning}
+		res.Changed[i] = &pb.Changed{
+			Unique: header.Unique, Version: header.Version, GrantedBy: c.grantedBy, Warning: strings.Join(c.warnings, "; "), Permissions: c.permissions,
+		}
 	}
 	if req.Demo != nil {
 		identity.SetDemo(c.tx, *req.Demo)
@@ -84,9 +94,18 @@ type changer struct {
 	lost *losses
 	// grantedBy is the identity source that gave the role which the current change revokes.
 	grantedBy string
-	// warning is about the current change. warns is false if other changes could make one about a clause untrue.
-	warning string
-	warns   bool
+	// permissions counts the grants and denials that the current change has changed.
+	permissions uint32
+	// warnings are about the current change. warns is false if other changes could make one about a rule untrue.
+	warnings []string
+	warns    bool
+}
+
+// warn adds a warning, unless it is empty.
+func (c *changer) warn(warning string) {
+	if warning != "" {
+		c.warnings = append(c.warnings, warning)
+	}
 }
 
 // caller gives the caller as it is after the changes so far: a change may take a
@@ -109,6 +128,12 @@ func (c *changer) make(one *pb.Change) (written tree.Header, err error) {
 		return c.annotate(one.Annotate)
 	case *pb.Change_Unannotate:
 		return written, c.unannotate(one.Unannotate)
+	case *pb.Change_Grant:
+		return written, c.grant(one.Grant)
+	case *pb.Change_Revoke:
+		return written, c.revoke(one.Revoke)
+	case *pb.Change_Deny:
+		return written, c.deny(one.Deny)
 	}
 	return written, fault.Invalid.New("a change is to create, remove, move, annotate or unannotate")
 }
@@ -126,10 +151,11 @@ func (c *changer) find(name string) (*tree.Node, error) {
 	return n, nil
 }
 
-// onlyRemoves reports whether a request does nothing but remove nodes and annotations.
+// onlyRemoves reports whether a request does nothing but remove nodes, annotations and access.
 func onlyRemoves(req *pb.ChangeRequest) bool {
 	for _, c := range req.Changes {
-		if c.GetRemove() == nil && c.GetUnannotate() == nil {
+		takesAccess := c.GetRevoke() != nil || c.GetDeny() != nil && addsDenials(c.GetDeny())
+		if c.GetRemove() == nil && c.GetUnannotate() == nil && !takesAccess {
 			return false
 		}
 	}

@@ -1,10 +1,11 @@
 package acl
 
 import (
-	"math"
+	"slices"
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/policy"
@@ -17,33 +18,32 @@ const MaxCompared = 1 << 20
 
 // comparison is of two states. Most paths share their policies with others, and
 // most principals their roles: what differs is worked out once for each pair of
-// both.
+// both. Only where a grant or denial names a principal is it looked at alone.
 type comparison struct {
 	before, after side
 	touched       touched
 	operations    operationSet
 	principals    []place
 	groups        []*group
-	known         map[closures][]difference
+	own           ownParts
+	known         map[closures][]groupDifference
 }
-
-// group is the paths that the same policies govern, before and after. They are
-// all there before, or none is.
-type group struct {
-	before, after *policies // nil when they are not there
-	paths         []path.Path
-}
-
-// policies are those of a path, by operation.
-type policies [command.OperationCount]*policy.Policy
 
 // closures is what a principal holds before and after; nil when it is not there.
 type closures struct{ before, after *policy.Closure }
 
-// difference is what principals gain and lose at the paths of a group.
-type difference struct {
+// groupDifference is what principals with the same closures gain and lose in a group.
+type groupDifference struct {
 	of           *group
 	gained, lost operationSet
+}
+
+// difference is what a principal gains and loses at the paths of a part.
+type difference struct {
+	of           *part
+	gained, lost operationSet
+	// isOwn is set if a grant or denial there names the principal.
+	isOwn bool
 }
 
 // compare prepares for the differences between the states that the page asks for.
@@ -53,9 +53,9 @@ func compare(v *command.Reading, tx *command.Tx, t touched, page *simulationPage
 		after:      newSide(tx, v.Time, &v.Caller),
 		touched:    t,
 		operations: page.operations,
-		known:      make(map[closures][]difference),
+		known:      make(map[closures][]groupDifference),
 	}
-	tops := t.roles
+	tops := uncovered(slices.Concat(t.roles, t.subjects))
 	if len(t.clauses) > 0 {
 		tops = []path.Path{tree.Users, tree.Workloads}
 	}
@@ -63,13 +63,21 @@ func compare(v *command.Reading, tx *command.Tx, t touched, page *simulationPage
 	if c.principals, ok = c.places(narrowed(tops, page.principalsUnder), identity.IsPrincipal); !ok {
 		return nil, fault.Exhausted.New("more than %d principals are concerned: ask for those below some path", MaxCompared)
 	}
-	paths, ok := c.places(narrowed(c.concerned(), page.pathsUnder), func(*tree.Node) bool { return true })
+	paths, ok := c.paths(page.pathsUnder)
 	if !ok {
 		return nil, fault.Exhausted.New("more than %d paths are concerned: ask for those below some path", MaxCompared)
 	}
 	c.group(paths)
 	c.skipTo(page.principal)
 	return c, nil
+}
+
+func (c *comparison) paths(under path.Path) ([]place, bool) {
+	all := func(*tree.Node) bool { return true }
+	if c.touched.movedTo != "" {
+		return places(c.after.r, nil, []path.Path{c.touched.movedTo}, all, MaxCompared)
+	}
+	return c.places(narrowed(c.concerned(), under), all)
 }
 
 func (c *comparison) places(tops []path.Path, keep func(*tree.Node) bool) ([]place, bool) {
@@ -90,7 +98,7 @@ func (c *comparison) skipTo(principal path.Path) {
 // concerned gives the paths at and below which something may differ for one of
 // the principals.
 func (c *comparison) concerned() []path.Path {
-	paths := append([]path.Path(nil), c.touched.clauses...)
+	paths := slices.Concat(c.touched.clauses, c.touched.permissions)
 	named := make(map[path.Path]bool)
 	for _, one := range c.principals {
 		switch {
@@ -99,99 +107,118 @@ func (c *comparison) concerned() []path.Path {
 		case !one.before || !one.after:
 			return []path.Path{path.Root} // all that it may do it gains or loses
 		}
+		paths = append(paths, c.rulesOfReplaced(one.path)...)
 		for _, role := range otherRoles(c.before.r, c.after.r, one.path, c.before.caller.now) {
 			if named[role] {
 				continue
 			}
 			named[role] = true
-			for p := range tree.ClausesNaming(c.before.r, role) { // others are touched
-				paths = append(paths, p)
+			paths = slices.AppendSeq(paths, tree.ClausesNaming(c.before.r, role)) // others are touched
+			paths = append(paths, pathsNaming(c.before.r, role)...)
+		}
+	}
+	for _, top := range narrowed(c.touched.clauses, tree.Roles) {
+		for _, r := range []kv.Reader{c.before.r, c.after.r} {
+			for role := range tree.Subtree(r, top, "") {
+				paths = append(paths, c.rulesOfReplaced(role.Path)...)
 			}
 		}
 	}
 	return uncovered(paths)
 }
 
-// group sorts the paths into groups, and leaves out those that the caller may not
-// know of.
-func (c *comparison) group(paths []place) {
-	type pair struct{ before, after *policy.Rights }
-	type key struct {
-		there         bool // before
-		before, after policies
-	}
-	var last pair
-	var of *group
-	pairs, keys := make(map[pair]*group), make(map[key]*group)
-	for _, one := range paths {
-		rights := pair{c.before.rightsIf(one.before, one.path), c.after.rightsIf(one.after, one.path)}
-		if rights != last {
-			last, of = rights, pairs[rights]
-		}
-		if of == nil {
-			of = &group{before: policiesOf(rights.before), after: policiesOf(rights.after)}
-			k := key{one.before, valueOf(of.before), valueOf(of.after)}
-			if same, ok := keys[k]; ok {
-				of = same
-			} else if keys[k] = of; c.sees(of) {
-				c.groups = append(c.groups, of)
-			}
-			pairs[rights] = of
-		}
-		of.paths = append(of.paths, one.path)
-	}
-}
-
-func policiesOf(rights *policy.Rights) *policies {
-	if rights == nil {
+// rulesOfReplaced returns the paths with rules for the subjects at a path, unless that is the same in both states.
+func (c *comparison) rulesOfReplaced(p path.Path) []path.Path {
+	if !c.touched.nodes || tree.RefTo(c.before.r, p) == tree.RefTo(c.after.r, p) {
 		return nil
 	}
-	return (*policies)(&rights.Self)
+	return slices.Concat(pathsNaming(c.before.r, p), pathsNaming(c.after.r, p))
 }
 
-func valueOf(p *policies) policies {
-	if p == nil {
-		return policies{}
+// pathsNaming returns the paths with grants or denials for a subject.
+func pathsNaming(r kv.Reader, subject path.Path) (paths []path.Path) {
+	n := tree.Find(r, subject)
+	if n == nil {
+		return nil
 	}
-	return *p
+	for _, t := range permission.Tables {
+		for rule := range t.Naming(r, n.Born) {
+			paths = append(paths, rule.At.Path)
+		}
+	}
+	return paths
 }
 
-// sees says whether the caller may know of the paths of the group.
-func (c *comparison) sees(g *group) bool {
-	if g.before != nil {
-		return c.before.may(command.View, g.before)
+// judgeOf returns the state that decides what the caller may know of a principal.
+func (c *comparison) judgeOf(principal place) *side {
+	if tree.Find(c.before.r, principal.path) != nil { // if only a directory
+		return &c.before
 	}
-	return c.after.may(command.View, g.after)
+	return &c.after
 }
 
 // mayAsk says whether the caller may ask what the principal may do.
 func (c *comparison) mayAsk(principal place) bool {
-	if principal.path == c.before.caller.principal {
-		return true
+	return principal.path == c.before.caller.principal || c.judgeOf(principal).may(command.Read, principal.path)
+}
+
+// extent says how many of a group's parts differences returns.
+type extent bool
+
+const (
+	everyPart        extent = true
+	firstOfEachGroup extent = false
+)
+
+// differences gives the parts at whose paths something differs for the principal.
+func (c *comparison) differences(principal place, wanted extent) (found []difference) {
+	held := c.closuresOf(principal)
+	own, isOwn := c.ownPartsOf(principal)
+	for _, d := range c.groupDifferences(held) {
+		for _, p := range d.of.parts {
+			if isOwn[p] {
+				continue
+			}
+			found = append(found, difference{of: p, gained: d.gained, lost: d.lost})
+			if wanted == firstOfEachGroup {
+				break
+			}
+		}
 	}
-	judge := &c.after
-	if tree.Find(c.before.r, principal.path) != nil { // if only a directory
-		judge = &c.before
+	if len(own) == 0 {
+		return found
 	}
-	rights := policiesOf(judge.rightsIf(true, principal.path))
-	return judge.may(command.View, rights) && judge.may(command.Read, rights)
+	before, after := c.subjectsOf(principal.path, held)
+	for _, p := range own {
+		if gained, lost := c.changeAt(p, before, after); gained|lost != 0 {
+			found = append(found, difference{of: p, gained: gained, lost: lost, isOwn: true})
+			p.hasLoss = p.hasLoss || lost != 0
+		}
+	}
+	return found
+}
+
+func (c *comparison) ownPartsOf(principal place) ([]*part, map[*part]bool) {
+	if c.own.under == nil {
+		return nil, nil
+	}
+	return c.own.of(tree.RefTo(c.before.r, principal.path).Born, tree.RefTo(c.after.r, principal.path).Born)
 }
 
 // maxKnown is for how many pairs of closures it is remembered what differs.
 const maxKnown = 4096
 
-// differences gives the groups at whose paths something differs for the
-// principal.
-func (c *comparison) differences(principal place) []difference {
-	held := c.closuresOf(principal)
+// groupDifferences gives what differs for a principal that has no grants or denials of its own.
+func (c *comparison) groupDifferences(held closures) []groupDifference {
 	found, ok := c.known[held]
 	if ok {
 		return found
 	}
+	before, after := c.subjectsOf("", held)
 	for _, g := range c.groups {
-		then, now := allowed(held.before, g.before)&c.operations, allowed(held.after, g.after)&c.operations
-		if then != now {
-			found = append(found, difference{of: g, gained: now &^ then, lost: then &^ now})
+		if gained, lost := c.changeAt(g.parts[0], before, after); gained|lost != 0 {
+			found = append(found, groupDifference{g, gained, lost})
+			g.hasLoss = g.hasLoss || lost != 0
 		}
 	}
 	if len(c.known) == maxKnown {
@@ -199,6 +226,22 @@ func (c *comparison) differences(principal place) []difference {
 	}
 	c.known[held] = found
 	return found
+}
+
+// subjectsOf returns a principal in both states, or nil for one in which it is not there.
+func (c *comparison) subjectsOf(principal path.Path, held closures) (before, after *subject) {
+	in := func(s *side, closure *policy.Closure) *subject {
+		if closure == nil {
+			return nil
+		}
+		return &subject{r: s.r, now: s.caller.now, principal: principal, closure: closure}
+	}
+	return in(&c.before, held.before), in(&c.after, held.after)
+}
+
+func (c *comparison) changeAt(p *part, before, after *subject) (gained, lost operationSet) {
+	then, now := allowedAt(before, p.before)&c.operations, allowedAt(after, p.after)&c.operations
+	return now &^ then, then &^ now
 }
 
 func (c *comparison) closuresOf(principal place) (held closures) {
@@ -219,67 +262,4 @@ func (c *comparison) closuresOf(principal place) (held closures) {
 		held.after = policy.NewClosure(names)
 	}
 	return held
-}
-
-// allowed gives the operations that the policies allow to who holds the closure.
-func allowed(held *policy.Closure, p *policies) (set operationSet) {
-	if held == nil || p == nil || !held.Meets(p[command.View]) {
-		return 0
-	}
-	for o := range p {
-		if held.Meets(p[o]) {
-			set |= 1 << o
-		}
-	}
-	return set
-}
-
-// side is one of the two states.
-type side struct {
-	r      kv.Reader
-	caller subject
-	// below is what the children of directories begin with. It is not left to the
-	// memos of the nodes, which are for the state that everybody reads.
-	below map[path.Path]*policy.Rights
-	// The directory that was asked for last.
-	last       path.Path
-	lastRights *policy.Rights
-}
-
-func newSide(r kv.Reader, now int64, caller *command.Caller) side {
-	return side{r: r, caller: subjectOf(r, now, caller), below: make(map[path.Path]*policy.Rights)}
-}
-
-// rightsIf gives the policies of a node, as rightsOf does, if it is there.
-func (s *side) rightsIf(there bool, p path.Path) *policy.Rights {
-	if !there {
-		return nil
-	}
-	above := &policy.Rights{From: s.caller.now, Until: math.MaxInt64}
-	above.Below = above
-	if p != path.Root {
-		above = s.rightsBelow(p.Parent())
-	}
-	if clauses := tree.Clauses(s.r, p); len(clauses) > 0 {
-		return applyClauses(above, clauses, s.caller.now)
-	}
-	return above
-}
-
-func (s *side) rightsBelow(directory path.Path) *policy.Rights {
-	if s.lastRights != nil && s.last == directory {
-		return s.lastRights
-	}
-	rights, ok := s.below[directory]
-	if !ok {
-		rights = s.rightsIf(true, directory).Below
-		s.below[directory] = rights
-	}
-	s.last, s.lastRights = directory, rights
-	return rights
-}
-
-// may says whether the caller may do the operation where the policies govern.
-func (s *side) may(o command.Operation, p *policies) bool {
-	return s.caller.operator || s.caller.closure.Meets(p[o])
 }

@@ -95,17 +95,22 @@ func delegatedAt(v *command.Reading, p path.Path) (roles []path.Path, err error)
 // providerOf gives the text of the nearest credential provider at or above the
 // path.
 func providerOf(v *command.Reading, p path.Path) (string, error) {
-	text := ""
+	text := inheritedProvider(v, v.Time, p)
+	if text == "" {
+		return "", fault.NotFound.New("no credential provider for %s", p).With("path", string(p))
+	}
+	return text, nil
+}
+
+// inheritedProvider is providerOf, but returns "" if there is none.
+func inheritedProvider(r kv.Reader, now int64, p path.Path) (text string) {
 	for above := range p.Ancestors() {
-		for _, t := range tree.Texts(v, above) {
-			if t.Tag == tree.TagProvider && t.InForce(v.Time) {
+		for _, t := range tree.Texts(r, above) {
+			if t.Tag == tree.TagProvider && t.InForce(now) {
 				text = t.Text
 				break
 			}
 		}
 	}
-	if text == "" {
-		return "", fault.NotFound.New("no credential provider for %s", p).With("path", string(p))
-	}
-	return text, nil
+	return text
 }

@@ -7,6 +7,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/policy"
@@ -23,10 +24,21 @@ type demand struct {
 	// sets are the role sets that the policies are made of. The last are of clauses
 	// far down, which fewer tend to meet: those are tried first.
 	sets [][]path.Path
+	// exact is set where grants or denials apply. Then the policies only say who needs no grant.
+	exact *exactDemand
+	// undenied leaves out the principals that any denial names.
+	undenied bool
+}
+
+// exactDemand is operations at a path, which are checked with the whole rule.
+type exactDemand struct {
+	path       path.Path
+	rights     *policy.Rights
+	operations []command.Operation
 }
 
 // demandOf gives the demand of the operations at the path, where there is a node;
-// with below, at what is below it and has no clauses.
+// with below, at what is below it and has no rules of its own.
 func demandOf(r kv.Reader, now int64, p path.Path, below bool, operations ...command.Operation) demand {
 	d := demand{r: r, now: now}
 	rights := rightsOf(r, tree.Find(r, p), now)
@@ -41,6 +53,12 @@ func demandOf(r kv.Reader, now int64, p path.Path, below bool, operations ...com
 			}
 		}
 	}
+	if permission.ApplyTo(r, p) {
+		d.exact = &exactDemand{p, rights, operations}
+		if below {
+			d.exact.path = anyChild(p)
+		}
+	}
 	return d
 }
 
@@ -49,6 +67,17 @@ func demandOf(r kv.Reader, now int64, p path.Path, below bool, operations ...com
 func (d *demand) metBy(n *tree.Node) bool {
 	if !identity.IsPrincipal(n) {
 		return false
+	}
+	if d.undenied && permission.Denials.Names(d.r, n.Born) {
+		return false
+	}
+	if d.exact != nil {
+		who := principalAt(d.r, d.now, n)
+		var asked operationSet
+		for _, o := range d.exact.operations {
+			asked |= setOf(o)
+		}
+		return who.permittedOf(asked, d.exact.path, d.exact.rights) == asked
 	}
 	held := identity.Held(d.r, n, d.now)
 	for _, p := range d.policies {
@@ -69,20 +98,68 @@ const (
 // met says whether there is a principal that meets the demand.
 func (d *demand) met() bool {
 	met, decided := d.search(manyHolders)
-	if decided {
-		return met
+	if met {
+		return true
 	}
-	for _, top := range []path.Path{tree.Users, tree.Workloads} {
-		for n := range tree.Descendants(d.r, top, "") {
-			if d.metBy(n) {
-				return true
-			}
+	others := d.grantees()
+	if !decided {
+		others = d.everybody()
+	}
+	for n := range others {
+		if d.metBy(n) {
+			return true
 		}
 	}
 	return false
 }
 
-// search is met, as far as it can be decided by looking at no more than most of
+func (d *demand) everybody() iter.Seq[*tree.Node] {
+	return func(yield func(*tree.Node) bool) {
+		for _, top := range []path.Path{tree.Users, tree.Workloads} {
+			for n := range tree.Descendants(d.r, top, "") {
+				if !yield(n) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// grantees gives nodes that include all principals with a grant of one of the operations. A node may come
+// again. Those of the last operation come first, because many have View.
+func (d *demand) grantees() iter.Seq[*tree.Node] {
+	return func(yield func(*tree.Node) bool) {
+		if d.exact == nil {
+			return
+		}
+		for _, o := range slices.Backward(d.exact.operations) {
+			for grant := range permission.Grants.Above(d.r, d.exact.path) {
+				if !grant.Has(d.now, o) {
+					continue
+				}
+				for n := range d.coveredBy(grant.Subject) {
+					if !yield(n) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+// coveredBy gives nodes that include the principals to whom the grants of a subject apply.
+func (d *demand) coveredBy(to permission.Node) iter.Seq[*tree.Node] {
+	if to == permission.Everyone {
+		return d.everybody()
+	}
+	n := tree.Ref(to).Find(d.r)
+	if to.IsGroup() {
+		return d.holders([]path.Path{n.Path})
+	}
+	return slices.Values([]*tree.Node{n})
+}
+
+// search is met for those who need no grant, as far as it can be decided by looking at no more than most of
 // the nodes at which a set is held.
 func (d *demand) search(most int) (met, decided bool) {
 	if slices.Contains(d.policies, nil) {
@@ -144,9 +221,6 @@ func mayHold(p path.Path) bool { return tree.Users.Covers(p) || tree.Workloads.C
 // beginning after the given path.
 func (d *demand) principals(under, after path.Path) iter.Seq[path.Path] {
 	return func(yield func(path.Path) bool) {
-		if slices.Contains(d.policies, nil) {
-			return
-		}
 		for n := range d.candidates(under, after) {
 			if d.metBy(n) && !yield(n.Path) {
 				return
@@ -157,7 +231,7 @@ func (d *demand) principals(under, after path.Path) iter.Seq[path.Path] {
 
 // candidates returns nodes that include those of principals, with the same bounds and order.
 func (d *demand) candidates(under, after path.Path) iter.Seq[*tree.Node] {
-	_, holders, ok := d.narrowest()
+	holders, ok := d.fewCandidates()
 	if !ok {
 		return tree.SubtreeBut(d.r, under, after, func(p path.Path) bool { return !holdsPrincipals(p) })
 	}
@@ -165,6 +239,22 @@ func (d *demand) candidates(under, after path.Path) iter.Seq[*tree.Node] {
 	slices.SortFunc(holders, func(a, b *tree.Node) int { return cmp.Compare(a.Path, b.Path) })
 	holders = slices.CompactFunc(holders, func(a, b *tree.Node) bool { return a.Path == b.Path })
 	return slices.Values(holders)
+}
+
+// fewCandidates returns nodes that include all who meet the demand, unless they are very many.
+func (d *demand) fewCandidates() (nodes []*tree.Node, ok bool) {
+	if !slices.Contains(d.policies, nil) {
+		if _, nodes, ok = d.narrowest(); !ok {
+			return nil, false
+		}
+	}
+	for n := range d.grantees() {
+		nodes = append(nodes, n)
+		if len(nodes) > 2*manyHolders {
+			return nil, false
+		}
+	}
+	return nodes, true
 }
 
 // usualHolders is more than most groups have, so that narrowest reads them only once.

@@ -94,6 +94,9 @@ func (s *subject) showRole(role identity.AppliedRole) *pb.Annotation {
 
 func (s *subject) showClause(clause tree.Clause) *pb.Annotation {
 	shown := &pb.Clause{Operation: clause.Operation.String(), Local: clause.Local, EndWidens: clause.EndWidens}
+	if clause.Default {
+		shown.IsDefault = new(true)
+	}
 	for _, set := range clause.Sets {
 		shown.Sets = append(shown.Sets, &pb.RoleSet{Roles: s.roleNames(set)})
 	}

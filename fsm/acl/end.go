@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/policy"
@@ -19,7 +20,7 @@ import (
 const ownEndFormat = 5
 
 // EndOfPermission returns the log time at which a caller loses a permission because memberships of
-// projects end, or 0 for never. Access that the caller grants with that permission must end by then.
+// projects or its grants end, or 0 for never. Access that the caller grants with that permission must end by then.
 func EndOfPermission(tx *command.Tx, caller *command.Caller, o command.Operation, p path.Path) int64 {
 	if !hasEnds(tx, caller) {
 		return 0
@@ -69,13 +70,13 @@ func membershipEnds(tx *command.Tx, principal path.Path) roleEnds {
 	return ends
 }
 
-// lostAt returns the first end after which the caller's remaining roles lack the permission, or 0.
+// lostAt returns the first end after which the caller's remaining roles and grants lack the permission, or 0.
 func lostAt(tx *command.Tx, caller *command.Caller, ends roleEnds, o command.Operation, p path.Path) int64 {
-	if len(ends) == 0 {
+	times := grantEnds(tx, caller, tx.Time, p)
+	if len(ends) == 0 && len(times) == 0 {
 		return 0
 	}
 	roles := identity.CallerRoles(tx, caller, tx.Time)
-	var times []int64
 	for _, role := range roles {
 		if end := ends.of(role); end != math.MaxInt64 {
 			times = append(times, end)
@@ -83,7 +84,7 @@ func lostAt(tx *command.Tx, caller *command.Caller, ends roleEnds, o command.Ope
 	}
 	slices.Sort(times)
 	rights := rightsAt(tx, p, tx.Time)
-	// Fewer roles never allow more, so a permission that is lost stays lost.
+	// Fewer roles and grants never allow more, so a permission that is lost stays lost.
 	first := sort.Search(len(times), func(i int) bool {
 		kv.MeterOf(tx).Charge(2 * len(roles))
 		var remaining []string
@@ -92,13 +93,30 @@ func lostAt(tx *command.Tx, caller *command.Caller, ends roleEnds, o command.Ope
 				remaining = append(remaining, string(role))
 			}
 		}
-		closure := policy.NewClosure(remaining)
-		return !closure.May(command.View, rights) || !closure.May(o, rights)
+		later := subject{r: tx, now: tx.Time, grantsAt: times[i], principal: caller.Principal, closure: policy.NewClosure(remaining)}
+		allowed, _ := later.decide(o, p, rights)
+		return !allowed
 	})
 	if first == len(times) {
 		return 0
 	}
 	return times[first]
+}
+
+// grantEnds returns the future ends of the caller's grants that apply to a path.
+func grantEnds(r kv.Reader, caller *command.Caller, now int64, p path.Path) (times []int64) {
+	if permission.Grants.Empty(r) {
+		return nil
+	}
+	who := subjectOf(r, now, caller)
+	who.eachRule(permission.Grants, p, func(grant *permission.Rule) {
+		for _, entry := range grant.Entries {
+			if entry.End > now {
+				times = append(times, entry.End)
+			}
+		}
+	})
+	return times
 }
 
 // checkRoleEnd is CheckGrantEnd for applying a role to a holder. A temporary administrator may give
@@ -112,7 +130,7 @@ func (c *changer) checkRoleEnd(holder, role path.Path, end int64) error {
 	if holder.Covers(tx.Caller.Principal) || slices.Contains(timedRoles(tx), role) {
 		ends.addApplied(tx, tx.Caller.Principal)
 	}
-	for _, need := range []command.Need{{Operation: command.ApplyRole, Path: role}, {Operation: command.Admin, Path: holder}} {
+	for _, need := range []command.Need{{Operation: command.ApplyRole, Path: role}, {Operation: c.toAnnotate(holder, tagRole), Path: holder}} {
 		limit := lostAt(tx, &tx.Caller, ends, need.Operation, need.Path)
 		if err := checkEndsBy(end, limit, need.Operation, need.Path); err != nil {
 			return err

@@ -27,9 +27,9 @@ func (s *subject) checkNode(o command.Operation, n *tree.Node) (allowed, visible
 		return true, true
 	}
 	rights := rightsOf(s.r, n, s.now)
-	visible = s.closure.May(command.View, rights)
+	allowed, visible = s.decide(o, n.Path, rights)
 	switch {
-	case visible && (s.suppose(o, n.Path, rights) || s.closure.May(o, rights)):
+	case visible && (s.suppose(o, n.Path, rights) || allowed):
 		return true, true
 	case s.isAuditor():
 		return auditorMay(o, n.Path), true
@@ -43,15 +43,15 @@ func (s *subject) mayView(p path.Path) bool {
 	return visible
 }
 
-// wouldAllow is like check, but the path need not exist: a missing path is judged by the clauses that it
+// wouldAllow is like check, but the path need not exist: a missing path is judged by the rules that it
 // would inherit. A clause can name a role that has no node, for example. It ignores s.disabled.
 func (s *subject) wouldAllow(o command.Operation, p path.Path) bool {
 	if s.operator {
 		return true
 	}
 	rights := rightsAt(s.r, p, s.now)
-	visible := s.closure.May(command.View, rights)
-	if visible && (s.suppose(o, p, rights) || s.closure.May(o, rights)) {
+	allowed, visible := s.decide(o, p, rights)
+	if visible && (s.suppose(o, p, rights) || allowed) {
 		return true
 	}
 	return s.isAuditor() && auditorMay(o, p)

@@ -18,7 +18,7 @@ import (
 // is nothing, so a page is then empty and ends where it began.
 //
 // A caller is shown a change at a path that it could View when the change was
-// made, judged by the clauses of then and by the roles that it holds now.
+// made, judged by the clauses and denials of then, and by the roles, grants and denials that it has now.
 //
 // Where changes are not kept any more it is refused with a fault.Conflict, whose
 // detail "after" is the first index that can be asked for. Who watches then has to
@@ -93,9 +93,16 @@ func (w *watcher) mayKnow(e *tree.Event) bool {
 	if w.operator {
 		return true
 	}
-	if e.Hidden {
+	if len(e.Denied) > 0 && slices.Contains(e.Denied, w.self().Born) || w.deniedOn(e.Path).has(command.View) {
 		return false
 	}
+	if !e.Hidden && w.meetsClausesOf(e) {
+		return true
+	}
+	return e.TakesGrants && w.meetsSets(e.Strict) && w.grantedOn(e.Path).has(command.View)
+}
+
+func (w *watcher) meetsClausesOf(e *tree.Event) bool {
 	if w.needs == nil || !slices.EqualFunc(w.sets, e.Sets, slices.Equal) {
 		w.sets, w.needs = e.Sets, policy.And(nil, namesOf(e.Sets)...)
 	}

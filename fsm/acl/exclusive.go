@@ -37,8 +37,11 @@ func GrantExclusively(tx *command.Tx, principal, role, at path.Path, operations 
 // obstacle describes why the subject lacks an operation that a clause on the path itself allows.
 func (s *subject) obstacle(asker *subject, o command.Operation, at path.Path) string {
 	explained := s.explanation(asker, o, at)
+	if explained.Reason == reasonDenied {
+		return "it is denied " + explained.Operation + " there"
+	}
 	for _, clause := range explained.Clauses {
-		if !clause.Met && explained.Reason == "clause" {
+		if !clause.Met && !clause.Waived && explained.Reason == reasonClause {
 			return "it does not meet a clause for " + clause.Operation + " on " + clause.At + ": grant it a role of that clause, or choose another path"
 		}
 	}

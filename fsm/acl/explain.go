@@ -2,11 +2,13 @@ package acl
 
 import (
 	"iter"
+	"slices"
+	"strings"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
-	"acquired/fsm/policy"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )
@@ -24,6 +26,7 @@ const (
 	reasonNotFound = "not-found"
 	reasonNoClause = "no-clause"
 	reasonClause   = "clause"
+	reasonDenied   = "denied"
 	reasonOperator = "operator"
 	reasonDisabled = "disabled"
 )
@@ -64,11 +67,12 @@ func answerExplain(v *command.Reading, req *pb.ExplainRequest) (*pb.ExplainRespo
 // explanation is the answer of Explain about the subject, as the asker may see it.
 func (s *subject) explanation(asker *subject, o command.Operation, p path.Path) *pb.ExplainResponse {
 	governed := s.explain(asker, o, p)
-	res := &pb.ExplainResponse{Clauses: governed}
+	res := &pb.ExplainResponse{Clauses: governed, Permissions: s.explainPermissions(asker, o, p)}
 	res.Allowed, res.Visible = s.check(o, p)
 	if !res.Visible && !s.disabled && o != command.View {
 		res.Clauses = append(s.explain(asker, command.View, p), governed...)
 	}
+	denied := s.deniedOn(p)
 	switch {
 	case s.disabled:
 		res.Reason, res.Operation = reasonDisabled, o.String()
@@ -76,8 +80,12 @@ func (s *subject) explanation(asker *subject, o command.Operation, p path.Path) 
 		res.Reason = reasonOperator
 	case res.Allowed:
 		res.Reason = reasonAllowed
+	case !res.Visible && denied.has(command.View):
+		res.Reason, res.Operation = reasonDenied, command.View.String()
 	case !res.Visible:
 		res.Reason, res.Operation = reasonNotFound, command.View.String()
+	case denied.has(o):
+		res.Reason, res.Operation = reasonDenied, o.String()
 	case len(governed) == 0:
 		res.Reason, res.Operation = reasonNoClause, o.String()
 	default:
@@ -90,8 +98,12 @@ func (s *subject) explanation(asker *subject, o command.Operation, p path.Path) 
 // subject holds of each, as the asker may see it. That there are clauses on
 // directories which the asker may not View is no secret: they bind what it sees.
 func (s *subject) explain(asker *subject, o command.Operation, p path.Path) (all []*pb.ExplainedClause) {
+	isGranted := s.grantedOn(p).has(o)
 	for at, clause := range governing(s.r, s.now, o, p) {
-		shown := &pb.ExplainedClause{At: string(at), Unique: clause.Unique, Operation: o.String(), Local: clause.Local, Met: true}
+		shown := &pb.ExplainedClause{
+			At: string(at), Unique: clause.Unique, Operation: o.String(), Local: clause.Local, Met: true,
+			IsDefault: clause.Default, Waived: clause.Default && isGranted,
+		}
 		for _, set := range clause.Sets {
 			var held []path.Path
 			for _, role := range set {
@@ -107,8 +119,15 @@ func (s *subject) explain(asker *subject, o command.Operation, p path.Path) (all
 	return all
 }
 
-func (s *subject) holds(role path.Path) bool {
-	return s.closure.Meets(policy.And(nil, []string{string(role)}))
+// explainPermissions returns the subject's grants and denials of an operation and of View, from the root down.
+func (s *subject) explainPermissions(asker *subject, o command.Operation, p path.Path) (all []*pb.PermissionEntry) {
+	for _, t := range permission.Tables {
+		s.eachRule(t, p, func(rule *permission.Rule) {
+			all = append(all, asker.showEntries(t, rule, setOf(command.View)|setOf(o))...)
+		})
+	}
+	slices.SortStableFunc(all, func(a, b *pb.PermissionEntry) int { return strings.Compare(a.Path, b.Path) })
+	return all
 }
 
 // governing gives the clauses that govern the operation at the path, with where

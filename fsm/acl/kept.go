@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -92,13 +93,19 @@ func (c *RoleChange) do(tx *command.Tx, lost *losses) error {
 		return fault.NotFound.New("%s does not have the role %s", c.Principal, c.Role).With("path", string(c.Principal))
 	}
 	unique := all[i].Unique
-	for range tree.ClausesNaming(tx, c.Role) {
+	if isNamedByRules(tx, c.Role) {
 		lost.role(tx, c.Principal)
-		break
 	}
 	if err := identity.Drop(tx, c.Principal, unique, tree.AnyVersion); err != nil {
 		return err
 	}
 	tree.NoteAnnotation(tx, tree.Unannotated, c.Principal, tagRole, unique)
 	return nil
+}
+
+func isNamedByRules(tx *command.Tx, role path.Path) bool {
+	for range tree.ClausesNaming(tx, role) {
+		return true
+	}
+	return !permission.Grants.Empty(tx) && permission.Grants.Names(tx, tree.RefTo(tx, role).Born)
 }

@@ -2,10 +2,12 @@ package acl
 
 import (
 	"errors"
+	"iter"
 	"slices"
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 )
@@ -23,8 +25,8 @@ type losses struct {
 	// present is the inverse, of the nodes that were somewhere; empty if they are
 	// gone.
 	present map[path.Path]path.Path
-	// clauses are the nodes, by where they were, whose clauses for Admin or View
-	// changed, and changed says which are among them.
+	// clauses are the nodes, by where they were, whose rules for Admin or View
+	// changed or may now have another effect, and changed says which are among them.
 	clauses []path.Path
 	changed map[path.Path]bool
 	// roles are all that was held by those who lost a role, and held says which
@@ -109,6 +111,35 @@ func (l *losses) clause(p path.Path, o command.Operation) {
 	}
 }
 
+// permissions notes that grants on the node are about to be revoked, or denials added.
+func (l *losses) permissions(p path.Path, operations []command.Operation) {
+	for _, o := range operations {
+		l.clause(p, o)
+	}
+}
+
+// grantsOf notes that a principal is about to be removed or to lose a role, with which its own grants may
+// become useless.
+func (l *losses) grantsOf(tx *command.Tx, p path.Path) {
+	if permission.Grants.Empty(tx) {
+		return
+	}
+	for at := range administrativeGrants(tx, tree.RefTo(tx, p).Born) {
+		l.clause(at, command.Admin)
+	}
+}
+
+// administrativeGrants gives the paths on which a subject has a grant of Admin or View.
+func administrativeGrants(tx *command.Tx, subject uint64) iter.Seq[path.Path] {
+	return func(yield func(path.Path) bool) {
+		for grant := range permission.Grants.Naming(tx, subject) {
+			if grant.Has(tx.Time, command.View, command.Admin) && !yield(grant.At.Path) {
+				return
+			}
+		}
+	}
+}
+
 // rewritten notes that a clause of the node is about to be replaced.
 func (l *losses) rewritten(now int64, p path.Path, before, after *tree.Clause) {
 	if l != nil && !widens(now, before, after) {
@@ -121,6 +152,9 @@ func (l *losses) rewritten(now int64, p path.Path, before, after *tree.Clause) {
 // too.
 func widens(now int64, before, after *tree.Clause) bool {
 	if before.Operation != after.Operation || before.Local != after.Local || !before.InForce(now) || !after.InForce(now) {
+		return false
+	}
+	if before.Default && !after.Default {
 		return false
 	}
 	for _, set := range after.Sets {
@@ -144,10 +178,12 @@ func (l *losses) role(tx *command.Tx, p path.Path) {
 		return
 	}
 	l.hold(identity.HeldRoles(tx, p, tx.Time))
+	l.grantsOf(tx, p)
 	for n := range tree.Descendants(tx, p, "") {
 		if !l.goOn() {
 			return
 		}
+		l.grantsOf(tx, n.Path)
 		for _, role := range identity.Applied(tx, n.Path) {
 			l.hold([]path.Path{role.Role})
 		}

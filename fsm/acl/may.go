@@ -32,3 +32,13 @@ func Barred(r kv.Reader, who tree.Ref, since int64) (isBarred bool) {
 	})
 	return isBarred
 }
+
+// IsDenied reports whether a denial refuses the caller an operation, or View, at a path. It is for access
+// that does not come from the tree, such as through a share.
+func IsDenied(r kv.Reader, caller *command.Caller, now int64, o command.Operation, p path.Path) bool {
+	if caller == nil || caller.Operator {
+		return false
+	}
+	who := subject{r: r, now: now, principal: caller.Principal}
+	return who.deniedOn(p)&(setOf(command.View)|setOf(o)) != 0
+}

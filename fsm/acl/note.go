@@ -50,6 +50,9 @@ func tell(one *pb.Change) (what, at string) {
 	case *pb.Change_Remove:
 		return "remove " + one.Remove.GetPath(), one.Remove.GetPath()
 	case *pb.Change_Move:
+		if parent := one.Move.GetParent(); parent != "" {
+			return "move " + one.Move.GetPath() + " to " + parent + "/" + one.Move.GetName(), one.Move.GetPath()
+		}
 		return "rename " + one.Move.GetPath() + " to " + one.Move.GetName(), one.Move.GetPath()
 	case *pb.Change_Annotate:
 		at, a := one.Annotate.GetPath(), one.Annotate.GetAnnotation()
@@ -57,6 +60,15 @@ func tell(one *pb.Change) (what, at string) {
 	case *pb.Change_Unannotate:
 		at = one.Unannotate.GetPath()
 		return "take " + number(one.Unannotate.GetTag(), one.Unannotate.GetUnique()) + " off " + at, at
+	case *pb.Change_Grant:
+		return tellPermissions("grant", "to", one.Grant), one.Grant.GetPath()
+	case *pb.Change_Revoke:
+		return tellPermissions("revoke", "from", one.Revoke), one.Revoke.GetPath()
+	case *pb.Change_Deny:
+		if one.Deny.GetRemove() {
+			return tellPermissions("stop denying", "to", one.Deny), one.Deny.GetPath()
+		}
+		return tellPermissions("deny", "to", one.Deny), one.Deny.GetPath()
 	}
 	return "nothing", ""
 }
@@ -90,6 +102,9 @@ func meaning(a *pb.Annotation) string {
 			text.WriteString(role.Path)
 			before = " or "
 		}
+	}
+	if clause.GetIsDefault() {
+		text.WriteString(", as a default")
 	}
 	return text.String()
 }

@@ -16,6 +16,8 @@ const (
 	securityOfficer = tree.Roles + "/itsec"
 )
 
+var overseenOperations = []command.Operation{command.View, command.Read, command.Write, command.Admin}
+
 // overseers returns the roles above the projects in parent that hold an operation on them.
 func overseers(o command.Operation, parent path.Path) []path.Path {
 	roles := []path.Path{cloudAdmins}
@@ -35,7 +37,7 @@ func (c *changer) keepOversight(p path.Path, before []tree.Clause) error {
 		return nil
 	}
 	after, now := tree.Clauses(c.tx, p), c.tx.Time
-	for _, o := range []command.Operation{command.View, command.Read, command.Write, command.Admin} {
+	for _, o := range overseenOperations {
 		permanent := func(clause tree.Clause) bool { return clause.Operation == o && clause.InForce(now) && clause.End == 0 }
 		lost := slices.ContainsFunc(before, permanent) && !slices.ContainsFunc(after, permanent)
 		for _, role := range overseers(o, p.Parent()) {
@@ -45,6 +47,24 @@ func (c *changer) keepOversight(p path.Path, before []tree.Clause) error {
 			}
 			if !slices.ContainsFunc(before, excludes) && (lost || slices.ContainsFunc(after, excludes)) {
 				return fault.Denied.New("this change would take %s on %s away from %s, which oversees the project: only an operator may do that", o, p, role).
+					With("operation", o.String()).With("path", string(p))
+			}
+		}
+	}
+	return nil
+}
+
+// checkNotOverseers is keepOversight for denials.
+func (c *changer) checkNotOverseers(change *permissionChange) error {
+	p := change.at.Path
+	if c.tx.Caller.Operator || !tree.IsProject(p) {
+		return nil
+	}
+	for _, to := range change.subjects {
+		who := c.subjectFor(to)
+		for _, o := range change.operations {
+			if slices.Contains(overseenOperations, o) && slices.ContainsFunc(overseers(o, p.Parent()), who.holds) {
+				return fault.Denied.New("%s oversees %s: only an operator may deny it %s there", to.Path, p, o).
 					With("operation", o.String()).With("path", string(p))
 			}
 		}

@@ -3,6 +3,8 @@ package acl
 import (
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
+	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )
@@ -17,7 +19,7 @@ func (c *changer) annotatable(req *pb.Annotate) (*tree.Node, error) {
 	if a := req.GetAnnotation(); a.GetUnique() == 0 && c.isOwnSSHKey(n, a.GetTag()) {
 		return n, identity.MayAddOwnSSHKey(c.tx, a.GetText(), a.GetEndUnixNanos())
 	}
-	return n, c.caller().require(command.Admin, n.Path)
+	return n, c.caller().require(c.toAnnotate(n.Path, req.GetAnnotation().GetTag()), n.Path)
 }
 
 // unannotatable returns the node of a change, if the caller may remove the annotation there.
@@ -29,7 +31,21 @@ func (c *changer) unannotatable(req *pb.Unannotate) (*tree.Node, error) {
 	if c.isOwnSSHKey(n, req.Tag) {
 		return n, identity.MayRemoveOwnSSHKey(c.tx, req.Unique)
 	}
-	return n, c.caller().require(command.Admin, n.Path)
+	return n, c.caller().require(c.toAnnotate(n.Path, req.Tag), n.Path)
+}
+
+// toAnnotate returns the operation that changing an annotation requires on its node. For a role, a grant
+// of ApplyRole takes the place of Admin, which would also let its holder take over the account. A clause
+// does not, because trees from before grants have such clauses on the root.
+func (c *changer) toAnnotate(p path.Path, tag string) command.Operation {
+	if tag != tagRole || !mayHold(p) || permission.Grants.Empty(c.tx) {
+		return command.Admin
+	}
+	who := c.caller()
+	if who.grantedOn(p).has(command.ApplyRole) && !who.wouldAllow(command.Admin, p) {
+		return command.ApplyRole
+	}
+	return command.Admin
 }
 
 // isOwnSSHKey reports whether a user without Admin changes their own SSH keys. Approving a request

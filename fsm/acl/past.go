@@ -30,7 +30,21 @@ func ExplainAt(r kv.Reader, now int64, holder *tree.Node, o command.Operation, p
 	return who.explanation(&subject{r: r, now: now, operator: true}, o, p)
 }
 
-// Requirement is what a principal must hold to perform an operation somewhere.
+// HolderAt says why the rules allow a principal an operation at a path, where there must be a node, or
+// returns nil if they do not. below is as for RequirementOf.
+func HolderAt(r kv.Reader, now int64, principal *tree.Node, o command.Operation, p path.Path, below bool) *pb.PermissionHolder {
+	rights := rightsOf(r, tree.Find(r, p), now)
+	if below {
+		p, rights = anyChild(p), rights.Below
+	}
+	who := principalAt(r, now, principal)
+	if allowed, _ := who.decide(o, p, rights); !allowed {
+		return nil
+	}
+	return who.reasons(&subject{r: r, now: now, operator: true}, o, p, rights)
+}
+
+// Requirement is what a principal without grants and denials must hold to perform an operation somewhere.
 type Requirement struct {
 	// Sets are those of all clauses that apply, including those for View.
 	Sets [][]path.Path

@@ -41,7 +41,7 @@ func answerSimulate(v *command.Reading, req *pb.SimulateRequest) (*pb.SimulateRe
 	if _, err := change(tx, req.Change); err != nil {
 		return nil, err
 	}
-	c, err := compare(v, tx, touchedBy(v, req.Change.Changes), page)
+	c, err := compare(v, tx, touchedBy(v, tx, req.Change.Changes), page)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func answerSimulate(v *command.Reading, req *pb.SimulateRequest) (*pb.SimulateRe
 		if page.full() {
 			break
 		}
-		if found := c.differences(one); len(found) > 0 && c.mayAsk(one) {
+		if found := c.differences(one, everyPart); len(found) > 0 && c.mayAsk(one) {
 			page.add(one.path, found)
 		}
 	}
@@ -67,11 +67,6 @@ type simulationPage struct {
 	// lines are one more than the limit if there are more.
 	lines []*pb.Difference
 }
-
-// operationSet has the bit of each operation in it.
-type operationSet uint16
-
-func (s operationSet) has(o command.Operation) bool { return s&(1<<o) != 0 }
 
 func parsePage(req *pb.SimulateRequest) (page *simulationPage, err error) {
 	page = &simulationPage{principalsUnder: path.Root, pathsUnder: path.Root}

@@ -11,8 +11,9 @@ func (s *subject) suppose(o command.Operation, p path.Path, rights *policy.Right
 	if s.supposing == nil {
 		return false
 	}
-	readable := s.closure.May(command.Read, rights)
-	if o != command.View && !(readable && s.closure.May(o, rights)) {
+	readable, _ := s.decide(command.Read, p, rights)
+	allowed, _ := s.decide(o, p, rights)
+	if o != command.View && !(readable && allowed) {
 		s.supposing(p, readable)
 	}
 	return true

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/path"
 	"acquired/fsm/policy"
 	"acquired/fsm/tree"
@@ -18,6 +19,8 @@ type survey struct {
 	// known remembers which policies for View and Admin some principal meets. A hit saves counted
 	// work, so the keys are not pointers, whose equality differs between nodes.
 	known map[[2]string]bool
+	// granted has the paths that were reviewed for their grants.
+	granted map[path.Path]bool
 }
 
 // checkAdministered refuses what leaves the nodes without anybody to administer
@@ -46,8 +49,9 @@ func checkAdministered(tx *command.Tx, suspects []path.Path) error {
 // administer now and that somebody may have been able to before: all whose clauses
 // differ, at least one of those without clauses that share a policy.
 func (l *losses) suspects(tx *command.Tx) (found []path.Path, err error) {
-	s := survey{tx: tx, lost: l, known: make(map[[2]string]bool)}
-	for _, top := range s.tops() {
+	s := survey{tx: tx, lost: l, known: make(map[[2]string]bool), granted: make(map[path.Path]bool)}
+	tops := s.tops()
+	for _, top := range tops {
 		s.review(top)
 		for p := range tree.ClausesBelow(tx, top) {
 			s.review(p)
@@ -55,6 +59,12 @@ func (l *losses) suspects(tx *command.Tx) (found []path.Path, err error) {
 				break
 			}
 		}
+		for p := range permission.Denials.PathsBelow(tx, top) {
+			s.review(p)
+		}
+	}
+	if tx.Format >= permission.Format {
+		s.reviewChanged(tops)
 	}
 	if l.reviewed > MaxReviewed {
 		return nil, fault.Exhausted.New("more than %d nodes are to be looked at to see that somebody can still administer them: "+
@@ -63,17 +73,28 @@ func (l *losses) suspects(tx *command.Tx) (found []path.Path, err error) {
 	return s.found, nil
 }
 
+// reviewChanged reviews the changed nodes that are below a top, because they may have no rules left to be
+// found by.
+func (s *survey) reviewChanged(tops []path.Path) {
+	for _, origin := range s.lost.clauses {
+		p := s.lost.now(origin)
+		if _, isTop := slices.BinarySearch(tops, p); p != "" && !isTop && len(tree.Clauses(s.tx, p)) == 0 {
+			s.review(p)
+		}
+	}
+}
+
 // tops gives the paths at and below which something may be lost.
 func (s *survey) tops() (tops []path.Path) {
-	if s.lost.principals && !(&demand{r: s.tx, now: s.tx.Time}).met() {
-		return []path.Path{path.Root} // what was open to all principals is open to none
+	if s.lost.principals && !(&demand{r: s.tx, now: s.tx.Time, undenied: true}).met() {
+		return []path.Path{path.Root} // what was open to all principals may be open to none
 	}
 	for _, origin := range s.lost.clauses {
 		if p := s.lost.now(origin); p != "" {
 			tops = append(tops, p)
 		}
 	}
-	if s.replaced() {
+	if s.tx.Format >= permission.Format && len(s.lost.roles) == 0 && !s.lost.principals || s.replaced() {
 		return uncovered(tops)
 	}
 	// Who could administer a node and cannot now held a role of each set on the way
@@ -86,9 +107,24 @@ func (s *survey) tops() (tops []path.Path) {
 			if s.lost.origin(p) != "" && !(s.held(p, false) && s.held(p, true)) {
 				tops = append(tops, p)
 			}
+			tops = slices.AppendSeq(tops, permission.Denials.PathsBelow(s.tx, p)) // those who remain may be denied there
 		}
 	}
-	return uncovered(tops)
+	return uncovered(append(tops, s.grantedToLosers()...))
+}
+
+// grantedToLosers gives the paths on which those who lost a role may have had Admin or View as part of a group.
+func (s *survey) grantedToLosers() (paths []path.Path) {
+	if permission.Grants.Empty(s.tx) {
+		return nil
+	}
+	paths = slices.Collect(administrativeGrants(s.tx, permission.Everyone.Born))
+	for _, role := range s.lost.roles {
+		if n := tree.Find(s.tx, role); n != nil {
+			paths = slices.AppendSeq(paths, administrativeGrants(s.tx, n.Born))
+		}
+	}
+	return paths
 }
 
 // replaced says whether it is easily found that some principal holds all that those
@@ -98,7 +134,7 @@ func (s *survey) replaced() bool {
 	if len(s.lost.roles) > easily {
 		return false
 	}
-	d := demand{r: s.tx, now: s.tx.Time}
+	d := demand{r: s.tx, now: s.tx.Time, undenied: true}
 	var sets [][]string
 	for _, role := range s.lost.roles {
 		d.sets = append(d.sets, []path.Path{role})
@@ -110,7 +146,7 @@ func (s *survey) replaced() bool {
 }
 
 // review adds the node to what was found if nobody can administer it, and one of
-// its children without clauses if nobody can administer those.
+// its children without rules if nobody can administer those.
 func (s *survey) review(p path.Path) {
 	origin := s.lost.origin(p)
 	if origin == "" || !s.lost.goOn() {
@@ -122,6 +158,13 @@ func (s *survey) review(p path.Path) {
 	if tree.Find(s.tx, p).Kind == tree.Leaf || s.administrable(p, true) {
 		return
 	}
+	// Grants only add administrators, so their nodes need a look of their own only now.
+	for below := range permission.Grants.PathsBelow(s.tx, p) {
+		if !s.granted[below] {
+			s.granted[below] = true
+			s.review(below)
+		}
+	}
 	for n := range tree.Children(s.tx, p, "") {
 		origin := s.lost.origin(n.Path)
 		if origin == "" {
@@ -130,8 +173,8 @@ func (s *survey) review(p path.Path) {
 		if !s.lost.goOn() {
 			return
 		}
-		// Those that have clauses, or had, are reviewed by themselves.
-		if !s.lost.changed[origin] && len(tree.Clauses(s.tx, n.Path)) == 0 {
+		// Those that have rules, or had, are reviewed by themselves.
+		if !s.lost.changed[origin] && len(tree.Clauses(s.tx, n.Path)) == 0 && !permission.IsMarked(s.tx, n.Path) {
 			s.found = append(s.found, origin)
 			return
 		}
@@ -139,15 +182,22 @@ func (s *survey) review(p path.Path) {
 }
 
 // administrable says whether some principal can View and Admin the node or, with
-// below, its children without clauses.
+// below, its children without rules.
 func (s *survey) administrable(p path.Path, below bool) bool {
+	if permission.ApplyTo(s.tx, p) {
+		d := demandOf(s.tx, s.tx.Time, p, below, command.View, command.Admin)
+		return d.met()
+	}
 	rights := s.rights(p, below)
 	return rights.Self[command.View] != nil && rights.Self[command.Admin] != nil && s.held(p, below)
 }
 
 // held says whether some principal holds what the clauses for View and Admin need,
-// whether or not there are any.
+// whether or not there are any. Where grants or denials apply, it may say no too often.
 func (s *survey) held(p path.Path, below bool) bool {
+	if permission.ApplyTo(s.tx, p) {
+		return s.administrable(p, below)
+	}
 	rights := s.rights(p, below)
 	key := [2]string{rights.Self[command.View].Key(), rights.Self[command.Admin].Key()}
 	met, ok := s.known[key]

@@ -3,7 +3,9 @@ package acl
 import (
 	"slices"
 
+	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/facts"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -19,10 +21,15 @@ type touched struct {
 	roles []path.Path
 	// nodes says that there may be other nodes, at and below paths of both lists.
 	nodes bool
+	// permissions are the paths with other grants or denials, and subjects those at and below which
+	// principals may have them.
+	permissions, subjects []path.Path
+	// movedFrom and movedTo are set to compare each node of a moved subtree with itself.
+	movedFrom, movedTo path.Path
 }
 
 // touchedBy gives what changes touch that were found to be allowed.
-func touchedBy(before kv.Reader, changes []*pb.Change) (t touched) {
+func touchedBy(before, after kv.Reader, changes []*pb.Change) (t touched) {
 	for _, one := range changes {
 		switch one := one.Change.(type) {
 		case *pb.Change_Create:
@@ -31,8 +38,15 @@ func touchedBy(before kv.Reader, changes []*pb.Change) (t touched) {
 			t.node(parsed(one.Remove.Path))
 		case *pb.Change_Move:
 			from := parsed(one.Move.Path)
+			to, _ := destination(from, one.Move)
 			t.node(from)
-			t.node(parsed(string(from.Parent()) + "/" + one.Move.Name))
+			t.node(to)
+		case *pb.Change_Grant:
+			t.permission(after, one.Grant)
+		case *pb.Change_Revoke:
+			t.permission(after, one.Revoke)
+		case *pb.Change_Deny:
+			t.permission(after, one.Deny)
 		case *pb.Change_Annotate:
 			t.annotation(parsed(one.Annotate.Path), one.Annotate.Annotation.Tag)
 		case *pb.Change_Unannotate:
@@ -40,7 +54,57 @@ func touchedBy(before kv.Reader, changes []*pb.Change) (t touched) {
 		}
 	}
 	t.clauses, t.roles = uncovered(t.clauses), uncovered(t.roles)
+	t.permissions, t.subjects = uncovered(t.permissions), uncovered(t.subjects)
 	return t
+}
+
+// touchedByMove is touchedBy for one move below /data, but follows the nodes instead of their paths.
+func touchedByMove(move *pb.MoveNode) touched {
+	from := parsed(move.Path)
+	to, _ := destination(from, move)
+	return touched{clauses: []path.Path{to}, movedFrom: from, movedTo: to}
+}
+
+// touchedByWrites is touchedBy for a command that changes nothing in the tree but the roles of principals.
+func touchedByWrites(tx *command.Tx) (t touched) {
+	before, after := facts.Changed(tx.Tx, 0)
+	for _, object := range slices.Concat(before.Objects, after.Objects) {
+		if mayHold(object.Node.Path) {
+			t.roles = append(t.roles, object.Node.Path)
+		}
+	}
+	t.roles = uncovered(t.roles)
+	return t
+}
+
+// formerPath returns the path to compare a path with.
+func (t *touched) formerPath(p path.Path) path.Path {
+	if t.movedTo == "" {
+		return p
+	}
+	return t.movedFrom + p[len(t.movedTo):]
+}
+
+func (t *touched) permission(r kv.Reader, req permissionRequest) {
+	t.permissions = append(t.permissions, parsed(req.GetPath()))
+	for _, name := range req.GetTo() {
+		if name == everyone {
+			t.subjects = append(t.subjects, tree.Users, tree.Workloads)
+			continue
+		}
+		to := parsed(name)
+		if tree.IsProject(to) {
+			to = memberRoleOf(to)
+		}
+		if mayHold(to) {
+			t.subjects = append(t.subjects, to)
+		}
+		for holder := range identity.AppliedTo(r, to) {
+			if mayHold(holder) {
+				t.subjects = append(t.subjects, holder)
+			}
+		}
+	}
 }
 
 // parsed reads a path that was read before.

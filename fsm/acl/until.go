@@ -5,19 +5,27 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 )
 
 // AllowedUntil returns the first time after now at which the caller loses one of the operations, or limit.
-// That can only happen when its login or account expires, or a role or a clause starts or ends.
+// That can only happen when its login or account expires, or a role, a clause or a grant starts or ends.
 func AllowedUntil(r kv.Reader, caller *command.Caller, p path.Path, operations []command.Operation, now, limit int64) int64 {
 	limit = activeUntil(r, caller, limit)
 	changes := roleBoundaries(r, caller.Principal)
 	for above := range p.Ancestors() {
 		for _, clause := range tree.Clauses(r, above) {
 			changes = append(changes, clause.Start, clause.End)
+		}
+	}
+	// A role that starts later can bring grants of its own, so the ends of all groups' grants count.
+	changes = append(changes, grantEnds(r, caller, now, p)...)
+	for grant := range permission.Grants.GroupsAbove(r, p) {
+		for _, entry := range grant.Entries {
+			changes = append(changes, entry.End)
 		}
 	}
 	var needs []command.Need

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 )
@@ -39,7 +40,7 @@ func (c *changer) warnOfClause(p path.Path, before []tree.Clause, unique uint64)
 		}
 	}
 	warnings = slices.DeleteFunc(warnings, func(w string) bool { return w == "" })
-	c.warning = strings.Join(slices.Compact(warnings), "; ")
+	c.warnings = slices.Compact(warnings)
 }
 
 // lossWarning describes the first place at or below a path where somebody loses an operation, or returns "".
@@ -160,6 +161,14 @@ const tagWarningFormat = 5
 // export would then turn old notes into logins.
 func (c *changer) warnOfTag(tag string) {
 	if c.tx.Format >= tagWarningFormat && tag == "ssh-public-key" {
-		c.warning = "an ssh-public-key annotation allows no login: use the tag " + tree.TagSSHKey
+		c.warn("an ssh-public-key annotation allows no login: use the tag " + tree.TagSSHKey)
+	}
+}
+
+// warnOfHolder warns of a role on a path where nobody holds it. It is stored all the same, because trees
+// that were exported from earlier releases and from Access Manager have such roles.
+func (c *changer) warnOfHolder(p path.Path) {
+	if c.tx.Format >= permission.Format && !mayHold(p) {
+		c.warn(fmt.Sprintf("nobody holds a role that is applied to %s: give access with `acquired permission grant`", p))
 	}
 }

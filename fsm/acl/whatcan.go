@@ -1,8 +1,11 @@
 package acl
 
 import (
+	"slices"
+
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -30,27 +33,51 @@ func answerWhatCan(v *command.Reading, req *pb.WhatCanRequest) (*pb.WhatCanRespo
 	if err != nil {
 		return nil, err
 	}
+	found := q.searchClauses(v, o, &page, func() []path.Path {
+		if req.Principal == "" {
+			return identity.CallerRoles(v, &v.Caller, v.Time)
+		}
+		return identity.HeldRoles(v, q.about.principal, v.Time)
+	})
+	if !permission.Grants.Empty(v) && !q.about.isAuditor() && tree.Find(v, page.under) != nil {
+		granted := grantedSearch{question: &q, operation: o, page: &page, found: found}
+		granted.run()
+		found = granted.found
+	}
+	for _, p := range found {
+		page.add(p)
+	}
+	return &pb.WhatCanResponse{Paths: page.lines, Cursor: page.cursor}, nil
+}
+
+// searchClauses returns the first allowed paths that need no grant: one more than fit on the page.
+func (q *question) searchClauses(v *command.Reading, o command.Operation, page *pathPage, roles func() []path.Path) (found []path.Path) {
+	// The search relies on equal answers under equal clauses, so grants and denials are checked afterwards.
+	searched, checksAgain := q, !permission.None(v) && !q.about.isAuditor()
+	if checksAgain {
+		searched = &question{about: q.about}
+		searched.about.clausesOnly = true
+	}
 	search := tree.Search{
-		Operation: o, Under: page.under, After: page.after,
-		Exempt: q.about.isAuditor(),
-		Barren: func(p path.Path) bool { return q.barren(o, p) },
+		Operation: o, Under: page.under, After: page.after, Exempt: q.about.isAuditor(), Roles: roles,
+		Barren: func(p path.Path) bool { return searched.barren(o, p) || checksAgain && q.barren(o, p) },
 		Allowed: func(p path.Path) bool {
-			allowed, _ := q.check(o, p)
+			allowed, _ := searched.check(o, p)
 			return allowed
-		},
-		Roles: func() []path.Path {
-			if req.Principal == "" {
-				return identity.CallerRoles(v, &v.Caller, v.Time)
-			}
-			return identity.HeldRoles(v, q.about.principal, v.Time)
 		},
 	}
 	for p := range search.Paths(v) {
-		if !page.add(p) {
+		if checksAgain {
+			if allowed, _ := q.check(o, p); !allowed {
+				continue
+			}
+		}
+		found = append(found, p)
+		if len(found) > page.limit {
 			break
 		}
 	}
-	return &pb.WhatCanResponse{Paths: page.lines, Cursor: page.cursor}, nil
+	return found
 }
 
 // barren says that check allows the operation nowhere below the path.
@@ -59,20 +86,26 @@ func (q *question) barren(o command.Operation, p path.Path) bool {
 }
 
 // barren says that the subject may not do one of the operations anywhere below the
-// path, where there is a node. What is below can only narrow a policy; where there
-// is none, a clause is needed.
+// path, where there is a node. Clauses below can only narrow a policy; where there
+// is none, a clause or a grant is needed.
 func (s *subject) barren(p path.Path, operations ...command.Operation) bool {
 	if s.isAuditor() {
 		return false
+	}
+	if !s.clausesOnly && slices.ContainsFunc(operations, s.deniedOn(p).has) {
+		return true
 	}
 	below := rightsOf(s.r, tree.Find(s.r, p), s.now).Below
 	missing := false
 	for _, o := range operations {
 		needed := below.Self[o]
-		if needed != nil && !s.closure.Meets(needed) {
+		if s.closure.Meets(needed) || s.mayBeGrantedBelow(o, p) {
+			continue
+		}
+		if needed != nil {
 			return true
 		}
-		missing = missing || needed == nil
+		missing = true
 	}
 	if !missing {
 		return false
@@ -81,4 +114,24 @@ func (s *subject) barren(p path.Path, operations ...command.Operation) bool {
 		return false
 	}
 	return true
+}
+
+// mayBeGrantedBelow reports whether a grant could give the subject an operation below a path.
+func (s *subject) mayBeGrantedBelow(o command.Operation, p path.Path) bool {
+	if s.clausesOnly || permission.Grants.Empty(s.r) || !s.meetsStrictClauses(o, anyChild(p)) {
+		return false
+	}
+	if s.grantedOn(p).has(o) {
+		return true
+	}
+	start, end := permission.RangeBelow(p)
+	for _, to := range s.grantSubjects() {
+		for grant := range permission.Grants.NamingFrom(s.r, to.Born, permission.Key(start)) {
+			if grant.At.Path < end {
+				return true
+			}
+			break
+		}
+	}
+	return false
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // WhoCan gives the principals that may do an operation on a path, in order: those
-// for which Check says so to the caller because of a clause, and separately those for
+// for which Check says so to the caller because of a clause or a grant, and separately those for
 // which it would if they were enabled. Who may View the path may ask; of
 // principals that it could not ask Check about, it learns nothing.
 var WhoCan = command.DefineQuery(&Commands, "acl.who_can", mayAskWhoCan, answerWhoCan)

@@ -21,7 +21,7 @@ var Commands command.Set
 var Schema kv.Schema
 
 // Hooks delete the placement of a dataset that is removed.
-var Hooks = command.Hooks{Remove: removePlacement, KeepFormat3: markFormat3Placements}
+var Hooks = command.Hooks{Remove: removePlacement, KeepFormat3: markFormat3Placements, AfterAccessLoss: outlastingLoans}
 
 // Resource is the directory of the resources of storage tiers.
 const Resource path.Path = "/resource/storage"

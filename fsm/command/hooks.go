@@ -25,6 +25,9 @@ type Hooks struct {
 	// It is called for each node of a subtree, parents first, before any of them is renamed.
 	// Records that hold a tree.Ref need no change.
 	Rename func(tx *Tx, from, to path.Path) error
+	// AfterAccessLoss says what depends on access to a path that somebody would lose, for the preview of a
+	// change. after is the state with the change. It returns sentences that the caller of v may read.
+	AfterAccessLoss func(v *Reading, after kv.Reader, p path.Path) []string
 	// TierInUse reports whether the domain has anything in a storage tier.
 	TierInUse func(r kv.Reader, tier string) bool
 	// PlanInUse reports whether the domain has promised somebody the prices of a plan. born is the birth

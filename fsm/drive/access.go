@@ -92,6 +92,9 @@ func (a *Access) enterShare(p *place) error {
 	if p.base, p.drive, inactive = s.resolve(a.r, a.now); inactive != "" || !p.base.last().folder && (len(p.names) > 0 || p.folder) {
 		return notFound(p.text)
 	}
+	if acl.IsDenied(a.r, a.caller, a.now, command.View, p.drive.path) {
+		return notFound(p.text)
+	}
 	p.via = &s
 	return nil
 }
@@ -108,9 +111,16 @@ func (a *Access) require(p *place, needs ...command.Operation) error {
 			}
 		} else if !p.via.allows(a.r, a.now, &p.drive, o) {
 			return fault.Denied.New("share %s does not allow %s", p.via.id, o).With("operation", o.String())
+		} else if acl.IsDenied(a.r, a.caller, a.now, o, p.drive.path) {
+			return fault.Denied.New("%s is denied %s on the drive of share %s", a.caller.Principal, o, p.via.id).With("operation", o.String())
 		}
 	}
 	return nil
+}
+
+// isDeniedAll reports whether denials refuse the caller each of the operations on a drive.
+func (a *Access) isDeniedAll(operations []command.Operation, at path.Path) bool {
+	return !slices.ContainsFunc(operations, func(o command.Operation) bool { return !acl.IsDenied(a.r, a.caller, a.now, o, at) })
 }
 
 // author returns who uploads or removes a file.

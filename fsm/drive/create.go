@@ -395,7 +395,7 @@ func remove(tx *command.Tx, req *pb.RemoveDriveRequest) (*pb.DriveWriteResponse,
 // taking the name of a drive. Shares refer to principals and roles by identity, so they need none.
 var Hooks = command.Hooks{
 	CheckRemove: checkRemove, CreateProject: checkProjectName, TierInUse: tierInUse, CheckFileUse: checkFileUse, FileLevels: fileLevels,
-	Holds: listHolds, HasChargesDue: hasChargesDue, KeepFormat3: markFormat3Links, PlanInUse: planInUse,
+	Holds: listHolds, HasChargesDue: hasChargesDue, KeepFormat3: markFormat3Links, PlanInUse: planInUse, AfterAccessLoss: endingShares,
 }
 
 func checkRemove(tx *command.Tx, p path.Path) error {

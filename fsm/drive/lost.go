@@ -246,7 +246,12 @@ func (c *comparison) compareAccess(current *drive) audience {
 	}
 	now := c.tx.Time
 	sameRules := func(o command.Operation) bool {
-		return slices.EqualFunc(requiredRoles(c.Backup, now, o, saved.path), requiredRoles(c.Cluster, now, o, current.path), slices.Equal)
+		sameClauses := func(evenIfGranted bool) bool {
+			then := requiredRoles(c.Backup, now, o, saved.path, evenIfGranted)
+			return slices.EqualFunc(then, requiredRoles(c.Cluster, now, o, current.path, evenIfGranted), slices.Equal)
+		}
+		return sameClauses(false) && sameClauses(true) &&
+			slices.Equal(namedByPermissions(c.Backup, now, o, saved.path), namedByPermissions(c.Cluster, now, o, current.path))
 	}
 	sameReadRules := sameRules(command.View) && sameRules(command.Read)
 	sameAdminRules := sameRules(command.View) && sameRules(command.Admin)

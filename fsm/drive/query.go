@@ -217,6 +217,9 @@ func (a *Access) sharedWithCaller(limit int, after command.ID) *pb.DriveSharesRe
 // describeShare names the shared file for its recipients, and for a manager with Read on the drive.
 func (a *Access) describeShare(s *share, manager bool) *pb.DriveShare {
 	c, d, inactive := s.resolve(a.r, a.now)
+	if !manager && inactive == "" && a.isDeniedAll(s.permissions(), d.path) {
+		inactive = "you are denied access to its drive"
+	}
 	describe := a.describer()
 	one := &pb.DriveShare{
 		Id: s.id.String(), Path: sharePrefix + s.id.String(), Version: idText(s.version), Link: s.isLink(), ExpiresUnixNanos: s.expires, Inactive: inactive,

@@ -11,6 +11,7 @@ import (
 	"acquired/fsm/bucket"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -352,10 +353,11 @@ func (d *drive) isFree(r kv.Reader, at path.Path) bool {
 }
 
 // requiredRoles returns the sets of the clauses for an operation on a path. A caller needs a role of each.
-func requiredRoles(r kv.Reader, now int64, o command.Operation, p path.Path) (sets [][]path.Path) {
+// With evenIfGranted, it leaves out the default clauses.
+func requiredRoles(r kv.Reader, now int64, o command.Operation, p path.Path, evenIfGranted bool) (sets [][]path.Path) {
 	for at := range p.Ancestors() {
 		for _, c := range tree.Clauses(r, at) {
-			if c.Operation == o && c.InForce(now) && (!c.Local || at == p) {
+			if c.Operation == o && c.InForce(now) && (!c.Local || at == p) && !(evenIfGranted && c.Default) {
 				sets = append(sets, c.Sets...)
 			}
 		}
@@ -363,9 +365,27 @@ func requiredRoles(r kv.Reader, now int64, o command.Operation, p path.Path) (se
 	return sets
 }
 
+// namedSubject is the Born of the subject of a grant or a denial.
+type namedSubject struct {
+	kind string
+	born uint64
+}
+
+// namedByPermissions returns the subjects of the grants and denials of an operation that apply to a path.
+func namedByPermissions(r kv.Reader, now int64, o command.Operation, p path.Path) (subjects []namedSubject) {
+	for _, t := range permission.Tables {
+		for rule := range t.Above(r, p) {
+			if rule.Has(now, o) {
+				subjects = append(subjects, namedSubject{t.Kind, rule.Subject.Born})
+			}
+		}
+	}
+	return subjects
+}
+
 // adminRoles is requiredRoles for Admin, and never admits everybody.
 func adminRoles(r kv.Reader, now int64, p path.Path) [][]path.Path {
-	if sets := requiredRoles(r, now, command.Admin, p); len(sets) > 0 {
+	if sets := requiredRoles(r, now, command.Admin, p, false); len(sets) > 0 {
 		return sets
 	}
 	return [][]path.Path{{tree.Roles + "/cloudadmin"}}
@@ -377,7 +397,7 @@ func (d *drive) isForAdmins(r kv.Reader, now int64) bool {
 	if _, nested := drivesByPath.Find(r, d.path.Parent()); !nested || d.shares > 0 || d.versionDays != 0 {
 		return false
 	}
-	required := requiredRoles(r, now, command.Read, d.path)
+	required := requiredRoles(r, now, command.Read, d.path, true)
 	for _, admins := range adminRoles(r, now, d.path.Parent()) {
 		if !slices.ContainsFunc(required, func(set []path.Path) bool { return slices.Equal(set, admins) }) {
 			return false

@@ -2,6 +2,7 @@ package identity
 
 import (
 	"acquired/fsm/command"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -28,8 +29,8 @@ func demo(r kv.Reader) bool {
 }
 
 // proves says whether the principal has a proof of its own, so that its name
-// alone is none: a password, an ssh key, or a clause that says who may vouch for it, unless
-// that has ended.
+// alone is none: a password, an ssh key, or a clause or grant that says who may vouch for it,
+// unless that has ended.
 func proves(r kv.Reader, p path.Path, now int64) bool {
 	if _, ok := PasswordOf(r, p); ok {
 		return true
@@ -44,6 +45,11 @@ func proves(r kv.Reader, p path.Path, now int64) bool {
 			if c.Operation == command.VouchFor && len(c.Sets) > 0 && !c.Ended(now) && (!c.Local || above == p) {
 				return true
 			}
+		}
+	}
+	for grant := range permission.Grants.Above(r, p) {
+		if grant.Subject != permission.Everyone && grant.Has(now, command.VouchFor) {
+			return true
 		}
 	}
 	return false

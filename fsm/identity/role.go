@@ -80,6 +80,7 @@ func Apply(tx *command.Tx, p path.Path, role AppliedRole, ifVersion int64) (tree
 	if err != nil {
 		return tree.Header{}, err
 	}
+	tree.SeparateVersions(tx, p, of.all, all, roleHeader, compareRoles, roleTag)
 	put(tx, applied{p, all})
 	return all[at].Header, tree.NoteBoundaries(tx, all[at].Header)
 }
@@ -91,6 +92,7 @@ func Drop(tx *command.Tx, p path.Path, unique uint64, ifVersion int64) error {
 	if err != nil {
 		return err
 	}
+	tree.SeparateVersions(tx, p, of.all, all, roleHeader, compareRoles, roleTag)
 	put(tx, applied{p, all})
 	return nil
 }
@@ -136,6 +138,8 @@ func put(tx *command.Tx, a applied) {
 }
 
 func roleHeader(a *AppliedRole) *tree.Header { return &a.Header }
+
+func roleTag(*AppliedRole) string { return "applied-role" }
 
 // compareRoles orders by unique alone: there is one tag.
 func compareRoles(a, b *AppliedRole) int { return cmp.Compare(a.Unique, b.Unique) }

@@ -11,8 +11,9 @@ import (
 )
 
 // Hooks keep the manager of a project from being removed, and delete the levels, payer entries, end dates
-// and invitations of removed nodes. They revoke the certificates of a removed project and of a renamed holder.
-var Hooks = command.Hooks{CheckRemove: checkNotManager, Remove: onRemove, Rename: revokeOnRename, MembershipEnds: listMembershipEnds}
+// and invitations of removed nodes. They revoke the certificates of a removed project and of a renamed holder,
+// and refuse a move that would lower a required level.
+var Hooks = command.Hooks{CheckRemove: checkNotManager, Remove: onRemove, Rename: onRename, MembershipEnds: listMembershipEnds}
 
 func checkNotManager(tx *command.Tx, p path.Path) error {
 	for _, applied := range identity.Applied(tx, p) {
@@ -28,6 +29,13 @@ func checkNotManager(tx *command.Tx, p path.Path) error {
 		}
 	}
 	return nil
+}
+
+func onRename(tx *command.Tx, from, to path.Path) error {
+	if err := checkKeepsLevels(tx, from, to); err != nil {
+		return err
+	}
+	return revokeOnRename(tx, from, to)
 }
 
 func onRemove(tx *command.Tx, p path.Path) {

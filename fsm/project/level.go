@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -116,6 +117,21 @@ func Certified(r kv.Reader, p path.Path, now int64) (l Levels) {
 		l = l.lowest(of.levels)
 	}
 	return l
+}
+
+// checkKeepsLevels refuses to move a node to a directory where it would require less. The descendants of
+// a renamed or moved node keep their parents, whose new paths do not exist yet.
+func checkKeepsLevels(tx *command.Tx, from, to path.Path) error {
+	if tx.Format < permission.Format || from.Parent() == to.Parent() || tree.Find(tx, to.Parent()) == nil {
+		return nil
+	}
+	own, _ := levelTable.Get(tx, birth(tree.Find(tx, from).Born))
+	before, after := Required(tx, from), Required(tx, to.Parent()).Highest(own.levels)
+	if !after.Reaches(before) {
+		return fault.Conflict.New("%s requires the levels %s, and would require only %s in %s: set its own levels first", from, before, after, to.Parent()).
+			With("path", string(from))
+	}
+	return nil
 }
 
 // isCertified says whether levels at the path are those of a certificate.

@@ -109,7 +109,7 @@ func certainRefusal(tx *command.Tx, d *command.Definition, req proto.Message) er
 // changesOnlyWhatItNames reports whether the refusals of a command are about the nodes in its request.
 // Change the list only with a new format.
 func changesOnlyWhatItNames(name string) bool {
-	prefixes := []string{"acl.", "allocation.", "project.", "claim.set_limit", "claim.put_resource", "usage.put_plan", "ledger.open_account"}
+	prefixes := []string{"acl.", "permission.", "allocation.", "project.", "claim.set_limit", "claim.put_resource", "usage.put_plan", "ledger.open_account"}
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 

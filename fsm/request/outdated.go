@@ -134,7 +134,11 @@ func storedClause(c *tree.Clause) string {
 			sets[i] = append(sets[i], string(role))
 		}
 	}
-	return clauseText(c.Operation.String(), sets, c.Local)
+	text := clauseText(c.Operation.String(), sets, c.Local)
+	if c.Default {
+		text += ", as a default"
+	}
+	return text
 }
 
 func clauseText(operation string, sets [][]string, local bool) string {

@@ -20,6 +20,10 @@ var phrases = map[protoreflect.Name]string{
 	"RemoveNode": "remove {path}",
 	"MoveNode":   "rename {path} to {name}",
 
+	"GrantPermissionRequest":  "grant {operations} on {path} to {to}",
+	"RevokePermissionRequest": "revoke {operations} on {path} from {to}",
+	"DenyPermissionRequest":   "deny {operations} on {path} to {to}",
+
 	"RevokeRequest":           "revoke the credentials of {principal}",
 	"DisableRequest":          "disable {principal}",
 	"EnableRequest":           "enable {principal}",
@@ -212,6 +216,18 @@ func phraseFor(m proto.Message) string {
 		if m.Recursive {
 			return "remove {path} and everything below it"
 		}
+	case *pb.MoveNode:
+		if m.Parent != "" {
+			return "move {path} into {parent} as {name}"
+		}
+	case *pb.GrantPermissionRequest:
+		if m.EndUnixNanos != 0 {
+			return "grant {operations} on {path} to {to} until {end_unix_nanos}"
+		}
+	case *pb.DenyPermissionRequest:
+		if m.Remove {
+			return "stop denying {operations} on {path} to {to}"
+		}
 	case *pb.DisableRequest:
 		if m.GetEndUnixNanos() != 0 {
 			return "disable {principal} at {end_unix_nanos}"
@@ -327,6 +343,12 @@ func (s *summarizer) annotationLine(c *pb.Change) string {
 		line = "add clause [" + clauseText(quote(clause.Operation), sets, clause.Local) + "] to " + at
 		if key.tag == "allow" {
 			line = "allow [" + clauseText(quote(clause.Operation), sets, clause.Local) + "] on " + at
+		}
+		switch {
+		case clause.GetIsDefault():
+			line += " as a default, which grants can pass"
+		case clause.IsDefault != nil:
+			line += ", binding those with a grant too"
 		}
 	}
 	if start := a.GetStartUnixNanos(); start != 0 {

@@ -21,6 +21,8 @@ type Clause struct {
 	// EndWidens says that who wrote the clause knows that its end may allow more.
 	EndWidens bool
 	Sets      [][]path.Path
+	// Default exempts those who have a grant. It is stored after the list of a node's clauses.
+	Default bool
 }
 
 func (c *Clause) fields(f kv.Fields) kv.Fields {
@@ -49,7 +51,14 @@ type clauses struct {
 }
 
 func (c *clauses) fields(f kv.Fields) kv.Fields {
-	return kv.List(f.Path(&c.path), &c.all, MaxAnnotations, (*Clause).fields)
+	f = kv.List(f.Path(&c.path), &c.all, MaxAnnotations, (*Clause).fields)
+	if f.End(!slices.ContainsFunc(c.all, func(one Clause) bool { return one.Default })) {
+		return f
+	}
+	for i := range c.all {
+		f = f.Bool(&c.all[i].Default)
+	}
+	return f
 }
 
 var clauseTable = kv.NewHashed(&Schema, "tree/clause", (*clauses).fields,
@@ -166,6 +175,7 @@ func PutClause(tx *command.Tx, p path.Path, c Clause, ifVersion int64) (Header, 
 	if err != nil {
 		return Header{}, err
 	}
+	SeparateVersions(tx, p, of.all, all, clauseHeader, compareClauses, clauseTag)
 	clauseTable.Put(tx.Tx, clauses{p, all})
 	return all[at].Header, NoteBoundaries(tx, all[at].Header)
 }
@@ -188,6 +198,7 @@ func RemoveClause(tx *command.Tx, p path.Path, unique uint64, ifVersion int64) e
 	if err != nil {
 		return err
 	}
+	SeparateVersions(tx, p, of.all, all, clauseHeader, compareClauses, clauseTag)
 	if len(all) == 0 {
 		clauseTable.Delete(tx.Tx, p)
 		return nil
@@ -211,6 +222,8 @@ func CheckSets(sets int, size func(i int) int) error {
 }
 
 func clauseHeader(c *Clause) *Header { return &c.Header }
+
+func clauseTag(*Clause) string { return "clause" }
 
 // compareClauses orders by unique alone: there is one tag.
 func compareClauses(a, b *Clause) int { return cmp.Compare(a.Unique, b.Unique) }

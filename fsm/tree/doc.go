@@ -3,8 +3,8 @@
 //
 // # Files
 //
-//   - Nodes: tree.go, ref.go, letter_case.go, former_contact.go
-//   - Clauses and other annotations: header.go, clause.go, text.go, boundary.go
+//   - Nodes: tree.go, move.go, ref.go, letter_case.go, former_contact.go
+//   - Clauses and other annotations: header.go, clause.go, text.go, boundary.go, version.go
 //   - Listing and searching: list.go, scan.go, search.go
 //   - Finding the paths that a role can reach: span*.go
 //   - Change events: event.go

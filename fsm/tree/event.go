@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 )
@@ -26,12 +27,24 @@ type Event struct {
 	// operators are told.
 	Sets   [][]path.Path
 	Hidden bool
+	// TakesGrants is set if a grant of View could have made a difference. Its subject then needs only Strict,
+	// the sets of the clauses that were no defaults.
+	TakesGrants bool
+	Strict      [][]path.Path
+	// Denied has the Born of those who were denied View.
+	Denied []uint64
 }
 
 func (e *Event) fields(f kv.Fields) kv.Fields {
 	f = f.With(e.ID.Fields).Int(&e.Nanos).Uint8((*uint8)(&e.What)).Path(&e.Path, &e.From).Text(&e.Tag)
 	f = f.Uint(&e.Unique).Bool(&e.Hidden)
-	return kv.List(f, &e.Sets, (1+path.MaxDepth)*MaxAnnotations*MaxSets, setFields)
+	const maxSets = (1 + path.MaxDepth) * MaxAnnotations * MaxSets
+	f = kv.List(f, &e.Sets, maxSets, setFields)
+	if f.End(!e.TakesGrants && len(e.Strict) == 0 && len(e.Denied) == 0) {
+		return f
+	}
+	f = kv.List(f.Bool(&e.TakesGrants), &e.Strict, maxSets, setFields)
+	return kv.List(f, &e.Denied, MaxEventRoles, func(born *uint64, f kv.Fields) kv.Fields { return f.Uint(born) })
 }
 
 // What says what happened.
@@ -63,7 +76,7 @@ const (
 var events = kv.NewTable(&Schema, "tree/event", (*Event).fields,
 	func(e Event) command.ID { return e.ID }, 0)
 
-// MaxEventRoles is how many roles of View clauses are kept with an event.
+// MaxEventRoles is how many roles of View clauses, and how many denials of View, are kept with an event.
 const MaxEventRoles = 1024
 
 // kept says which events there are.
@@ -85,18 +98,7 @@ var keptEvents = kv.NewTable(&Schema, "tree/events_kept", (*kept).fields, func(k
 // note keeps the event of a change at the path, which must exist now.
 func note(tx *command.Tx, e Event) {
 	e.ID, e.Nanos = tx.NewID(), tx.Time
-	e.Hidden = true
-	for above := range e.Path.Ancestors() {
-		for _, c := range Clauses(tx, above) {
-			if c.Operation == command.View && c.InForce(tx.Time) && (!c.Local || above == e.Path) {
-				e.Hidden = false
-				e.Sets = append(e.Sets, c.Sets...)
-			}
-		}
-	}
-	if roles := distinct(tx, &e); roles > MaxEventRoles {
-		e.Sets, e.Hidden = nil, true
-	}
+	e.setAudience(tx)
 	events.Insert(tx.Tx, e)
 	k, _ := keptEvents.Get(tx, theKept)
 	k.count++
@@ -106,10 +108,51 @@ func note(tx *command.Tx, e Event) {
 	keptEvents.Put(tx.Tx, k)
 }
 
+// setAudience records who may View the path of the event.
+func (e *Event) setAudience(tx *command.Tx) {
+	var sets, strict [][]path.Path
+	hasClause, hasDefault := false, false
+	for above := range e.Path.Ancestors() {
+		for _, c := range Clauses(tx, above) {
+			if c.Operation != command.View || !c.InForce(tx.Time) || c.Local && above != e.Path {
+				continue
+			}
+			hasClause, hasDefault = true, hasDefault || c.Default
+			sets = append(sets, c.Sets...)
+			if !c.Default {
+				strict = append(strict, c.Sets...)
+			}
+		}
+	}
+	sets, roles := distinct(tx, sets)
+	denied := deniedView(tx, e.Path)
+	if roles > MaxEventRoles || len(denied) > MaxEventRoles {
+		e.Hidden = true
+		return
+	}
+	e.Sets, e.Hidden, e.Denied = sets, !hasClause, denied
+	if hasDefault || !hasClause && tx.Format >= permission.Format {
+		e.TakesGrants = true
+		e.Strict, _ = distinct(tx, strict)
+	}
+}
+
+// deniedView returns the Born of those who are denied View on a path, up to one more than MaxEventRoles.
+func deniedView(tx *command.Tx, p path.Path) (denied []uint64) {
+	for rule := range permission.Denials.Above(tx, p) {
+		if rule.Has(tx.Time, command.View) {
+			denied = append(denied, rule.Subject.Born)
+		}
+		if len(denied) > MaxEventRoles {
+			break
+		}
+	}
+	return denied
+}
+
 // distinct keeps of equal sets the first, and counts the roles of those it keeps.
-func distinct(tx *command.Tx, e *Event) (roles int) {
-	kept := e.Sets[:0:0]
-	for _, set := range e.Sets {
+func distinct(tx *command.Tx, sets [][]path.Path) (kept [][]path.Path, roles int) {
+	for _, set := range sets {
 		kv.MeterOf(tx).Charge(len(kept) / 8) // for the comparisons
 		if slices.ContainsFunc(kept, func(other []path.Path) bool { return slices.Equal(set, other) }) {
 			continue
@@ -119,8 +162,7 @@ func distinct(tx *command.Tx, e *Event) (roles int) {
 			break
 		}
 	}
-	e.Sets = kept
-	return roles
+	return kept, roles
 }
 
 func dropOldest(tx *command.Tx, k *kept) {

@@ -36,7 +36,7 @@ var _ = facts.Watch(clauseTable, func(_ kv.Reader, of *clauses, s *facts.Set) {
 		for _, role := range rolesOf([]Clause{c}) {
 			o.Names(facts.At(role))
 		}
-		o.Flag("local", c.Local).Time("from", c.Start).Time("until", c.End).Flag("end_widens", c.EndWidens)
+		o.Flag("local", c.Local).Time("from", c.Start).Time("until", c.End).Flag("end_widens", c.EndWidens).Flag("default", c.Default)
 	}
 }).Omit(facts.Derived, "all.Version")
 

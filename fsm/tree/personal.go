@@ -16,6 +16,7 @@ import (
 var Personal = &personal.Hook{Begin: reserveAlias, Rules: []personal.TableRule{
 	personal.Named("names in the access tree", nodes),
 	formerContactRule,
+	personal.Skip(retiredVersions),
 	personal.Named("access rules", clauseTable),
 	personal.For(renames, personal.Rule[renamed]{Kind: "names in the access tree", Erase: eraseRenames}),
 	personal.For(texts, personal.Rule[hung]{Kind: "annotations", Erase: eraseAnnotations}),

@@ -131,19 +131,23 @@ func CheckRemove(tx *command.Tx, p path.Path) error {
 	return err
 }
 
-// runRemovalHooks calls run with the hooks of each domain. The removal of one node cannot be split,
-// however much depends on it, so for an operator this work is not counted.
+// runRemovalHooks calls run with the hooks of each domain.
 func runRemovalHooks(tx *command.Tx, run func(*command.Hooks)) {
-	runAll := func() {
+	asRemovalWork(tx, func() {
 		for i := range tx.Hooks {
 			run(&tx.Hooks[i])
 		}
-	}
+	})
+}
+
+// asRemovalWork calls do. The removal of one node cannot be split, however much depends on it, so for an
+// operator this work is not counted.
+func asRemovalWork(tx *command.Tx, do func()) {
 	if tx.Caller.Operator {
-		kv.MeterOf(tx).Uncounted(runAll)
+		kv.MeterOf(tx).Uncounted(do)
 		return
 	}
-	runAll()
+	do()
 }
 
 // PrepareRename tells every domain that n is about to be renamed. Any of them may refuse.

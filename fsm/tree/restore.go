@@ -29,7 +29,7 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 
 func sameClause(a, b Clause) bool {
 	return a.Header == b.Header && a.Operation == b.Operation && a.Local == b.Local && a.EndWidens == b.EndWidens &&
-		slices.EqualFunc(a.Sets, b.Sets, slices.Equal)
+		a.Default == b.Default && slices.EqualFunc(a.Sets, b.Sets, slices.Equal)
 }
 
 // Counterpart returns what a node of a backup is in the cluster that restores it, where it may have been

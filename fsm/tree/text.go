@@ -116,6 +116,7 @@ func PutText(tx *command.Tx, p path.Path, text Text, ifVersion int64) (Header, e
 	if err != nil {
 		return Header{}, err
 	}
+	SeparateVersions(tx, p, of.all, all, textHeader, compareTexts, textTag)
 	texts.Put(tx.Tx, hung{p, all})
 	return all[at].Header, NoteBoundaries(tx, all[at].Header)
 }
@@ -127,6 +128,7 @@ func RemoveText(tx *command.Tx, p path.Path, tag string, unique uint64, ifVersio
 	if err != nil {
 		return err
 	}
+	SeparateVersions(tx, p, of.all, all, textHeader, compareTexts, textTag)
 	if len(all) == 0 {
 		texts.Delete(tx.Tx, p)
 		return nil
@@ -136,6 +138,8 @@ func RemoveText(tx *command.Tx, p path.Path, tag string, unique uint64, ifVersio
 }
 
 func textHeader(t *Text) *Header { return &t.Header }
+
+func textTag(t *Text) string { return t.Tag }
 
 func compareTexts(a, b *Text) int {
 	return cmp.Or(strings.Compare(a.Tag, b.Tag), cmp.Compare(a.Unique, b.Unique))

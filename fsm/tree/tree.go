@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/policy"
@@ -306,7 +307,7 @@ func OpenAccount(tx *command.Tx, p path.Path) error {
 func CloseAccount(tx *command.Tx, p path.Path) {
 	n := Find(tx, p)
 	_, hasTexts := texts.Get(tx, p)
-	if !hasTexts && len(Clauses(tx, p)) == 0 && !HasChildren(tx, p) {
+	if !hasTexts && len(Clauses(tx, p)) == 0 && !permission.IsMarked(tx, p) && !HasChildren(tx, p) {
 		Delete(tx, p)
 		return
 	}
@@ -359,32 +360,12 @@ func Delete(tx *command.Tx, p path.Path) {
 	renames.Delete(tx.Tx, bornKey(n.Born))
 	nodeLimit.Release(tx, bornKey(n.Born))
 	note(tx, Event{What: Removed, Path: p})
+	asRemovalWork(tx, func() { permission.Forget(tx, permission.Node{Path: p, Born: n.Born}) })
+	retiredVersions.Delete(tx.Tx, bornKey(n.Born))
 	nodes.Delete(tx.Tx, p)
 	texts.Delete(tx.Tx, p)
 	clauseTable.Delete(tx.Tx, p)
 	c, _ := counts.Get(tx, theCount)
 	c.nodes--
 	counts.Put(tx.Tx, c)
-}
-
-// Rename gives a node another path, which must be free, and takes what hangs on it
-// along. It remains the node it was. Of a subtree, what is above is renamed first.
-// Call PrepareRename for the whole subtree before that.
-func Rename(tx *command.Tx, n *Node, to path.Path) {
-	if tx.Format >= 3 {
-		renames.Put(tx.Tx, renamedTo(tx, n, to))
-	}
-	nodes.Delete(tx.Tx, n.Path)
-	nodes.Insert(tx.Tx, Node{Path: to, Kind: n.Kind, Created: n.Created, Born: n.Born})
-	if of, ok := texts.Get(tx, n.Path); ok {
-		texts.Delete(tx.Tx, n.Path)
-		of.path = to
-		texts.Put(tx.Tx, of)
-	}
-	if of, ok := clauseTable.Get(tx, n.Path); ok {
-		clauseTable.Delete(tx.Tx, n.Path)
-		of.path = to
-		clauseTable.Put(tx.Tx, of)
-	}
-	note(tx, Event{What: Moved, Path: to, From: n.Path})
 }

@@ -138,6 +138,14 @@ func answerExplain(v *command.Reading, req *pb.PastCheckRequest) (*pb.PastExplai
 			}
 		}
 	}
+	for _, entry := range res.Explanation.Permissions {
+		res.PermissionOrigins = append(res.PermissionOrigins, c.permissionOrigin(then, entry))
+		entry.To = c.subjectName(then, entry.To)
+		to := path.Path(entry.To)
+		if tree.Roles.Covers(to) && tree.Find(then, to) != nil && !slices.Contains(held, to) {
+			held = append(held, to)
+		}
+	}
 	for _, role := range held {
 		res.Grants = append(res.Grants, c.grantOf(holder.Path, role, at))
 	}

@@ -8,7 +8,7 @@
 //
 //   - Saving and pruning: history.go
 //   - Evaluating a question over a period: question.go, subject.go, segment.go, origin.go
-//   - Queries: check.go, who_can.go, roles.go, principals.go, delegated.go, terms.go
+//   - Queries: check.go, who_can.go, roles.go, principals.go, granted.go, delegated.go, terms.go
 //   - Access reviews: review*.go
 //   - Auditing and personal data: facts.go, personal.go
 package history

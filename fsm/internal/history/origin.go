@@ -109,7 +109,7 @@ func (q *question) clauseOrigin(v *kv.PastView, at path.Path, unique uint64) *pb
 	clause := clauses[slices.IndexFunc(clauses, func(c tree.Clause) bool { return c.Unique == unique })]
 	isSame := func(c tree.Clause) bool {
 		return c.Header == clause.Header && c.Operation == clause.Operation && c.Local == clause.Local &&
-			slices.EqualFunc(c.Sets, clause.Sets, slices.Equal)
+			c.Default == clause.Default && slices.EqualFunc(c.Sets, clause.Sets, slices.Equal)
 	}
 	for v != nil {
 		current := v

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -45,7 +47,10 @@ type rules struct {
 // operationSet has a bit for each operation. Bit 0 stands for holding a role of the project.
 type operationSet uint32
 
-const inProject operationSet = 1
+const (
+	inProject operationSet = 1
+	viewOnly  operationSet = 1 << command.View
+)
 
 func (s operationSet) names() (names []string) {
 	for _, o := range command.Operations() {
@@ -56,22 +61,34 @@ func (s operationSet) names() (names []string) {
 	return names
 }
 
+// reason is where some access came from. The zero value stands for clauses that allow everyone.
+type reason struct {
+	role path.Path
+	// grantAt is the path of a grant, or empty for clauses.
+	grantAt, grantTo string
+	grantEnd         int64
+}
+
+func compareReasons(a, b reason) int {
+	return cmp.Or(cmp.Compare(a.role, b.role), cmp.Compare(a.grantAt, b.grantAt), cmp.Compare(a.grantTo, b.grantTo), cmp.Compare(a.grantEnd, b.grantEnd))
+}
+
 // access is what a principal had at a place at some time.
 type access struct {
 	person
-	// roles are sorted. The empty role stands for clauses that allow everyone.
-	roles []path.Path
-	gives map[path.Path]operationSet
+	// reasons are sorted.
+	reasons []reason
+	gives   map[reason]operationSet
 }
 
-func (a *access) add(role path.Path, operations operationSet) {
+func (a *access) add(why reason, operations operationSet) {
 	if a.gives == nil {
-		a.gives = make(map[path.Path]operationSet)
+		a.gives = make(map[reason]operationSet)
 	}
-	if i, found := slices.BinarySearch(a.roles, role); !found {
-		a.roles = slices.Insert(a.roles, i, role)
+	if i, found := slices.BinarySearchFunc(a.reasons, why, compareReasons); !found {
+		a.reasons = slices.Insert(a.reasons, i, why)
 	}
-	a.gives[role] |= operations
+	a.gives[why] |= operations
 }
 
 // review is an AccessReviewRequest that is being answered.
@@ -154,12 +171,17 @@ func (r *review) isKnownJustBefore() bool {
 	return err == nil && p.from == r.from-1
 }
 
-// places returns the reviewed path and those below it that had clauses, in order.
+// places returns the reviewed path and those below it that had rules, in order.
 func (r *review) places() []place {
 	all := []place{{r.top, false}, {r.top, true}}
 	for p := range tree.ClausesBelow(r.past.Ever(), r.top) {
 		if tree.HasClausesOf(p) == p {
 			all = append(all, place{p, false}, place{p, true})
+		}
+	}
+	for _, t := range permission.Tables {
+		for p := range t.PathsBelow(r.past.Ever(), r.top) {
+			all = append(all, place{p, false})
 		}
 	}
 	slices.SortFunc(all, func(a, b place) int { return strings.Compare(a.String(), b.String()) })
@@ -182,15 +204,14 @@ func (r *review) listedAt(at place) (listed operationSet) {
 		}
 		return struct{}{}
 	})
-	const view = operationSet(1) << command.View
 	listed = own
-	if at.path == r.top || own&view != 0 { // every operation requires View
+	if at.path == r.top || own&viewOnly != 0 { // every operation requires View
 		listed = ^operationSet(0)
 	}
-	if at.children && local&view == 0 {
+	if at.children && local&viewOnly == 0 {
 		listed &= local
 	}
-	return listed &^ view
+	return listed &^ viewOnly
 }
 
 // rulesAt returns the requirements of a place for some operations.
@@ -218,7 +239,7 @@ func accessOf(at rules, h holding) (a access) {
 	a.person = h.person
 	if at.project != "" {
 		for _, role := range rolesIn(h.roles, at.project) {
-			a.add(role, inProject)
+			a.add(reason{role: role}, inProject)
 		}
 	}
 	for o, required := range at.required {
@@ -226,12 +247,12 @@ func accessOf(at rules, h holding) (a access) {
 			continue
 		}
 		if len(required.Deciding) == 0 {
-			a.add("", 1<<o)
+			a.add(reason{}, 1<<o)
 		}
 		for _, set := range required.Deciding {
 			for _, role := range set {
 				if _, held := slices.BinarySearch(h.roles, role); held {
-					a.add(role, 1<<o)
+					a.add(reason{role: role}, 1<<o)
 				}
 			}
 		}
@@ -240,7 +261,7 @@ func accessOf(at rules, h holding) (a access) {
 }
 
 func (r *review) addPlace(at place, after path.Path) {
-	listed := r.listedAt(at)
+	listed := r.listedAt(at) | r.listedForRules(permission.Denials, at)
 	allRules := walk(r.question, func(v *kv.PastView, now int64) rules { return r.rulesAt(v, now, at, listed) })
 	candidates := r.newCandidates()
 	isProject := false
@@ -253,19 +274,37 @@ func (r *review) addPlace(at place, after path.Path) {
 	if isProject {
 		candidates.addProjectRoles(at.path)
 	}
+	// Grants only add access. So where they are the only rules of a place, it lists just their subjects.
+	grants := permission.Grants.At(candidates.ever, at.path)
+	if listed != 0 {
+		grants = permission.Grants.Above(candidates.ever, at.path)
+	}
+	listed |= r.listedForRules(permission.Grants, at)
+	if listed != 0 {
+		r.addGrantees(candidates, slices.Collect(grants))
+	}
+	isExact := r.hadPermissions(at.path)
 	for p := range candidates.after(path.Root, after) {
 		if r.isSafeCursor(after) && !r.page.hasRoom() {
 			r.res.Cursor = fmt.Sprintf("%s %s", at, after)
 			return
 		}
-		segments := overlap(r.question, allRules, r.holdings(p, true), accessOf)
-		r.addAccess(segments, func(i int, role path.Path, operations operationSet) *pb.AccessReviewRow {
-			s := &segments[i]
+		var segments []segment[access]
+		if isExact {
+			segments = r.exactAccess(at, listed, p)
+		} else {
+			segments = overlap(r.question, allRules, r.holdings(p, true), accessOf)
+		}
+		r.addAccess(segments, func(i int, why reason, operations operationSet) *pb.AccessReviewRow {
+			s, role := &segments[i], why.role
 			row := r.newRow(at.String(), p, s.value.person, operations)
 			if row != nil && role != "" {
 				row.Role, row.Grant = r.nameOf(role), r.grantOf(p, role, s.from)
 				row.SinceUnixNanos = r.heldSince(tree.Ref{Path: p, Born: s.value.born}, row.Grant, s.from)
 				r.limitToAccount(row.Grant, p, s.from)
+			}
+			if row != nil && why.grantAt != "" {
+				r.describeGrant(row, why, s.from)
 			}
 			return row
 		})
@@ -282,40 +321,40 @@ func (r *review) limitToAccount(grant *pb.RoleGrant, principal path.Path, at kv.
 }
 
 // addAccess adds what one principal had at an instant, or how that changed in a period. describe returns
-// the row for a role in the segment with an index, or nil to leave it out.
-func (r *review) addAccess(segments []segment[access], describe func(i int, role path.Path, operations operationSet) *pb.AccessReviewRow) {
-	add := func(change string, cause kv.Moment, i int, role path.Path, operations operationSet) {
+// the row for a reason in the segment with an index, or nil to leave it out.
+func (r *review) addAccess(segments []segment[access], describe func(i int, why reason, operations operationSet) *pb.AccessReviewRow) {
+	add := func(change string, cause kv.Moment, i int, why reason, operations operationSet) {
 		if operations == 0 {
 			return
 		}
-		if row := describe(i, role, operations); row != nil {
+		if row := describe(i, why, operations); row != nil {
 			r.addRow(row, change, cause)
 		}
 	}
 	if r.until == 0 {
-		for _, role := range segments[0].value.roles {
-			add("", kv.Moment{}, 0, role, segments[0].value.gives[role])
+		for _, why := range segments[0].value.reasons {
+			add("", kv.Moment{}, 0, why, segments[0].value.gives[why])
 		}
 	}
 	for i := 1; i < len(segments); i++ {
 		before, after, cause := &segments[i-1].value, &segments[i].value, segments[i].from
-		// kept returns what the same principal had through a role on both sides.
-		kept := func(role path.Path) operationSet {
+		// kept returns what the same principal had for a reason on both sides.
+		kept := func(why reason) operationSet {
 			if before.born != after.born {
 				return 0
 			}
-			return before.gives[role] & after.gives[role]
+			return before.gives[why] & after.gives[why]
 		}
-		for _, role := range before.roles {
-			add("lost", cause, i-1, role, before.gives[role]&^kept(role))
+		for _, why := range before.reasons {
+			add("lost", cause, i-1, why, before.gives[why]&^kept(why))
 		}
-		for _, role := range after.roles {
-			add("gained", cause, i, role, after.gives[role]&^kept(role))
+		for _, why := range after.reasons {
+			add("gained", cause, i, why, after.gives[why]&^kept(why))
 			switch {
 			case after.disabled && !before.disabled:
-				add("disabled", cause, i, role, kept(role))
+				add("disabled", cause, i, why, kept(why))
 			case before.disabled && !after.disabled:
-				add("enabled", cause, i, role, kept(role))
+				add("enabled", cause, i, why, kept(why))
 			}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"acquired/fsm/acl"
 	"acquired/fsm/bucket"
 	"acquired/fsm/command"
 	"acquired/fsm/drive"
@@ -158,6 +159,8 @@ type recipient struct {
 	path path.Path
 	person
 	isDirectory bool
+	// denied are the operations of the share that denials took from it.
+	denied operationSet
 }
 
 func (r *review) sharingAt(v *kv.PastView, now int64, p path.Path, id command.ID) (s sharing) {
@@ -182,10 +185,20 @@ func (r *review) sharingAt(v *kv.PastView, now int64, p path.Path, id command.ID
 	for _, ref := range s.With {
 		if n := ref.Find(v); n != nil {
 			isDirectory := !identity.IsPrincipal(n) && !tree.IsRole(n)
-			s.recipients = append(s.recipients, recipient{n.Path, person{n.Born, identity.Disabled(v, n.Path)}, isDirectory})
+			s.recipients = append(s.recipients, recipient{n.Path, person{n.Born, identity.Disabled(v, n.Path)}, isDirectory, deniedOf(v, now, n.Path, p)})
 		}
 	}
 	return s
+}
+
+// deniedOf returns the operations of a share that denials refuse a recipient on its drive.
+func deniedOf(r kv.Reader, now int64, recipient, at path.Path) (denied operationSet) {
+	for _, o := range []command.Operation{command.Read, command.Write} {
+		if acl.IsDenied(r, &command.Caller{Principal: recipient}, now, o, at) {
+			denied |= 1 << o
+		}
+	}
+	return denied
 }
 
 // addShare adds the rows of a share for each recipient that it had.
@@ -202,17 +215,17 @@ func (r *review) addShare(p path.Path, id command.ID) {
 		segments := mapValues(states, func(s sharing) (a access) {
 			if i := slices.IndexFunc(s.recipients, func(to recipient) bool { return to.path == who }); i >= 0 {
 				a.person = s.recipients[i].person
-				a.add("", s.operations)
+				a.add(reason{}, s.operations&^s.recipients[i].denied)
 			}
 			return a
 		})
-		r.addAccess(segments, func(i int, _ path.Path, operations operationSet) *pb.AccessReviewRow {
+		r.addAccess(segments, func(i int, _ reason, operations operationSet) *pb.AccessReviewRow {
 			row := r.newRow(string(p), who, segments[i].value.person, operations)
 			if row == nil {
 				return nil
 			}
 			share := &states[i].value
-			if slices.Contains(share.recipients, recipient{who, segments[i].value.person, true}) {
+			if slices.Contains(share.recipients, recipient{who, segments[i].value.person, true, 0}) {
 				row.Principal += childrenSuffix
 			}
 			created, _ := drive.SharedAt(r.past.At(states[i].from), id)

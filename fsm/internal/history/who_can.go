@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/drive"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/policy"
@@ -32,6 +33,8 @@ type whoCan struct {
 	nodes []segment[uint64]
 	// requirements has what the operation required there, or nil while nobody was allowed it.
 	requirements []segment[*acl.Requirement]
+	// isExact is set if grants or denials applied in the period.
+	isExact bool
 	// sufficient caches the results of directorySuffices.
 	sufficient map[path.Path]bool
 	page       *page
@@ -115,6 +118,8 @@ func (w *whoCan) addPrincipals(under, after path.Path) {
 	for _, s := range w.requirements {
 		candidates.addRequirement(s.value)
 	}
+	w.isExact = w.hadPermissions(w.path)
+	w.addGrantees(candidates, slices.Collect(permission.Grants.Above(candidates.ever, w.path)))
 	for p := range candidates.after(under, after) {
 		if w.isSafeCursor(after) && !w.page.hasRoom() {
 			w.res.Cursor = string(after)
@@ -133,6 +138,15 @@ func (w *whoCan) addPrincipals(under, after path.Path) {
 
 // allowed returns the principals at a path, for the times at which they met the requirement.
 func (w *whoCan) allowed(p path.Path) []segment[person] {
+	if w.isExact {
+		return walk(w.question, func(v *kv.PastView, now int64) person {
+			n := findPrincipal(v, p)
+			if n == nil || w.findAudited(v, w.path) == nil || acl.HolderAt(v, now, n, w.operation, w.path, false) == nil {
+				return person{}
+			}
+			return person{n.Born, identity.Disabled(v, p)}
+		})
+	}
 	if w.directorySuffices(p.Parent()) { // so its own roles, which take most of the time to read, do not matter
 		return overlap(w.question, w.requirements, w.persons(p), func(required *acl.Requirement, who person) person {
 			if required == nil {

@@ -1,0 +1,246 @@
+package acl
+
+import (
+	"slices"
+	"strings"
+
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
+	"acquired/fsm/internal/userlimit"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+const (
+	// everyone names all principals as the subject of a grant.
+	everyone = "everyone"
+	// tagPermission is the tag of the events about grants and denials.
+	tagPermission = "permission"
+	// maxSubjects is how many subjects one change names.
+	maxSubjects = 100
+)
+
+// permissionRequest is what granting, revoking and denying have in common.
+type permissionRequest interface {
+	GetPath() string
+	GetOperations() []string
+	GetTo() []string
+}
+
+// permissionChange is a permissionRequest whose caller has Admin on the node and may View the subjects.
+type permissionChange struct {
+	at         permission.Node
+	operations []command.Operation
+	subjects   []permission.Node
+}
+
+func (c *changer) parsePermissions(req permissionRequest) (change permissionChange, err error) {
+	if err := requireGrantFormat(c.tx, "a grant or denial"); err != nil {
+		return change, err
+	}
+	if change.operations, err = parseOperations(req.GetOperations()); err != nil {
+		return change, err
+	}
+	if len(change.operations) == 0 {
+		return change, fault.Invalid.New("name at least one operation, such as Read").With("field", "operations")
+	}
+	if n := len(req.GetTo()); n < 1 || n > maxSubjects {
+		return change, fault.Invalid.New("%d subjects: name 1 to %d", n, maxSubjects).With("field", "to")
+	}
+	n, err := c.find(req.GetPath())
+	if err != nil {
+		return change, err
+	}
+	who := c.caller()
+	if err := who.require(command.Admin, n.Path); err != nil {
+		return change, err
+	}
+	change.at = permission.Node{Path: n.Path, Born: n.Born}
+	for _, name := range req.GetTo() {
+		to, err := who.findSubject(name)
+		if err != nil {
+			return change, err
+		}
+		if !slices.Contains(change.subjects, to) {
+			change.subjects = append(change.subjects, to)
+		}
+	}
+	return change, nil
+}
+
+// requireGrantFormat guards what a simulation can try in a cluster that has not been upgraded.
+func requireGrantFormat(tx *command.Tx, what string) error {
+	if tx.Format < permission.Format {
+		return fault.Conflict.New("%s needs format %d, and the cluster is at %d: run `acquired cluster upgrade`", what, permission.Format, tx.Format)
+	}
+	return nil
+}
+
+// parseOperations returns operations in order, each once.
+func parseOperations(names []string) (operations []command.Operation, err error) {
+	for _, name := range names {
+		o, err := command.ParseOperation(name)
+		if err != nil {
+			return nil, err
+		}
+		operations = append(operations, o)
+	}
+	slices.Sort(operations)
+	return slices.Compact(operations), nil
+}
+
+// findSubject returns the subject with a name, which must be visible. A project stands for its member role.
+func (s *subject) findSubject(name string) (permission.Node, error) {
+	if name == everyone {
+		return permission.Everyone, nil
+	}
+	p, err := path.Parse(name)
+	isKnownKind := tree.Roles.Covers(p) || tree.Projects.Covers(p) || mayHold(p)
+	if err != nil || !isKnownKind {
+		return permission.Node{}, fault.Invalid.New("%s is not the path of a role, a user, a workload or a project, nor %q", fault.Quote(name), everyone).With("field", "to")
+	}
+	n := tree.Find(s.r, p)
+	if n == nil || p != s.principal && !s.mayView(p) {
+		return permission.Node{}, command.NotFound(p)
+	}
+	switch {
+	case tree.IsProject(p):
+		return permission.Node(tree.RefTo(s.r, memberRoleOf(p))), nil
+	case !tree.IsRole(n) && !identity.IsPrincipal(n):
+		return permission.Node{}, fault.Invalid.New("%s is a directory: name a role, a user, a workload or a project", p).With("field", "to")
+	}
+	return permission.Node{Path: p, Born: n.Born}, nil
+}
+
+func memberRoleOf(project path.Path) path.Path {
+	return tree.ProjectRoles + project[len(tree.Projects):] + "/" + tree.MemberRole
+}
+
+func (c *changer) grant(req *pb.GrantPermissionRequest) error {
+	change, err := c.parsePermissions(req)
+	if err != nil {
+		return err
+	}
+	p, end := change.at.Path, req.EndUnixNanos
+	switch {
+	case end != 0 && end <= c.tx.Time:
+		return fault.Invalid.New("the end, %s, has passed", calendar.Format(end)).With("field", "end")
+	case p == path.Root && slices.Contains(change.operations, command.Audit):
+		return fault.Invalid.New("Audit on / makes an auditor, who may read far more than that: give the auditors' role instead")
+	}
+	if err := c.mayGrantTo(change.subjects, p, end); err != nil {
+		return err
+	}
+	if err := c.add(permission.Grants, &change, end); err != nil {
+		return err
+	}
+	c.warnOfEach(&change, c.obstacleToGrant)
+	return nil
+}
+
+// mayGrantTo requires what naming the subjects in a clause would, and that the grants end in time.
+func (c *changer) mayGrantTo(subjects []permission.Node, p path.Path, end int64) error {
+	own := c.caller().grantSubjects()
+	for _, to := range subjects {
+		if tree.Roles.Covers(to.Path) {
+			if err := c.caller().require(c.toUse(command.UseRole, to.Path)); err != nil {
+				return err
+			}
+		}
+		if slices.Contains(own, to) {
+			if err := CheckOwnGrantEnd(c.tx, c.tx.Caller.Principal, command.Admin, p, end); err != nil {
+				return err
+			}
+		}
+	}
+	return CheckGrantEnd(c.tx, command.Admin, p, end)
+}
+
+func (c *changer) revoke(req *pb.RevokePermissionRequest) error {
+	change, err := c.parsePermissions(req)
+	if err != nil {
+		return err
+	}
+	c.lost.permissions(change.at.Path, change.operations)
+	c.takeAway(permission.Grants, &change)
+	c.warnOfEach(&change, c.remainingAccess)
+	return nil
+}
+
+func (c *changer) deny(req *pb.DenyPermissionRequest) error {
+	change, err := c.parsePermissions(req)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(change.subjects, permission.Node.IsGroup) {
+		return fault.Invalid.New("a denial names a user or a workload: to restrict access by role, write a clause").With("field", "to")
+	}
+	if req.Remove {
+		if err := c.mayLiftDenials(&change); err != nil {
+			return err
+		}
+		c.takeAway(permission.Denials, &change)
+		c.warnOfEach(&change, c.remainingDenial)
+		return nil
+	}
+	if err := c.checkNotOverseers(&change); err != nil {
+		return err
+	}
+	c.lost.permissions(change.at.Path, change.operations)
+	if err := c.add(permission.Denials, &change, 0); err != nil {
+		return err
+	}
+	c.warnOfEach(&change, c.remainingAsAuditor)
+	return nil
+}
+
+// mayLiftDenials refuses a temporary administrator, because a denial would have lasted for good.
+func (c *changer) mayLiftDenials(change *permissionChange) error {
+	for _, to := range change.subjects {
+		if err := CheckOwnGrantEnd(c.tx, to.Path, command.Admin, change.at.Path, 0); err != nil {
+			return err
+		}
+	}
+	return CheckGrantEnd(c.tx, command.Admin, change.at.Path, 0)
+}
+
+func (c *changer) add(t *permission.Table, change *permissionChange, end int64) error {
+	by := userlimit.User(tree.RefTo(c.tx, c.tx.Caller.Principal))
+	for _, to := range change.subjects {
+		for _, o := range change.operations {
+			changed, err := t.Add(c.tx, change.at, to, permission.Entry{Operation: o, End: end}, by)
+			if err != nil {
+				return err
+			}
+			if changed {
+				c.permissions++
+			}
+		}
+	}
+	if c.permissions > 0 {
+		tree.NoteAnnotation(c.tx, tree.Annotated, change.at.Path, tagPermission, 0)
+	}
+	return nil
+}
+
+func (c *changer) takeAway(t *permission.Table, change *permissionChange) {
+	for _, to := range change.subjects {
+		for _, o := range change.operations {
+			if t.Remove(c.tx, change.at.Path, to, o) {
+				c.permissions++
+			}
+		}
+	}
+	if c.permissions > 0 {
+		tree.NoteAnnotation(c.tx, tree.Unannotated, change.at.Path, tagPermission, 0)
+	}
+}
+
+// tellPermissions describes a request for the audit log, as in "grant Read on /data/x to /role/lab".
+func tellPermissions(verb, preposition string, req permissionRequest) string {
+	return verb + " " + strings.Join(req.GetOperations(), ", ") + " on " + req.GetPath() + " " + preposition + " " + strings.Join(req.GetTo(), ", ")
+}

@@ -1,0 +1,73 @@
+package acl
+
+import (
+	"acquired/fsm/audit"
+	"acquired/fsm/command"
+	"acquired/fsm/internal/permission"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+)
+
+// The commands of the service Permission. Each is a Change with one change, whose body authorizes it.
+var (
+	Grant = command.Since(permission.Format, command.Audited(
+		command.Define(&Commands, "permission.grant", command.Public[*pb.GrantPermissionRequest], runGrant), noteGrant))
+	Revoke = command.Since(permission.Format, command.Audited(command.Essential(
+		command.Define(&Commands, "permission.revoke", command.Public[*pb.RevokePermissionRequest], runRevoke)), noteRevoke))
+	Deny = command.Since(permission.Format, command.Audited(command.EssentialIf(
+		command.Define(&Commands, "permission.deny", command.Public[*pb.DenyPermissionRequest], runDeny), addsDenials), noteDeny))
+)
+
+func asGrant(req *pb.GrantPermissionRequest) *pb.ChangeRequest {
+	return &pb.ChangeRequest{Changes: []*pb.Change{{Change: &pb.Change_Grant{Grant: req}}}}
+}
+
+func asRevoke(req *pb.RevokePermissionRequest) *pb.ChangeRequest {
+	return &pb.ChangeRequest{Changes: []*pb.Change{{Change: &pb.Change_Revoke{Revoke: req}}}}
+}
+
+func asDeny(req *pb.DenyPermissionRequest) *pb.ChangeRequest {
+	return &pb.ChangeRequest{Changes: []*pb.Change{{Change: &pb.Change_Deny{Deny: req}}}}
+}
+
+func runGrant(tx *command.Tx, req *pb.GrantPermissionRequest) (*pb.ChangePermissionResponse, error) {
+	return changePermissions(tx, asGrant(req))
+}
+
+func runRevoke(tx *command.Tx, req *pb.RevokePermissionRequest) (*pb.ChangePermissionResponse, error) {
+	return changePermissions(tx, asRevoke(req))
+}
+
+func runDeny(tx *command.Tx, req *pb.DenyPermissionRequest) (*pb.ChangePermissionResponse, error) {
+	return changePermissions(tx, asDeny(req))
+}
+
+func noteGrant(req *pb.GrantPermissionRequest) *command.Note   { return noteChange(asGrant(req)) }
+func noteRevoke(req *pb.RevokePermissionRequest) *command.Note { return noteChange(asRevoke(req)) }
+func noteDeny(req *pb.DenyPermissionRequest) *command.Note     { return noteChange(asDeny(req)) }
+
+func addsDenials(req *pb.DenyPermissionRequest) bool { return !req.Remove }
+
+func changePermissions(tx *command.Tx, req *pb.ChangeRequest) (*pb.ChangePermissionResponse, error) {
+	res, warnings, err := changeWithWarnings(tx, req)
+	if err != nil {
+		return nil, err
+	}
+	return &pb.ChangePermissionResponse{Index: res.Index, Changed: res.Changed[0].Permissions, Warnings: warnings}, nil
+}
+
+// ExpireGrants deletes grants that have expired. They give nothing any more, so it never holds up commands.
+func ExpireGrants(tx *command.Tx) (all bool) {
+	for {
+		rule, end, ok := permission.NextToExpire(tx)
+		if !ok || end > tx.Time || tx.StepDone() || !tx.Expire() {
+			return true
+		}
+		tx.Caller, tx.Command, tx.RequestID = command.Caller{Principal: command.System}, "permission.expire", ""
+		tx.RecordChanges()
+		permission.DropExpired(tx, rule)
+		tree.NoteAnnotation(tx, tree.Unannotated, rule.At.Path, tagPermission, 0)
+		tx.Note(command.NoteOn("expire a grant on", string(rule.At.Path)))
+		audit.EndExpiry(tx)
+	}
+}

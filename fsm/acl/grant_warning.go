@@ -1,0 +1,137 @@
+package acl
+
+import (
+	"fmt"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
+	"acquired/fsm/path"
+	"acquired/fsm/policy"
+	"acquired/fsm/tree"
+)
+
+// maxWarnings is how many warnings a change of grants or denials has, besides one that says there are more.
+const maxWarnings = 10
+
+// A warner says what is surprising about one subject and operation after a change, or returns "". who
+// has the subject's roles, or only the role that is the subject.
+type warner func(who *subject, name string, o command.Operation, p path.Path) string
+
+func (c *changer) warnOfEach(change *permissionChange, warn warner) {
+	if !c.warns || c.tx.Caller.Supposing != nil {
+		return
+	}
+	for _, to := range change.subjects {
+		who := c.subjectFor(to)
+		for _, o := range change.operations {
+			warning := warn(&who, subjectName(to), o, change.at.Path)
+			if warning == "" || slices.Contains(c.warnings, warning) {
+				continue
+			}
+			if len(c.warnings) == maxWarnings {
+				c.warnings = append(c.warnings, "further warnings are left out")
+				return
+			}
+			c.warnings = append(c.warnings, warning)
+		}
+	}
+}
+
+func (c *changer) subjectFor(to permission.Node) subject {
+	who := subject{r: c.tx, now: c.tx.Time}
+	switch {
+	case to == permission.Everyone:
+		who.closure = policy.NewClosure(nil)
+	case to.IsGroup():
+		who.closure = policy.NewClosure([]string{string(to.Path)})
+	default:
+		who.principal, who.closure = to.Path, identity.Held(c.tx, tree.Find(c.tx, to.Path), c.tx.Time)
+	}
+	return who
+}
+
+func subjectName(to permission.Node) string {
+	if to == permission.Everyone {
+		return everyone
+	}
+	return string(to.Path)
+}
+
+// obstacleToGrant says what else a subject needs before its grant has an effect.
+func (c *changer) obstacleToGrant(who *subject, name string, o command.Operation, p path.Path) string {
+	for _, needed := range []command.Operation{command.View, o} {
+		if at := who.denialOf(needed, p); at != "" {
+			return fmt.Sprintf("the grant of %s to %s has no effect: a denial of %s on %s blocks it", o, name, needed, at)
+		}
+		for at, clause := range governing(c.tx, c.tx.Time, needed, p) {
+			if !clause.Default && !who.meetsSets(clause.Sets) {
+				return fmt.Sprintf("the grant to %s does not give %s by itself, which also requires %s", name, o, c.describeRule(rule{at, *clause}))
+			}
+		}
+	}
+	if !who.mayView(p) {
+		return fmt.Sprintf("the grant to %s does not give %s by itself, which also requires View: grant that too", name, o)
+	}
+	if o == command.ApplyRole && tree.Roles.Covers(p) && !who.mayApplyRolesSomewhere() {
+		return fmt.Sprintf("to give a role to others, %s also needs a grant of ApplyRole on them, such as on %s", name, tree.Users)
+	}
+	return ""
+}
+
+// denialOf returns the path of a denial that applies to the subject, or "".
+func (s *subject) denialOf(o command.Operation, p path.Path) (at path.Path) {
+	s.eachRule(permission.Denials, p, func(rule *permission.Rule) {
+		if rule.Has(s.now, o) {
+			at = rule.At.Path
+		}
+	})
+	return at
+}
+
+// mayApplyRolesSomewhere reports whether the subject seems able to change the roles of some principals.
+func (s *subject) mayApplyRolesSomewhere() bool {
+	if s.wouldAllow(command.Admin, anyChild(tree.Users)) || s.grantedOn(tree.Users).has(command.ApplyRole) {
+		return true
+	}
+	for _, to := range s.grantSubjects() {
+		for grant := range permission.Grants.NamingFrom(s.r, to.Born, permission.Key(tree.Users)) {
+			if grant.Has(s.now, command.ApplyRole, command.Admin) { // only principals sort after /user
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// remainingAccess says how a subject keeps an operation whose grant was revoked.
+func (c *changer) remainingAccess(who *subject, name string, o command.Operation, p path.Path) string {
+	if allowed, _ := who.check(o, p); !allowed {
+		return ""
+	}
+	through := "the clauses"
+	who.eachRule(permission.Grants, p, func(grant *permission.Rule) {
+		if grant.Has(c.tx.Time, o) {
+			through = fmt.Sprintf("a grant on %s to %s", grant.At.Path, c.caller().nameOfSubject(grant.Subject))
+		}
+	})
+	return fmt.Sprintf("%s keeps %s on %s through %s", name, o, p, through)
+}
+
+// remainingDenial names a denial further up, after one was removed.
+func (c *changer) remainingDenial(who *subject, name string, o command.Operation, p path.Path) string {
+	if at := who.denialOf(o, p); at != "" {
+		return fmt.Sprintf("%s is still denied %s by a denial on %s", name, o, at)
+	}
+	return ""
+}
+
+// remainingAsAuditor says that a denial does not bind an auditor.
+func (c *changer) remainingAsAuditor(who *subject, name string, o command.Operation, p path.Path) string {
+	who.querying = true
+	if auditorMay(o, p) && who.isAuditor() {
+		return fmt.Sprintf("%s keeps %s on %s as an auditor", name, o, p)
+	}
+	return ""
+}

@@ -1,0 +1,165 @@
+package acl
+
+import (
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/internal/permission"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// move renames a node, or takes it to another directory.
+func (c *changer) move(req *pb.MoveNode) error {
+	n, err := c.find(req.Path)
+	if err != nil {
+		return err
+	}
+	if n.Path == path.Root || n.Path.Parent() == path.Root {
+		return fault.Invalid.New("%s is at the top, where names are fixed", n.Path)
+	}
+	to, err := destination(n.Path, req)
+	if err != nil {
+		return err
+	}
+	if err := c.caller().require(command.Write, n.Path.Parent()); err != nil {
+		return err
+	}
+	isRename := to.Parent() == n.Path.Parent()
+	if !isRename {
+		if err := c.mayMove(n.Path, to.Parent()); err != nil {
+			return err
+		}
+	}
+	if tree.Find(c.tx, to) != nil {
+		return fault.Exists.New("%s exists", to).With("path", string(to))
+	}
+	subtree, err := c.subtree(n)
+	if err != nil {
+		return err
+	}
+	newPath := func(moved *tree.Node) path.Path { return to + moved.Path[len(n.Path):] }
+	for _, moved := range subtree {
+		if err := c.checkMove(moved, newPath(moved)); err != nil {
+			return err
+		}
+	}
+	for _, moved := range subtree {
+		if err := tree.PrepareRename(c.tx, moved, newPath(moved)); err != nil {
+			return err
+		}
+	}
+	for _, moved := range subtree { // what is above goes first
+		if isRename {
+			tree.Rename(c.tx, moved, newPath(moved))
+		}
+		c.lost.moved(moved.Path, newPath(moved))
+	}
+	if !isRename {
+		tree.Move(c.tx, subtree, to)
+		c.lost.clause(to, command.Admin) // it inherits other rules
+	}
+	return nil
+}
+
+// destination returns the new path of a node.
+func destination(from path.Path, req *pb.MoveNode) (to path.Path, err error) {
+	parent := from.Parent()
+	if req.Parent != "" {
+		if parent, err = path.Parse(req.Parent); err != nil {
+			return "", err
+		}
+		if parent != from.Parent() && (!tree.Data.Covers(from) || !tree.Data.Covers(parent)) {
+			return "", fault.Invalid.New("%s cannot move to %s: only paths below %s move to another directory, and they stay below it", from, parent, tree.Data)
+		}
+	}
+	if to, err = path.Parse(string(parent) + "/" + req.Name); err != nil {
+		return "", err
+	}
+	if to.Parent() != parent {
+		return "", fault.Invalid.New("%q is no name: a node moves within its parent", req.Name)
+	}
+	return to, nil
+}
+
+// checkMove refuses nodes that cannot have another path. It is asked before the
+// first is moved: between one move and the next the tree has gaps.
+func (c *changer) checkMove(n *tree.Node, to path.Path) error {
+	if _, err := path.Parse(string(to)); err != nil {
+		return err
+	}
+	if err := checkFree(n, "moved"); err != nil {
+		return err
+	}
+	return c.checkUnused(n.Path)
+}
+
+// mayMove has the conditions for a move to another directory, beyond those for a rename.
+func (c *changer) mayMove(p, directory path.Path) error {
+	if err := requireGrantFormat(c.tx, "a move to another directory"); err != nil {
+		return err
+	}
+	if err := c.caller().require(command.Write, directory); err != nil {
+		return err
+	}
+	switch {
+	case p.Covers(directory):
+		return fault.Invalid.New("%s cannot move into itself", p)
+	case tree.Find(c.tx, directory).Kind == tree.Leaf:
+		return fault.Conflict.New("%s is no directory, so nothing can be below it", directory).With("path", string(directory))
+	}
+	if err := c.requireLastingAdmin(p); err != nil {
+		return err
+	}
+	for left := range p.Parent().Ancestors() {
+		if left.Covers(directory) {
+			continue
+		}
+		if err := c.mayLeave(p, left); err != nil {
+			return err
+		}
+	}
+	return c.checkKeepsProvider(p, directory)
+}
+
+// requireLastingAdmin refuses a temporary administrator too, because a move lasts.
+func (c *changer) requireLastingAdmin(p path.Path) error {
+	if err := c.caller().require(command.Admin, p); err != nil {
+		return err
+	}
+	if err := CheckOwnGrantEnd(c.tx, c.tx.Caller.Principal, command.Admin, p, 0); err != nil {
+		return err
+	}
+	return CheckGrantEnd(c.tx, command.Admin, p, 0)
+}
+
+// mayLeave checks that a node may stop inheriting from one of its ancestors.
+func (c *changer) mayLeave(p, ancestor path.Path) error {
+	if c.hasText(ancestor, tree.TagTwoPeople) {
+		return fault.Conflict.New("%s cannot leave the two-person rule of %s", p, ancestor).With("path", string(p))
+	}
+	restricts := func(clause tree.Clause) bool { return !clause.Default && !clause.Local && !clause.Ended(c.tx.Time) }
+	if !slices.ContainsFunc(tree.Clauses(c.tx, ancestor), restricts) && permission.Denials.MarkAt(c.tx, ancestor) == nil {
+		return nil
+	}
+	if allowed, _ := c.caller().check(command.Admin, ancestor); !allowed {
+		return fault.Denied.New("moving %s requires Admin on %s, because a clause or denial there would stop applying to it", p, ancestor).
+			With("operation", command.Admin.String()).With("path", string(ancestor))
+	}
+	return c.requireLastingAdmin(ancestor)
+}
+
+// checkKeepsProvider refuses a move after which another service would hand out the credentials for a path.
+func (c *changer) checkKeepsProvider(p, directory path.Path) error {
+	if c.hasText(p, tree.TagProvider) || inheritedProvider(c.tx, c.tx.Time, p.Parent()) == inheritedProvider(c.tx, c.tx.Time, directory) {
+		return nil
+	}
+	return fault.Conflict.New("%s would inherit another %s in %s: set that annotation on the path itself first", p, tree.TagProvider, directory).With("path", string(p))
+}
+
+// hasText reports whether a path has a present or future annotation with a tag.
+func (c *changer) hasText(p path.Path, tag string) bool {
+	return slices.ContainsFunc(tree.Texts(c.tx, p), func(text tree.Text) bool { return text.Tag == tag && !text.Ended(c.tx.Time) })
+}

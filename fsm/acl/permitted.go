@@ -1,0 +1,174 @@
+package acl
+
+import (
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/internal/permission"
+	"acquired/fsm/path"
+	"acquired/fsm/policy"
+	"acquired/fsm/tree"
+)
+
+// This file has the rule of access. The cached policies say whether a subject meets all clauses, defaults
+// included. Grants are only read if it does not, and nothing here costs work in a tree without any.
+
+// operationSet has the bit of each operation in it.
+type operationSet uint16
+
+func setOf(o command.Operation) operationSet { return 1 << o }
+
+func (s operationSet) has(o command.Operation) bool { return s&setOf(o) != 0 }
+
+func (s operationSet) names() (names []string) {
+	for _, o := range command.Operations() {
+		if s.has(o) {
+			names = append(names, o.String())
+		}
+	}
+	return names
+}
+
+// decide applies the rule to an operation and to View. rights are the policies of the path. It knows
+// nothing of operators and auditors.
+func (s *subject) decide(o command.Operation, p path.Path, rights *policy.Rights) (allowed, visible bool) {
+	visible = s.closure.May(command.View, rights)
+	if s.clausesOnly || permission.None(s.r) {
+		return visible && s.closure.May(o, rights), visible
+	}
+	permitted := s.permittedOf(setOf(command.View)|setOf(o), p, rights)
+	visible = permitted.has(command.View)
+	return visible && permitted.has(o), visible
+}
+
+// permittedOf applies the rule to each of some operations on its own, without requiring View.
+func (s *subject) permittedOf(asked operationSet, p path.Path, rights *policy.Rights) (permitted operationSet) {
+	for o := command.View; asked>>o != 0; o++ {
+		if asked.has(o) && s.closure.May(o, rights) {
+			permitted |= setOf(o)
+		}
+	}
+	if s.clausesOnly {
+		return permitted
+	}
+	if missing := asked &^ permitted; missing != 0 {
+		granted := s.grantedOn(p) & missing
+		for o := command.View; granted>>o != 0; o++ {
+			if granted.has(o) && s.meetsStrictClauses(o, p) {
+				permitted |= setOf(o)
+			}
+		}
+	}
+	if permitted == 0 {
+		return 0
+	}
+	return permitted &^ s.deniedOn(p)
+}
+
+// meetsStrictClauses reports whether the subject meets the clauses that are not defaults.
+func (s *subject) meetsStrictClauses(o command.Operation, p path.Path) bool {
+	for _, clause := range governing(s.r, s.now, o, p) {
+		if !clause.Default && !s.meetsSets(clause.Sets) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *subject) meetsSets(sets [][]path.Path) bool {
+	for _, set := range sets {
+		if !slices.ContainsFunc(set, s.holds) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *subject) holds(role path.Path) bool {
+	_, found := slices.BinarySearch(s.closure.Roles(), string(role))
+	return found
+}
+
+func (s *subject) grantedOn(p path.Path) (granted operationSet) {
+	s.eachRule(permission.Grants, p, func(rule *permission.Rule) { granted |= operationsOf(rule, max(s.now, s.grantsAt)) })
+	return granted
+}
+
+func (s *subject) deniedOn(p path.Path) (denied operationSet) {
+	s.eachRule(permission.Denials, p, func(rule *permission.Rule) { denied |= operationsOf(rule, s.now) })
+	return denied
+}
+
+func operationsOf(rule *permission.Rule, now int64) (set operationSet) {
+	for _, entry := range rule.Entries {
+		if entry.HoldsAt(now) {
+			set |= setOf(entry.Operation)
+		}
+	}
+	return set
+}
+
+// eachRule visits the rules on a path and its ancestors that apply to the subject, from the root down.
+func (s *subject) eachRule(t *permission.Table, p path.Path, visit func(*permission.Rule)) {
+	if t.Empty(s.r) {
+		return
+	}
+	for above := range p.Ancestors() {
+		mark := t.MarkAt(s.r, above)
+		if mark == nil {
+			continue
+		}
+		if mark.HasGroups {
+			for _, group := range s.groups() {
+				if rule := t.Find(s.r, above, group); rule != nil {
+					visit(rule)
+				}
+			}
+		}
+		if mark.HasPrincipals && s.self().Born != 0 {
+			if rule := t.Find(s.r, above, s.self()); rule != nil {
+				visit(rule)
+			}
+		}
+	}
+}
+
+// self returns the subject's own node. Its Born is 0 if it has none.
+func (s *subject) self() permission.Node {
+	if s.node.Path == "" && s.principal != "" {
+		s.node = permission.Node(tree.RefTo(s.r, s.principal))
+	}
+	return s.node
+}
+
+// groups returns everyone, and the subject's roles that exist.
+func (s *subject) groups() []permission.Node {
+	if s.groupNodes != nil {
+		return s.groupNodes
+	}
+	roles := s.closure.Roles()
+	s.groupNodes = append(make([]permission.Node, 0, 1+len(roles)), permission.Everyone)
+	for _, role := range roles {
+		if n := tree.Find(s.r, path.Path(role)); n != nil {
+			s.groupNodes = append(s.groupNodes, permission.Node{Path: n.Path, Born: n.Born})
+		}
+	}
+	return s.groupNodes
+}
+
+// grantSubjects returns all subjects whose grants apply to this one.
+func (s *subject) grantSubjects() []permission.Node {
+	if s.self().Born == 0 {
+		return s.groups()
+	}
+	return append(slices.Clip(s.groups()), s.self())
+}
+
+// anyChild returns a path that stands for the children of a node that have no rules of their own. No node
+// can have it.
+func anyChild(p path.Path) path.Path {
+	if p == path.Root {
+		return "/*"
+	}
+	return p + "/*"
+}

@@ -1,0 +1,166 @@
+package acl
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/system"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Preview is Simulate with one line for each principal, and with what else the change would end.
+//
+// Beyond what Simulate reveals, the administrator of a path learns how many of the principals that she may
+// View gain or lose access to it. She learns their names as with Holders.
+var Preview = command.DefineQuery(&Commands, "permission.preview", mayPreview, answerPreview)
+
+// maxConsequences is how many consequences a preview lists, besides one that says there are more.
+const maxConsequences = 100
+
+func mayPreview(r kv.Reader, req *pb.PreviewPermissionsRequest) ([]command.Need, error) {
+	switch {
+	case req.GetChange() != nil:
+		return mayChange(r, req.GetChange())
+	case req.GetProject() != nil:
+		return command.Public(r, req) // the trial authorizes it
+	}
+	return nil, fault.Invalid.New("there is no change to preview")
+}
+
+func answerPreview(v *command.Reading, req *pb.PreviewPermissionsRequest) (*pb.PreviewPermissionsResponse, error) {
+	limit, err := pageLimit(req.Limit)
+	if err != nil {
+		return nil, err
+	}
+	res := &pb.PreviewPermissionsResponse{}
+	tx := v.Trial(system.CurrentFormat(v))
+	var t touched
+	if req.GetChange() != nil {
+		t, err = tryChange(v, tx, req.GetChange(), res)
+	} else {
+		t, err = tryProjectChange(tx, req.GetProject(), res)
+	}
+	if err != nil {
+		return nil, err
+	}
+	everything, _ := parsePage(&pb.SimulateRequest{})
+	c, err := compare(v, tx, t, everything)
+	if err != nil {
+		return nil, err
+	}
+	for _, principal := range c.principals {
+		c.summarize(principal, limit, res)
+	}
+	res.Consequences = append(res.Consequences, c.consequences(v)...)
+	return res, nil
+}
+
+func tryChange(v *command.Reading, tx *command.Tx, req *pb.ChangeRequest, res *pb.PreviewPermissionsResponse) (t touched, err error) {
+	if _, res.Warnings, err = changeWithWarnings(tx, req); err != nil {
+		return t, err
+	}
+	if len(req.Changes) == 1 && req.Changes[0].GetMove() != nil {
+		if move := req.Changes[0].GetMove(); tree.Data.Covers(parsed(move.Path)) {
+			return touchedByMove(move), nil
+		}
+	}
+	return touchedBy(v, tx, req.Changes), nil
+}
+
+func tryProjectChange(tx *command.Tx, req *pb.ChangeProjectRequest, res *pb.PreviewPermissionsResponse) (touched, error) {
+	answer, err := Perform(tx, tx.Commands["project.change"], req)
+	if err != nil {
+		return touched{}, err
+	}
+	res.Consequences = describeEffects(answer.(*pb.ChangeProjectResponse).Effects)
+	return touchedByWrites(tx), nil
+}
+
+// describeEffects says what ends for a manager who is replaced.
+func describeEffects(effects *pb.MembershipEffects) (sentences []string) {
+	add := func(format string, names []string) {
+		if len(names) > 0 {
+			sentences = append(sentences, fmt.Sprintf(format, strings.Join(names, ", ")))
+		}
+	}
+	add("the former manager leaves %s", effects.GetLeftSubprojects())
+	add("a manager above takes over %s", effects.GetHandedOver())
+	add("these requests of the former manager are revoked: %s", effects.GetRevokedRequests())
+	switch {
+	case effects.GetMoreJobs():
+		sentences = append(sentences, fmt.Sprintf("waiting jobs of the former manager are cancelled: at least %d", effects.GetCancelledJobs()))
+	case effects.GetCancelledJobs() > 0:
+		sentences = append(sentences, fmt.Sprintf("waiting jobs of the former manager are cancelled: %d", effects.GetCancelledJobs()))
+	}
+	return sentences
+}
+
+// summarize adds what a principal gains and loses, as far as the caller may know it.
+func (c *comparison) summarize(principal place, limit int, res *pb.PreviewPermissionsResponse) {
+	found := c.differences(principal, firstOfEachGroup)
+	if len(found) == 0 {
+		return
+	}
+	mayAsk := c.mayAsk(principal)
+	if !mayAsk && !c.judgeOf(principal).may(command.View, principal.path) {
+		return
+	}
+	var gained, lost operationSet
+	var first path.Path
+	isNamed := mayAsk
+	for _, d := range found {
+		if !mayAsk && !d.of.administered {
+			continue
+		}
+		gained, lost = gained|d.gained, lost|d.lost
+		if first == "" || d.of.paths[0] < first {
+			first = d.of.paths[0]
+		}
+		isNamed = isNamed || d.isOwn
+	}
+	if first == "" {
+		return
+	}
+	if gained != 0 {
+		res.Gaining++
+	}
+	if lost != 0 {
+		res.Losing++
+	}
+	isNamed = isNamed || c.before.caller.seesAsMember(principal.path) || c.after.caller.seesAsMember(principal.path)
+	if !isNamed || len(res.Effects) == limit {
+		res.Others++
+		return
+	}
+	res.Effects = append(res.Effects, &pb.AccessEffect{Principal: string(principal.path), Gained: gained.names(), Lost: lost.names(), Path: string(first)})
+}
+
+// consequences asks the other domains about each path on which somebody loses an operation.
+func (c *comparison) consequences(v *command.Reading) (sentences []string) {
+	var paths []path.Path
+	for _, g := range c.groups {
+		for _, part := range g.parts {
+			if part.before.rights != nil && (g.hasLoss || part.hasLoss) {
+				paths = append(paths, part.paths...)
+			}
+		}
+	}
+	slices.Sort(paths)
+	for _, p := range paths {
+		for i := range v.Hooks {
+			if describe := v.Hooks[i].AfterAccessLoss; describe != nil {
+				sentences = append(sentences, describe(v, c.after.r, c.touched.formerPath(p))...)
+			}
+		}
+		if len(sentences) > maxConsequences {
+			return append(sentences[:maxConsequences], "further consequences are left out")
+		}
+	}
+	return sentences
+}

@@ -1,0 +1,50 @@
+package bucket
+
+import (
+	"fmt"
+	"slices"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+)
+
+// outlastingLoans implements command.Hooks.AfterAccessLoss. A store honours a temporary key until it
+// expires, so it names the borrowers of a dataset who would keep one without the permission.
+func outlastingLoans(v *command.Reading, after kv.Reader, p path.Path) (sentences []string) {
+	if !tree.Data.Covers(p) {
+		return nil
+	}
+	before := tree.Find(v, p)
+	dataset := tree.RefTo(v, p).Find(after)
+	if before.Kind != tree.Leaf || dataset == nil {
+		return nil
+	}
+	var borrowers []path.Path
+	until := make(map[path.Path]int64)
+	for l := range loans.Between(v, loanKey{dataset: dataset.Born, expires: v.Time + 1}, loanKey{dataset: dataset.Born + 1}) {
+		borrower := l.borrower.Current(v)
+		operations, _ := ParseOperations(l.operations)
+		isLost := func(o command.Operation) bool {
+			return acl.Permits(v, v.Time, borrower, o, p) && !acl.Permits(after, v.Time, borrower, o, dataset.Path)
+		}
+		if !slices.ContainsFunc(operations, isLost) {
+			continue
+		}
+		if until[borrower] == 0 {
+			borrowers = append(borrowers, borrower)
+		}
+		until[borrower] = l.expires
+	}
+	if len(borrowers) == 0 || !acl.MayOne(v, &v.Caller, v.Time, command.Admin)(p) {
+		return nil
+	}
+	names := acl.NamesFor(v, &v.Caller, v.Time)
+	for _, borrower := range borrowers {
+		sentences = append(sentences, fmt.Sprintf("%s has temporary S3 keys or URLs for %s, which work until %s", names.Of(borrower), p, calendar.Format(until[borrower])))
+	}
+	return sentences
+}

@@ -1,0 +1,85 @@
+package history
+
+import (
+	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+)
+
+// listedForRules returns the operations for which a place's own grants or denials need rows.
+func (r *review) listedForRules(t *permission.Table, at place) (listed operationSet) {
+	if at.children {
+		return 0
+	}
+	for first := range t.At(r.past.Ever(), at.path) {
+		walk(r.question, func(v *kv.PastView, _ int64) struct{} {
+			if rule := t.Find(v, at.path, first.Subject); rule != nil {
+				for _, entry := range rule.Entries {
+					listed |= 1 << entry.Operation
+				}
+			}
+			return struct{}{}
+		})
+	}
+	if listed&viewOnly != 0 { // every operation requires View
+		listed = ^inProject
+	}
+	return listed &^ viewOnly
+}
+
+// exactAccess is accessOf over the period, for a place to which grants or denials applied.
+func (r *review) exactAccess(at place, listed operationSet, p path.Path) []segment[access] {
+	return walk(r.question, func(v *kv.PastView, now int64) (a access) {
+		principal, n := findPrincipal(v, p), r.findAudited(v, at.path)
+		if principal == nil {
+			return a
+		}
+		held := holding{person: person{principal.Born, identity.Disabled(v, p)}, roles: heldRoles(v, p, now)}
+		a = accessOf(r.rulesAt(v, now, at, 0), held)
+		if n == nil || at.children && n.Kind == tree.Leaf {
+			return a
+		}
+		for _, o := range command.Operations() {
+			if listed&(1<<o) != 0 {
+				a.addHolder(acl.HolderAt(v, now, principal, o, at.path, at.children), 1<<o)
+			}
+		}
+		return a
+	})
+}
+
+// addHolder adds each reason for an operation. holder is nil if it was not allowed.
+func (a *access) addHolder(holder *pb.PermissionHolder, operation operationSet) {
+	if holder.GetByClause() && len(holder.Roles) == 0 {
+		a.add(reason{}, operation)
+	}
+	for _, role := range holder.GetRoles() {
+		a.add(reason{role: path.Path(role)}, operation)
+	}
+	for _, grant := range holder.GetGrants() {
+		why := reason{grantAt: grant.Path, grantTo: grant.To, grantEnd: grant.EndUnixNanos}
+		if tree.Roles.Covers(path.Path(grant.To)) {
+			why.role = path.Path(grant.To)
+		}
+		a.add(why, operation)
+	}
+}
+
+// describeGrant adds the grant that a row's access came from at a moment.
+func (r *review) describeGrant(row *pb.AccessReviewRow, why reason, at kv.Moment) {
+	then := r.past.At(at)
+	origin := r.permissionOrigin(then, &pb.PermissionEntry{Path: why.grantAt, To: why.grantTo, Operation: row.Operations[0], EndUnixNanos: why.grantEnd})
+	row.Permission = &pb.PermissionEntry{Path: why.grantAt, To: r.subjectName(then, why.grantTo), EndUnixNanos: why.grantEnd}
+	if why.role == "" {
+		row.Grant = &pb.RoleGrant{EndUnixNanos: why.grantEnd, Granted: origin}
+		r.limitToAccount(row.Grant, path.Path(row.Principal), at)
+	}
+	if !origin.BeforeHistory {
+		row.SinceUnixNanos = max(row.SinceUnixNanos, origin.UnixNanos)
+	}
+}
