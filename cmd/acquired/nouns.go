@@ -15,6 +15,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster"
 	"acquired/cmd/acquired/drive"
+	"acquired/cmd/acquired/internal/permission"
 	"acquired/cmd/acquired/internal/service"
 	"acquired/cmd/acquired/internal/userlimit"
 	"acquired/cmd/acquired/job"
@@ -47,6 +48,7 @@ func nounBuilders() map[string]func(*cli.Globals) *cobra.Command {
 		"login":      access.LoginCommand,
 		"logout":     access.LogoutCommand,
 		"notify":     notify.Command,
+		"permission": permission.Command,
 		"price":      usage.PriceCommand,
 		"project":    project.Command,
 		"queue":      queueNoun,

@@ -102,7 +102,7 @@ func queueNoun(g *cli.Globals) *cobra.Command {
 func roleNoun(g *cli.Globals) *cobra.Command {
 	spare := access.ACLCommand(g)
 	noun := cli.Noun("role", "Create roles, and grant them to users and workloads", takeAll(spare, roleMoves)...)
-	noun.Long = `Access rules give permissions to roles: see "acquired acl allow". To list a person's roles, use
+	noun.Long = `To give a role access to a path, use "acquired permission grant". To list a person's roles, use
 "acquired acl roles". The roles within one project are under "acquired project role".`
 	noun.AddCommand(roleVerbs(spare)...)
 	return noun

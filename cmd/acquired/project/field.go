@@ -103,11 +103,6 @@ func withFields(cmd *cobra.Command, fields *[]*pb.ProjectField) *cobra.Command {
 	return cmd
 }
 
-func changeCommand(g *cli.Globals) *cobra.Command {
-	req := &pb.ChangeProjectRequest{}
-	return withFields(change.With(g, req), &req.Fields)
-}
-
 // printProject adds a row for each field to the usual table.
 func printProject(w io.Writer, answer proto.Message) {
 	p := answer.(*pb.ProjectDescription)

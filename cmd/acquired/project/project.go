@@ -77,9 +77,9 @@ var change = cli.Verb{
 	Use:      "change PATH",
 	Short:    "Change the manager, title, description, department or other fields of a project",
 	Everyday: true,
-	Says:     "Updated project {path}",
 	Long:     "change updates only the settings that you give. A new manager becomes a member, and the old one stays one,\nbut loses their open requests about the project and the subprojects that they gave themselves.\nTo let them keep a subproject, somebody else must first name them as its manager again.\nAn empty value clears a field: --department '', or --field NAME=.",
 	Example: `  acquired project change /project/physics --manager /user/bo
+  acquired project change /project/physics --manager /user/bo --dry-run
   acquired project change /project/physics --title 'Physics of the sun'
   acquired project change /project/physics --department Physics --award 'DFG 4711'`,
 	Flags: map[string]string{
@@ -87,8 +87,6 @@ var change = cli.Verb{
 		"title":       "a title, at most 256 bytes",
 		"description": "a description, at most 4096 bytes",
 	},
-	Hint:    cli.HintVisible,
-	Warning: warnOfManagers,
 }
 
 // warnOfManagers warns if the new manager is disabled, and prints what ended for the former one.

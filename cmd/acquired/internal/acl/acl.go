@@ -3,6 +3,7 @@ package acl
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/past"
+	"acquired/cmd/acquired/internal/preview"
 	"acquired/fsm/command"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -37,7 +39,9 @@ func Command(g *cli.Globals) *cobra.Command {
 		aclGrantCommand(g),
 		aclRevokeCommand(g),
 		aclAllowCommand(g),
+		aclUndoAllowCommand(g),
 		aclClauseCommand(g),
+		aclMarkDefaultCommand(g),
 		aclAnnotateCommand(g),
 		aclCheckCommand(g),
 		aclExplainCommand(g),
@@ -65,6 +69,29 @@ func changeTree(g *cli.Globals, cmd *cobra.Command, request *cli.RequestFlag, ch
 		printWarnings(cmd, answer)
 		return show(answer), nil
 	})
+}
+
+// planChange is changeTree for a change of access, which is previewed. It fills in the outcome's index.
+func planChange(ctx context.Context, c *client.Client, cmd *cobra.Command, request *cli.RequestFlag, change *pb.ChangeRequest,
+	describe func(*pb.ChangeResponse) preview.Outcome,
+) preview.Plan {
+	return preview.Plan{Change: change, Apply: func() (preview.Outcome, error) {
+		answer, err := SendChange(request, ctx, c, change)
+		if err != nil {
+			return preview.Outcome{}, err
+		}
+		printWarnings(cmd, answer)
+		outcome := describe(answer)
+		outcome.Index = answer.Index
+		return outcome, nil
+	}}
+}
+
+// reporting is saying for planChange.
+func reporting(format string, args ...any) func(*pb.ChangeResponse) preview.Outcome {
+	return func(answer *pb.ChangeResponse) preview.Outcome {
+		return preview.Outcome{Data: cli.Written{Index: answer.Index}, Sentence: fmt.Sprintf(format, args...)}
+	}
 }
 
 // SendChange applies a change to the tree under the flag's request id, and adds hints to a refusal.

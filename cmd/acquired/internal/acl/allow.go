@@ -13,6 +13,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/internal/preview"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -26,12 +27,16 @@ const (
 func aclAllowCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	var flags clauseFlags
+	var dryRun preview.Flag
 	cmd := &cobra.Command{
 		Use:         "allow PATH --op OPERATION --to ROLE[,ROLE...]",
-		Short:       "Give a role a permission, without taking any from others",
+		Short:       "Widen the access rules of a path, so that a role meets them",
 		Annotations: help.Everyday(),
-		Long: `allow adds the role to the path's access rules for the operation, or creates a rule if none applies.
-Nobody loses access, and nobody else gains any. It requires cluster format 5.
+		Long: `To give access, prefer "acquired permission grant", which changes no rule and is easy to revoke.
+
+allow adds the role to the path's access rules for the operation, or creates a rule if none applies.
+Nobody loses access, and nobody else gains any. It prints the command that undoes it. Do not remove
+the rule instead: that may open the path to others.
 
 It is refused if a rule above the path, or one for View, would still keep the role out. Either allow
 the role there, or repeat --to to give the permission only to those who also meet that rule.`,
@@ -47,24 +52,17 @@ the role there, or repeat --to to give the permission only to those who also mee
 				return err
 			}
 			wanted.Tag = "allow"
-			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				answer, err := SendChange(&request, ctx, c, ChangesOf(AnnotateChange(args[0], wanted, 0)))
-				if err != nil {
-					return nil, hintAllow(err, flags.to)
-				}
-				printWarnings(cmd, answer)
-				at, _ := cli.ParsePath(args[0]) // the cluster has accepted it
-				if advice := siteWideAdvice(wanted.GetClause().Operation, at); advice != "" && !flags.local {
-					fmt.Fprintln(cmd.ErrOrStderr(), "warning:", advice)
-				}
-				saved, may := annotatedBy(answer), "may now"
-				if saved.Unique == 0 {
-					may = "may already"
-				}
-				return cli.Say(saved, "%s %s %s %s", strings.Join(flags.to, " with "), may, wanted.GetClause().Operation, args[0]), nil
+			return dryRun.Run(g, cmd, func(ctx context.Context, c *client.Client) (preview.Plan, error) {
+				// If this fails, the change is usually refused too, with a better message.
+				before, _ := c.Acl.Describe(ctx, &pb.DescribeRequest{Path: args[0]})
+				plan := planChange(ctx, c, cmd, &request, ChangesOf(AnnotateChange(args[0], wanted, 0)), func(answer *pb.ChangeResponse) preview.Outcome {
+					return allowOutcome(cmd, args[0], &flags, wanted.GetClause(), before, annotatedBy(answer))
+				})
+				return plan.WithHint(func(err error) error { return hintAllow(err, args[0], wanted.GetClause(), before) }), nil
 			})
 		},
 	}
+	dryRun.Register(cmd)
 	request.Register(cmd.Flags())
 	flags.registerPermission(cmd)
 	cmd.Flags().BoolVar(&flags.local, "local", false, "give the permission only on this path, not below it")
@@ -84,30 +82,73 @@ func siteWideAdvice(operation, at string) string {
 	return ""
 }
 
-func hintAllow(err error, to []string) error {
+func allowOutcome(cmd *cobra.Command, path string, flags *clauseFlags, allowed *pb.Clause, before *pb.DescribeResponse, saved annotated) preview.Outcome {
+	at, _ := cli.ParsePath(path) // the cluster has accepted it
+	if !flags.local {
+		cli.Warn(cmd, siteWideAdvice(allowed.Operation, at))
+	}
+	who := strings.Join(flags.to, " with ")
+	if saved.Unique == 0 {
+		return preview.Outcome{Data: saved, Sentence: fmt.Sprintf("%s may already %s %s", who, allowed.Operation, path), Unchanged: true}
+	}
+	undo := undoOfAllow(before, allowed, saved)
+	if undo == "" {
+		cli.Warn(cmd, "there is no command to undo this: the request was applied earlier, or the rules were edited at the same time")
+	}
+	return preview.Outcome{Data: saved, Sentence: fmt.Sprintf("%s may now %s %s", who, allowed.Operation, path), Undo: undo}
+}
+
+func hintAllow(err error, path string, allowed *pb.Clause, there *pb.DescribeResponse) error {
 	f, ok := errors.AsType[*fault.Fault](err)
 	switch {
 	case ok && f.Details["at"] != "" && f.Details["operation"] == vouchFor:
 		return cli.WithHint(err, vouchAdvice, f.Details["at"])
 	case ok && f.Details["at"] != "":
-		if advice := siteWideAdvice(f.Details["operation"], f.Details["at"]); advice != "" {
-			return cli.WithHint(err, "%s", advice)
-		}
-		return cli.WithHint(err, "require that clause's role with another --to, or give %[2]s on ALL of %[1]s: acquired acl allow %[1]s --op %[2]s --to %[3]s",
-			f.Details["at"], f.Details["operation"], strings.Join(to, " --to "))
+		return cli.WithHint(err, "%s", grantAdvice(path, allowed, f.Details["operation"], there))
 	case ok && strings.HasPrefix(f.Message, "an annotation with tag"): // the refusal of earlier formats
 		return cli.WithHint(err, "acl allow requires cluster format 5: run acquired cluster upgrade")
 	}
 	return err
 }
 
-// printWarnings reports whether the response had any.
-func printWarnings(cmd *cobra.Command, answer *pb.ChangeResponse) (warned bool) {
+// grantAdvice recommends a grant in place of an allow that a clause for the blocking operation prevents,
+// unless a clause would stop the grant too.
+func grantAdvice(path string, allowed *pb.Clause, blocking string, there *pb.DescribeResponse) string {
+	operations := slices.Compact([]string{blocking, allowed.Operation})
+	for _, a := range applicableClauses(there) {
+		clause := a.Annotation.GetClause()
+		if slices.Contains(operations, clause.Operation) && !clause.GetIsDefault() && !alwaysMeets(allowed.Sets, clause.Sets) {
+			return fmt.Sprintf("clause %d on %s is not a default, so a grant would not pass it either: require its role with another --to, "+
+				"or ask its administrator to mark it (acquired acl clause --default) and use acquired permission grant", a.Annotation.Unique, a.At)
+		}
+	}
+	to := "WHO" // a grant cannot require several roles at once
+	if len(allowed.Sets) == 1 {
+		to = strings.Join(pathsOf(allowed.Sets[0]), ",")
+	}
+	return fmt.Sprintf("to give access to this path alone: acquired permission grant %s --op %s --to %s", path, strings.Join(operations, ","), to)
+}
+
+// applicableClauses returns the inherited and the own clauses of a described path, which may be nil.
+func applicableClauses(there *pb.DescribeResponse) (all []*pb.InheritedAnnotation) {
+	if there == nil {
+		return nil
+	}
+	for _, a := range there.Inherited {
+		if a.Annotation.GetClause() != nil {
+			all = append(all, a)
+		}
+	}
+	for _, a := range ownClauses(there) {
+		all = append(all, &pb.InheritedAnnotation{At: there.Node.Path, Annotation: a})
+	}
+	return all
+}
+
+func printWarnings(cmd *cobra.Command, answer *pb.ChangeResponse) {
 	for _, changed := range answer.Changed {
 		if changed.Warning != "" {
 			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", changed.Warning)
-			warned = true
 		}
 	}
-	return warned
 }

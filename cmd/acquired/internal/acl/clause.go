@@ -13,7 +13,9 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/internal/preview"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // clauseFlags say what a clause is.
@@ -82,22 +84,31 @@ func (f *clauseFlags) sets() ([]*pb.RoleSet, error) {
 	}
 	sets := make([]*pb.RoleSet, len(f.to))
 	for i, roles := range f.to {
-		sets[i] = &pb.RoleSet{}
-		for name := range strings.SplitSeq(roles, ",") {
-			p, err := cli.ParsePath(strings.TrimSpace(name))
-			if err != nil {
-				return nil, err
-			}
-			sets[i].Roles = append(sets[i].Roles, &pb.RoleName{Path: p})
+		var err error
+		if sets[i], err = parseRoleSet(roles); err != nil {
+			return nil, err
 		}
 	}
 	return sets, nil
 }
 
+// parseRoleSet parses comma-separated paths.
+func parseRoleSet(roles string) (*pb.RoleSet, error) {
+	set := &pb.RoleSet{}
+	for name := range strings.SplitSeq(roles, ",") {
+		p, err := cli.ParsePath(strings.TrimSpace(name))
+		if err != nil {
+			return nil, err
+		}
+		set.Roles = append(set.Roles, &pb.RoleName{Path: p})
+	}
+	return set, nil
+}
+
 func aclClauseCommand(g *cli.Globals) *cobra.Command {
-	var request cli.RequestFlag
+	var writer clauseWriter
 	var flags clauseFlags
-	var force bool
+	var isDefault bool
 	cmd := &cobra.Command{
 		Use:         "clause PATH --op OPERATION --to ROLE[,ROLE...]",
 		Short:       "Add an access rule (clause) that requires roles for an operation",
@@ -105,83 +116,166 @@ func aclClauseCommand(g *cli.Globals) *cobra.Command {
 		Long: `clause adds an access rule to a path, unless it already has the same one. To meet the rule, a caller
 needs one role from each --to. The rule also applies below the path, unless it is --local. An
 operation is allowed if at least one rule applies, and the caller meets all that apply. A further
-rule therefore restricts access, and clause warns of that. To give a permission, use "acquired acl allow".
+rule therefore restricts access, and clause warns of that. To give access, use
+"acquired permission grant".
+
+A grant does not pass a rule, unless the rule is marked with --default. To change the mark of an
+existing rule, repeat the rule with --default or --default=false. Without the flag, a rule that is
+replaced keeps its mark.
 
 A rule with --end requires --end-widens, because its expiry may allow more access.`,
 		Example: `  acquired acl clause /data/physics --op Read --to /role/physics/member,/role/auditor
   acquired acl clause /data/physics --op Write --to /role/physics/member --to /role/trained
+  acquired acl clause /data --op Read --to /role/member --default
   acquired acl clause / --op View --everyone --local
   acquired acl clause /data/physics --remove 2`,
 		Args: cli.Arguments(1, 1, "PATH"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("remove") {
-				return removeClause(g, cmd, &request, args[0], &flags, force)
+				return writer.remove(g, cmd, args[0], flags.remove)
 			}
 			written, err := flags.annotation(time.Now())
 			if err != nil {
 				return cli.HintHelp(cmd, err)
 			}
-			return putClause(g, cmd, &request, args[0], written, force)
+			if cmd.Flags().Changed("default") {
+				written.GetClause().IsDefault = &isDefault
+			}
+			return writer.put(g, cmd, args[0], written)
 		},
 	}
-	request.Register(cmd.Flags())
+	writer.request.Register(cmd.Flags())
 	flags.registerPermission(cmd)
 	cmd.Flags().BoolVar(&flags.everyone, "everyone", false, "everyone meets the clause")
 	cmd.Flags().BoolVar(&flags.nobody, "nobody", false, "nobody meets the clause")
 	cmd.Flags().BoolVar(&flags.local, "local", false, "apply the clause only to this path, not below it")
+	cmd.Flags().BoolVar(&isDefault, "default", false, "mark the clause as a default, which grants pass; --default=false removes the mark")
 	cmd.Flags().BoolVar(&flags.endWidens, "end-widens", false, "confirm that access may widen when the clause expires")
 	cmd.Flags().Uint64Var(&flags.unique, "unique", 0, "replace the clause with this number")
 	cmd.Flags().Uint64Var(&flags.remove, "remove", 0, "remove the clause with this number")
 	flags.times.register(cmd.Flags())
-	forceFlag(cmd, &force)
+	forceFlag(cmd, &writer.force)
+	writer.dryRun.Register(cmd)
 	return cmd
 }
 
-func removeClause(g *cli.Globals, cmd *cobra.Command, request *cli.RequestFlag, path string, flags *clauseFlags, force bool) error {
-	for _, name := range []string{"op", "to", "everyone", "nobody", "local", "end-widens", "unique", "start", "end"} {
+// clauseWriter has the flags that say how a clause is written or removed.
+type clauseWriter struct {
+	request cli.RequestFlag
+	dryRun  preview.Flag
+	force   bool
+}
+
+func (w *clauseWriter) remove(g *cli.Globals, cmd *cobra.Command, path string, unique uint64) error {
+	for _, name := range []string{"op", "to", "everyone", "nobody", "local", "default", "end-widens", "unique", "start", "end"} {
 		if cmd.Flags().Changed(name) {
 			return cli.Usage("--remove and --%s do not go together", name)
 		}
 	}
-	change := ChangesOf(UnannotateChange(path, ClauseTag, flags.remove, 0))
-	change.Force = force
-	return changeTree(g, cmd, request, change, saying("Removed clause %d from %s", flags.remove, path))
-}
-
-// putClause writes the clause. One that is replaced must still be what it was
-// when it was looked at.
-func putClause(g *cli.Globals, cmd *cobra.Command, request *cli.RequestFlag, path string, written *pb.Annotation, force bool) error {
-	return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-		there, err := c.Acl.Describe(ctx, &pb.DescribeRequest{Path: path})
-		if err != nil {
-			return nil, cli.HintVisible(err)
-		}
-		same := slices.IndexFunc(there.Annotations, func(a *pb.Annotation) bool { return written.Unique == 0 && sameClause(a, written) })
-		if same >= 0 {
-			existing := annotated{cli.Written{Index: c.Index()}, there.Annotations[same].Unique, there.Annotations[same].Version}
-			return cli.Say(existing, "%s already has this rule as clause %d", path, existing.Unique), nil
-		}
-		ifVersion := versionOf(there.Annotations, ClauseTag, written.Unique)
-		change := ChangesOf(AnnotateChange(path, written, ifVersion))
-		change.Force = force
-		answer, err := SendChange(request, ctx, c, change)
-		if err != nil {
-			return nil, err
-		}
-		saved := annotatedBy(answer)
-		if printWarnings(cmd, answer) && written.Unique == 0 {
-			fmt.Fprintf(cmd.ErrOrStderr(), "to undo it: acquired acl clause %s --remove %d; to only give a permission: acquired acl allow\n", path, saved.Unique)
-		}
-		return cli.Say(saved, "Saved clause %d for %s on %s", saved.Unique, written.GetClause().Operation, path), nil
+	change := ChangesOf(UnannotateChange(path, ClauseTag, unique, 0))
+	change.Force = w.force
+	return w.dryRun.Run(g, cmd, func(ctx context.Context, c *client.Client) (preview.Plan, error) {
+		return planChange(ctx, c, cmd, &w.request, change, reporting("Removed clause %d from %s", unique, path)), nil
 	})
 }
 
-// sameClause says whether an annotation is a clause that asks for the same.
+// put writes the clause. One that is replaced must still be what it was when it was looked at.
+func (w *clauseWriter) put(g *cli.Globals, cmd *cobra.Command, path string, written *pb.Annotation) error {
+	return w.dryRun.Run(g, cmd, func(ctx context.Context, c *client.Client) (preview.Plan, error) {
+		there, err := c.Acl.Describe(ctx, &pb.DescribeRequest{Path: path})
+		if err != nil {
+			return preview.Plan{}, cli.HintVisible(err)
+		}
+		clause := written.GetClause()
+		if same := findSameClause(there, written); same != nil {
+			if clause.IsDefault == nil && same.GetClause().GetIsDefault() {
+				cli.Warn(cmd, fmt.Sprintf("clause %d is a default, which grants pass: to make it bind everybody, add --default=false", same.Unique))
+			}
+			if clause.IsDefault == nil || clause.GetIsDefault() == same.GetClause().GetIsDefault() {
+				existing := annotated{cli.Written{Index: c.Index()}, same.Unique, same.Version}
+				return preview.Nothing(existing, "%s already has this rule as clause %d", path, same.Unique), nil
+			}
+			written.Unique = same.Unique // only its mark changes
+		}
+		replaced := findClause(there, written.Unique)
+		if !clause.GetIsDefault() && !replaced.GetClause().GetIsDefault() {
+			clause.IsDefault = nil // a cluster of an earlier format refuses the field
+		}
+		change := ChangesOf(AnnotateChange(path, written, int64(replaced.GetVersion())))
+		change.Force = w.force
+		return planChange(ctx, c, cmd, &w.request, change, func(answer *pb.ChangeResponse) preview.Outcome {
+			saved := annotatedBy(answer)
+			if answer.Changed[0].Warning != "" && written.Unique == 0 {
+				fmt.Fprintf(cmd.ErrOrStderr(), "to undo it: acquired acl clause %s --remove %d; to only give a permission: acquired permission grant\n", path, saved.Unique)
+			}
+			sentence := fmt.Sprintf("Saved clause %d for %s on %s", saved.Unique, clause.Operation, path)
+			if clause.GetIsDefault() {
+				sentence += " as a default"
+			}
+			return preview.Outcome{Data: saved, Sentence: sentence}
+		}), nil
+	})
+}
+
+// ownClauses returns the clauses that are attached to a described path.
+func ownClauses(there *pb.DescribeResponse) (clauses []*pb.Annotation) {
+	for _, a := range there.Annotations {
+		if a.GetClause() != nil {
+			clauses = append(clauses, a)
+		}
+	}
+	return clauses
+}
+
+// findClause returns the path's clause with a number, or nil.
+func findClause(there *pb.DescribeResponse, unique uint64) *pb.Annotation {
+	for _, a := range ownClauses(there) {
+		if a.Unique == unique {
+			return a
+		}
+	}
+	return nil
+}
+
+// findSameClause returns the clause that a new one would repeat, or nil. It prefers one with the same mark.
+func findSameClause(there *pb.DescribeResponse, written *pb.Annotation) (same *pb.Annotation) {
+	if written.Unique != 0 {
+		return nil
+	}
+	for _, a := range ownClauses(there) {
+		if !sameClause(a, written) {
+			continue
+		}
+		if a.GetClause().GetIsDefault() == written.GetClause().GetIsDefault() {
+			return a
+		}
+		same = cmp.Or(same, a)
+	}
+	return same
+}
+
+// makeWritable prepares a described clause for being written back.
+func makeWritable(path string, a *pb.Annotation) error {
+	for _, set := range a.GetClause().Sets {
+		for _, role := range set.Roles {
+			if role.Redacted {
+				return fault.Denied.New("clause %d on %s names a role that is hidden from you, so you may not change it", a.Unique, path)
+			}
+			role.Dangling = false
+		}
+	}
+	return nil
+}
+
+// sameClause says whether an annotation is a clause that asks for the same, whatever its mark.
 func sameClause(a, b *pb.Annotation) bool {
 	one, other := a.GetClause(), b.GetClause()
 	return one != nil && one.Operation == other.Operation && one.Local == other.Local && one.EndWidens == other.EndWidens &&
-		a.StartUnixNanos == b.StartUnixNanos && a.EndUnixNanos == b.EndUnixNanos &&
-		slices.EqualFunc(one.Sets, other.Sets, func(x, y *pb.RoleSet) bool { return slices.Equal(pathsOf(x), pathsOf(y)) })
+		a.StartUnixNanos == b.StartUnixNanos && a.EndUnixNanos == b.EndUnixNanos && sameSets(one.Sets, other.Sets)
+}
+
+func sameSets(a, b []*pb.RoleSet) bool {
+	return slices.EqualFunc(a, b, func(x, y *pb.RoleSet) bool { return slices.Equal(pathsOf(x), pathsOf(y)) })
 }
 
 // pathsOf gives the roles of a set in order. One that is hidden is like no other.
@@ -191,16 +285,6 @@ func pathsOf(set *pb.RoleSet) (paths []string) {
 	}
 	slices.Sort(paths)
 	return paths
-}
-
-// versionOf gives the version of an annotation; 0 when there is none.
-func versionOf(all []*pb.Annotation, tag string, unique uint64) int64 {
-	for _, a := range all {
-		if a.Tag == tag && a.Unique == unique {
-			return int64(a.Version)
-		}
-	}
-	return 0
 }
 
 // oneOperation is the flag --op. Somebody who gives two wants two clauses.

@@ -1,15 +1,17 @@
 package acl
 
 import (
+	"context"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"acquired/cmd/acquired/internal/help"
-	pb "acquired/proto/acquired/v1"
-
+	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/internal/preview"
+	pb "acquired/proto/acquired/v1"
 )
 
 func aclMkdirCommand(g *cli.Globals) *cobra.Command {
@@ -60,7 +62,13 @@ as shown by acl describe.`,
 			if err != nil {
 				return err
 			}
-			return changeTree(g, cmd, &request, &pb.ChangeRequest{Changes: []*pb.Change{change}, Force: force}, saying("Removed %s", args[0]))
+			changes := &pb.ChangeRequest{Changes: []*pb.Change{change}, Force: force}
+			if change.GetUnannotate().GetTag() != ClauseTag {
+				return changeTree(g, cmd, &request, changes, saying("Removed %s", args[0]))
+			}
+			return new(preview.Flag).Run(g, cmd, func(ctx context.Context, c *client.Client) (preview.Plan, error) {
+				return planChange(ctx, c, cmd, &request, changes, reporting("Removed %s", args[0])), nil
+			})
 		},
 	}
 	request.Register(cmd.Flags())
@@ -101,27 +109,4 @@ func cutAnnotationName(name string) (tag string, unique uint64, ok bool) {
 	}
 	unique, err := strconv.ParseUint(name[i+1:], 10, 64)
 	return name[:i], unique, err == nil && unique > 0
-}
-
-func aclMoveCommand(g *cli.Globals) *cobra.Command {
-	var request cli.RequestFlag
-	cmd := &cobra.Command{
-		Use:     "mv PATH NAME",
-		Short:   "Rename a node within its directory",
-		Example: "  acquired acl mv /data/physics/lhc atlas",
-		Args:    cli.Arguments(2, 2, "PATH NAME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if strings.ContainsRune(args[1], '/') {
-				return cli.Usage("NAME %q is a path: mv only renames a node within its directory", args[1])
-			}
-			move := &pb.Change{Change: &pb.Change_Move{Move: &pb.MoveNode{Path: args[0], Name: args[1]}}}
-			err := changeTree(g, cmd, &request, ChangesOf(move), saying("Renamed %s to %s", args[0], args[1]))
-			if err == nil && (strings.HasPrefix(args[0], "/user/") || strings.HasPrefix(args[0], "/workload/")) {
-				cli.Warn(cmd, "certificates and login sessions issued under the name "+args[0]+" no longer work: issue new ones, or log in again")
-			}
-			return err
-		},
-	}
-	request.Register(cmd.Flags())
-	return cmd
 }

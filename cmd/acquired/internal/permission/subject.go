@@ -1,0 +1,49 @@
+package permission
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"acquired/client"
+	"acquired/client/person"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// everyone names all principals as the subject of a grant.
+const everyone = "everyone"
+
+// findSubject returns the subject that a value of --to names. A name without a directory must be that of
+// either a role or a user, because a wrong guess would give access to somebody else.
+func findSubject(ctx context.Context, c *client.Client, name string) (string, error) {
+	if name == everyone {
+		return everyone, nil
+	}
+	if person.IsPath(name) {
+		return cli.ParsePath(name)
+	}
+	var found []string
+	for _, directory := range []string{"/role/", "/user/"} {
+		candidate, err := cli.ParsePath(directory + name)
+		if err != nil {
+			return "", cli.Usage("--to %q is not a path, the name of a role or a user, or %q", name, everyone)
+		}
+		_, err = c.Acl.Describe(ctx, &pb.DescribeRequest{Path: candidate})
+		if err == nil {
+			found = append(found, candidate)
+		} else if !errors.Is(err, fault.NotFound) {
+			return "", err
+		}
+	}
+	switch len(found) {
+	case 0:
+		refusal := fault.NotFound.New("no role or user that you can see is named %q", name)
+		return "", cli.WithHint(refusal, "use the full path, such as /project/%s or /workload/%[1]s", name)
+	case 1:
+		return found[0], nil
+	}
+	refusal := fault.Conflict.New("%q is ambiguous: it could be %s", name, strings.Join(found, " or "))
+	return "", cli.WithHint(refusal.With("reason", "ambiguous").With("candidates", strings.Join(found, " ")), "use the full path")
+}
