@@ -81,7 +81,7 @@ func Status(disabled, removed bool, renamedTo string) string {
 
 // ReviewColumns returns the header of an access review, or of the changes in a period.
 func ReviewColumns(changes bool) []string {
-	columns := strings.Fields("path principal role operations since expires granted_by granted_through last_login status")
+	columns := strings.Fields("path principal role operations since expires granted_by granted_through last_login status permission")
 	if changes {
 		return append(strings.Fields("time change changed_by changed_through index"), columns...)
 	}
@@ -99,9 +99,11 @@ func Who(row *pb.AccessReviewRow) string {
 // Where returns the path of a row: for a share or a link, the file or folder if it is known.
 func Where(row *pb.AccessReviewRow) string { return cmp.Or(row.Delegated.GetFile(), row.Path) }
 
-// Role returns what gives the access of a row: a role, "everyone", or a share, link or key with its id.
+// Role returns what gives the access of a row: a role, "everyone", "direct grant", or a share, link or key with its id.
 func Role(row *pb.AccessReviewRow) string {
 	switch d := row.Delegated; {
+	case row.Role == "" && row.Permission != nil && row.Permission.To != "everyone":
+		return "direct grant"
 	case d == nil:
 		return cmp.Or(row.Role, "everyone")
 	case d.Kind == "urls":
@@ -109,6 +111,19 @@ func Role(row *pb.AccessReviewRow) string {
 	default:
 		return d.Kind + " " + d.Id
 	}
+}
+
+// permission names the grant that gives the access of a row, or returns "" if there is none.
+func permission(row *pb.AccessReviewRow) string {
+	p := row.Permission
+	if p == nil {
+		return ""
+	}
+	text := "grant on " + p.Path + " to " + p.To
+	if p.EndUnixNanos != 0 {
+		text += " until " + Time(p.EndUnixNanos)
+	}
+	return text
 }
 
 // ReviewStatus is Status for a row. It marks a deputy, and adds the backers of a share or a link, unless that is only its creator.
@@ -140,7 +155,7 @@ func ReviewRecord(row *pb.AccessReviewRow) []string {
 	granted := row.Grant.GetGranted()
 	record := []string{
 		Where(row), Who(row), Role(row), strings.Join(row.Operations, " "), Time(row.SinceUnixNanos), Time(row.Grant.GetEndUnixNanos()),
-		author(granted), Through(granted), Time(row.LastLoginUnixNanos), ReviewStatus(row),
+		author(granted), Through(granted), Time(row.LastLoginUnixNanos), ReviewStatus(row), permission(row),
 	}
 	if row.Change == "" {
 		return record

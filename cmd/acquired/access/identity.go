@@ -76,6 +76,9 @@ func identityCreateCommand(g *cli.Globals) *cobra.Command {
 			}
 			change := acl.ChangesOf(acl.CreateChange(p, false, parents))
 			for _, role := range roles {
+				if err := acl.CheckHolder(role, p); err != nil {
+					return err
+				}
 				change.Changes = append(change.Changes, acl.AnnotateChange(p, acl.RoleAnnotation(role), 0))
 			}
 			if keyFile != "" {

@@ -100,7 +100,11 @@ func abacusChanges(ctx context.Context, c *client.Client, resources []string) (c
 		}
 		for _, o := range abacusOperations {
 			roles := []string{"/role/usage/" + name + "/" + o.access, "/role/abacus/" + o.access}
-			allowing, err := allowRoles(node, o.operation, roles)
+			isGranted, err := acl.IsGranted(ctx, c, o.operation, resource)
+			if err != nil {
+				return nil, err
+			}
+			allowing, err := allowRoles(node, o.operation, roles, isGranted)
 			if err != nil {
 				return nil, err
 			}
@@ -121,7 +125,7 @@ func abacusChanges(ctx context.Context, c *client.Client, resources []string) (c
 
 // allowRoles returns the changes that allow the roles an operation on a node, and affect nobody else.
 // All clauses must be met, so an existing one is extended: a second would lock out its roles.
-func allowRoles(node *pb.DescribeResponse, operation string, roles []string) (changes []*pb.Change, err error) {
+func allowRoles(node *pb.DescribeResponse, operation string, roles []string, isGranted bool) (changes []*pb.Change, err error) {
 	p, applies := node.Node.Path, false
 	conflict := func(at string) error {
 		return cli.WithHint(fault.Conflict.New("a clause for %s at %s keeps providers from %s, and cannot be extended safely", operation, at, p),
@@ -154,6 +158,9 @@ func allowRoles(node *pb.DescribeResponse, operation string, roles []string) (ch
 	if !applies {
 		clause := &pb.Clause{Operation: operation, Sets: []*pb.RoleSet{{}}}
 		addRoles(clause, roles)
+		if isGranted {
+			clause.IsDefault = new(true)
+		}
 		changes = append(changes, acl.AnnotateChange(p, &pb.Annotation{Tag: acl.ClauseTag, Content: &pb.Annotation_Clause{Clause: clause}}, 0))
 	}
 	return changes, nil

@@ -24,34 +24,52 @@ func (g *Globals) hintAccountAdmin(ctx context.Context, err error) error {
 	if !strings.HasPrefix(account, "/account/") || operation != "Read" && operation != "Spend" {
 		return err
 	}
-	role := g.roleToAllow(ctx, account, operation)
-	if role == "" {
+	hint := g.adviseAccountAdmin(ctx, account, operation)
+	if hint == "" {
 		return err
 	}
-	hint := fmt.Sprintf("as the account's admin, you can give a role %[2]s: acquired acl allow %[1]s --op %[2]s --to %[3]s", account, operation, role)
 	if earlier := HintOf(err); earlier != "" {
 		hint = earlier + "; or, " + hint
 	}
 	return &hintedError{err, hint}
 }
 
-// roleToAllow returns the role to suggest to a caller who has Admin on the account but lacks the operation, or "".
-func (g *Globals) roleToAllow(ctx context.Context, account, operation string) string {
+// adviseAccountAdmin returns the hint for a caller who has Admin on the account but lacks the operation, or "".
+func (g *Globals) adviseAccountAdmin(ctx context.Context, account, operation string) string {
 	c, err := g.Connect(ctx)
 	if err != nil {
 		return ""
 	}
 	defer c.Close()
-	may := func(operation string) bool {
-		answer, err := c.Acl.Check(ctx, &pb.CheckRequest{Operation: operation, Path: account})
-		return err == nil && answer.Allowed
+	admin, err := c.Acl.Check(ctx, &pb.CheckRequest{Operation: "Admin", Path: account})
+	if err != nil || !admin.Allowed {
+		return ""
 	}
-	if !may("Admin") || may(operation) {
+	explained, err := c.Acl.Explain(ctx, &pb.ExplainRequest{Operation: operation, Path: account})
+	if err != nil || explained.Allowed {
 		return ""
 	}
 	me, err := c.Identity.Whoami(ctx, &pb.WhoamiRequest{})
-	if err == nil && slices.ContainsFunc(me.Roles, func(role *pb.RoleName) bool { return role.Path == adminRole }) {
-		return adminRole
+	if err != nil {
+		return ""
 	}
-	return "ROLE"
+	for _, p := range explained.Permissions {
+		if p.Denied {
+			return fmt.Sprintf("a denial on %s is the cause, so a grant would not help: acquired permission deny %[1]s --op %s --to %s --remove", p.Path, p.Operation, p.To)
+		}
+	}
+	role := "ROLE"
+	if slices.ContainsFunc(me.Roles, func(role *pb.RoleName) bool { return role.Path == adminRole }) {
+		role = adminRole
+	}
+	allow := fmt.Sprintf("as the account's admin, you can give a role %[2]s: acquired acl allow %[1]s --op %[2]s --to %[3]s", account, operation, role)
+	if _, err := c.Permission.List(ctx, &pb.ListPermissionsRequest{Path: account, Limit: 1}); fault.IsUnsupported(err) {
+		return allow
+	}
+	for _, clause := range explained.Clauses {
+		if !clause.Met && !clause.IsDefault {
+			return fmt.Sprintf("clause %d on %s is not a default, so a grant would not help; %s", clause.Unique, clause.At, allow)
+		}
+	}
+	return fmt.Sprintf("as the account's admin, you can give yourself %[2]s: acquired permission grant %[1]s --op %[2]s --to %[3]s", account, operation, me.Principal)
 }

@@ -179,6 +179,9 @@ func clauseFlags(a *pb.Annotation) (flags string) {
 		}
 		flags += " --to " + strings.Join(roles, ",")
 	}
+	if clause.GetIsDefault() {
+		flags += " --default"
+	}
 	if a.StartUnixNanos != 0 {
 		flags += " --start " + cli.FormatNanos(a.StartUnixNanos)
 	}

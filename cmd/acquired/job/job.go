@@ -101,7 +101,7 @@ var (
 		Use:      "create-queue PATH",
 		Short:    "Create a queue",
 		Everyday: true,
-		Says:     "Created queue {path}\nUsers need Submit on it. If they lack that: acquired acl allow {path} --op Submit --to ROLE",
+		Says:     "Created queue {path}\nUsers need Submit on it. If they lack that: acquired permission grant {path} --op Submit --to ROLE",
 		Long: `create-queue creates a queue. Users submit jobs to it, and workers take them from it. If the path
 already exists, it becomes a queue and keeps its access rules.
 

@@ -58,10 +58,14 @@ func warnOfOwner(ctx context.Context, c *client.Client, request, _ proto.Message
 	if err != nil || check.Allowed {
 		return ""
 	}
+	explained, _ := c.Acl.Explain(ctx, &pb.ExplainRequest{Principal: req.GetOwner(), Operation: "Spend", Path: req.GetPath()})
+	if explained.GetReason() == "denied" {
+		return fmt.Sprintf("%s may not Spend from %s because of a denial: see acquired permission list %[2]s --inherited", req.GetOwner(), req.GetPath())
+	}
 	if role, _, _ := ownerRole(ctx, c, req.GetPath()); role != "" {
 		return fmt.Sprintf("--owner changes no permissions: to hand over this personal account, grant %s to %s and revoke it from the previous owner", role, req.GetOwner())
 	}
-	return fmt.Sprintf("%s may not Spend from %s: --owner changes no permissions. Use acl allow, or open an account with --for", req.GetOwner(), req.GetPath())
+	return fmt.Sprintf("%s may not Spend from %s: --owner changes no permissions. Use permission grant, or open an account with --for", req.GetOwner(), req.GetPath())
 }
 
 // ownerRole returns the role of a personal account, or "" for other accounts, and whether the caller holds it.

@@ -35,7 +35,7 @@ func Command(g *cli.Globals) *cobra.Command {
 		aclRemoveCommand(g),
 		aclMoveCommand(g),
 		aclListCommand(g),
-		describe.Command(g),
+		aclDescribeCommand(g),
 		aclGrantCommand(g),
 		aclRevokeCommand(g),
 		aclAllowCommand(g),

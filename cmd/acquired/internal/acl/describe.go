@@ -2,30 +2,96 @@ package acl
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
+	"github.com/spf13/cobra"
 
+	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/internal/jsonobject"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
-var describe = cli.Verb{
-	Method:   pb.Acl_Describe_FullMethodName,
-	Use:      "describe PATH",
-	Short:    "Show the roles, clauses and annotations of a path, and what it inherits",
-	Everyday: true,
-	Long: `describe shows a path's current and future roles, access rules (clauses) and other annotations, and
-the clauses that it inherits. The name after "#" identifies an annotation for acl rm.
+// maxDescribedPermissions is how many grants and denials describe shows. A folder can have thousands.
+const maxDescribedPermissions = 100
 
-A caller must meet every clause for an operation, by holding one role from each of its sets. Without
-a clause, access is denied. Roles that you may not View are shown as "(hidden role)".`,
-	Example: "  acquired acl describe /data/physics",
-	Print:   printDescription,
-	Hint:    cli.HintVisible,
+// description is the answer of Describe, with the grants and denials that apply to the path.
+type description struct {
+	cli.Answer
+	Permissions []Permission `json:"permissions"`
+	// MorePermissions is set if some were left out.
+	MorePermissions bool `json:"more_permissions"`
+}
+
+func (d description) MarshalJSON() ([]byte, error) {
+	return jsonobject.Join(d.Answer, struct {
+		Permissions     []Permission `json:"permissions,omitempty"`
+		MorePermissions bool         `json:"more_permissions,omitempty"`
+	}{d.Permissions, d.MorePermissions})
+}
+
+func (d description) Table(w io.Writer) {
+	described := d.Interface().(*pb.DescribeResponse)
+	printDescription(w, described)
+	if len(d.Permissions) > 0 {
+		fmt.Fprint(w, "\ngrants and denials\n")
+	}
+	for _, p := range d.Permissions {
+		where := "here"
+		if p.Path != described.Node.Path {
+			where = "inherited from " + p.Path
+		}
+		cells := []string{"  " + p.text(), where}
+		if p.End != "" {
+			cells = append(cells, "until "+cli.TruncateTime(p.End))
+		}
+		cli.Row(w, cells...)
+	}
+	if d.MorePermissions {
+		fmt.Fprintf(w, "  and more: acquired permission list %s --inherited\n", described.Node.Path)
+	}
+}
+
+func aclDescribeCommand(g *cli.Globals) *cobra.Command {
+	return &cobra.Command{
+		Use:         "describe PATH",
+		Short:       "Show the roles, clauses, grants and annotations of a path, and what it inherits",
+		Annotations: help.Everyday(),
+		Long: `describe shows a path's current and future roles, access rules (clauses) and other annotations, and
+the clauses that it inherits. The name after "#" identifies an annotation for acl rm. The grants and
+denials that apply to the path follow, as far as "acquired permission list" shows them to you.
+
+A caller meets a clause by holding one role from each of its sets. With a grant, it must meet every
+clause that is not a default. Without one, it must meet them all, and there must be at least one.
+A denial always refuses access. Roles that you may not View are shown as "(hidden role)".`,
+		Example: "  acquired acl describe /data/physics",
+		Args:    cli.Arguments(1, 1, "PATH"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				described, err := describePath(ctx, c, args[0])
+				return described, cli.HintRead(cli.HintVisible(err))
+			})
+		},
+	}
+}
+
+func describePath(ctx context.Context, c *client.Client, path string) (description, error) {
+	answer, err := c.Acl.Describe(ctx, &pb.DescribeRequest{Path: path})
+	if err != nil {
+		return description{}, err
+	}
+	req := &pb.ListPermissionsRequest{Path: path, Inherited: true}
+	permissions, cursor, err := ListPermissions(ctx, c, &cli.ListFlags{Most: maxDescribedPermissions}, req)
+	if err != nil && !fault.IsUnsupported(err) { // a cluster of an earlier format has none
+		return description{}, err
+	}
+	return description{cli.Answer{Message: answer.ProtoReflect()}, permissions, cursor != ""}, nil
 }
 
 func roleText(r *pb.RoleName) string {
@@ -60,6 +126,9 @@ func annotationText(a *pb.Annotation) string {
 		if c.Local {
 			text += " (here only)"
 		}
+		if c.GetIsDefault() {
+			text += " (default)"
+		}
 		return text
 	}
 	if r := a.GetRole(); r != nil {
@@ -83,8 +152,7 @@ func annotationTimes(a *pb.Annotation) string {
 	return strings.Join(parts, ", ")
 }
 
-func printDescription(w io.Writer, answer proto.Message) {
-	d := answer.(*pb.DescribeResponse)
+func printDescription(w io.Writer, d *pb.DescribeResponse) {
 	cli.Row(w, "path", d.Node.GetPath())
 	cli.Row(w, "kind", d.Node.GetKind())
 	if created := d.Node.GetCreated(); created != 0 { // the root always was

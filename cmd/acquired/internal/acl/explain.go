@@ -23,13 +23,16 @@ type explanation struct {
 	Path      string `json:"path"`
 	Allowed   bool   `json:"allowed"`
 	Visible   bool   `json:"visible"`
-	// Reason is "allowed", "not-found", "no-clause", "clause", "operator" or "disabled".
+	// Reason is "allowed", "not-found", "no-clause", "clause", "denied", "operator" or "disabled".
 	Reason string `json:"reason"`
 	// Refused is the operation that is refused: View, when the path is not
 	// visible. Empty when nothing is.
 	Refused string `json:"refused"`
 	// Clauses are explained ones of the API.
 	Clauses []cli.Answer `json:"clauses"`
+	// Permissions are the principal's grants and denials of the operation and of View. In CSV, they
+	// would move the columns that an explanation of the past adds.
+	Permissions []Permission `json:"permissions,omitempty" csv:"-"`
 }
 
 func (e explanation) who() string {
@@ -48,16 +51,37 @@ func (e explanation) Table(w io.Writer) {
 	for _, c := range e.Clauses {
 		printExplained(w, c.Interface().(*pb.ExplainedClause))
 	}
+	for _, p := range e.Permissions {
+		printPermission(w, p)
+	}
+}
+
+// has reports whether the principal has a denial of the operation, or else a grant.
+func (e explanation) has(denial bool) bool {
+	return slices.ContainsFunc(e.Permissions, func(p Permission) bool { return p.Denied == denial && p.Operation == e.Operation })
+}
+
+// whyAllowed names the simplest rule that allows the operation.
+func (e explanation) whyAllowed() string {
+	isDenied, isGranted := e.has(true), e.has(false)
+	switch {
+	case isDenied:
+		return "denials do not bind auditors in this"
+	case len(e.Clauses) > 0 && !slices.ContainsFunc(e.Clauses, isUnmet):
+		return "every clause is met"
+	case isGranted && !slices.ContainsFunc(e.Clauses, isBlocking):
+		return "a grant gives it"
+	}
+	return "auditors need no clause for this"
 }
 
 // because is the reason in words.
 func (e explanation) because() string {
 	switch e.Reason {
 	case "allowed":
-		if slices.ContainsFunc(e.Clauses, isUnmet) || len(e.Clauses) == 0 {
-			return "auditors need no clause for this"
-		}
-		return "every clause is met"
+		return e.whyAllowed()
+	case "denied":
+		return fmt.Sprintf("a denial of %s applies, whatever the clauses and grants say", e.Refused)
 	case "operator":
 		return "operators may do everything"
 	case "disabled":
@@ -65,8 +89,11 @@ func (e explanation) because() string {
 	case "not-found":
 		return "there is nothing that may be seen there"
 	case "no-clause":
-		return fmt.Sprintf("no clause for %s is on the way from the root, and what no clause allows is refused", e.Refused)
+		return fmt.Sprintf("no clause for %s is on the way from the root, and what no clause or grant allows is refused", e.Refused)
 	case "clause":
+		if e.has(false) {
+			return fmt.Sprintf("a clause for %s is not met, and a grant only passes clauses that are defaults", e.Refused)
+		}
 		return fmt.Sprintf("a clause for %s is not met", e.Refused)
 	}
 	return e.Reason
@@ -74,10 +101,33 @@ func (e explanation) because() string {
 
 func isUnmet(clause cli.Answer) bool { return !clause.Interface().(*pb.ExplainedClause).Met }
 
+// isBlocking reports whether a clause is neither met nor waived.
+func isBlocking(clause cli.Answer) bool {
+	return isUnmet(clause) && !clause.Interface().(*pb.ExplainedClause).Waived
+}
+
+func printPermission(w io.Writer, p Permission) {
+	mark, until := "granted", ""
+	if p.Denied {
+		mark = "DENIED "
+	}
+	if p.End != "" {
+		until = " until " + cli.TruncateTime(p.End)
+	}
+	fmt.Fprintf(w, "\n%s  %s at %s to %s%s\n", mark, p.Operation, p.Path, p.To, until)
+}
+
 func printExplained(w io.Writer, c *pb.ExplainedClause) {
 	where := fmt.Sprintf("%s#%s", c.At, annotationName(ClauseTag, c.Unique))
 	if c.Local {
 		where += " (there only)"
+	}
+	if c.IsDefault {
+		where += " (default)"
+	}
+	if c.Waived && !c.Met {
+		fmt.Fprintf(w, "\nwaived   %s at %s\n  a grant takes the place of its roles\n", c.Operation, where)
+		return
 	}
 	fmt.Fprintf(w, "\n%s  %s at %s\n", metMark(c.Met), c.Operation, where)
 	if len(c.Sets) == 0 {
@@ -112,7 +162,7 @@ func describeExplanation(about checked, answer *pb.ExplainResponse) explanation 
 	e := explanation{
 		Principal: about.Principal, Operation: about.Operation, Path: about.Path,
 		Allowed: answer.Allowed, Visible: answer.Visible, Reason: answer.Reason,
-		Clauses: cli.Answers(answer.Clauses),
+		Clauses: cli.Answers(answer.Clauses), Permissions: cli.Described(answer.Permissions, describePermission),
 	}
 	if !answer.Allowed {
 		e.Refused = answer.Operation
@@ -128,8 +178,9 @@ func aclExplainCommand(g *cli.Globals) *cobra.Command {
 		Short:       "Explain why an operation on a path is allowed or refused",
 		Annotations: help.Everyday(),
 		Long: `explain shows every clause from the root to the path, whether the principal meets it, and which
-roles are held or missing. It exits with status 0 even if access is denied, so use acl check in
-scripts. With --at, which may be "now", it also says who wrote each clause and who granted each role.`,
+roles are held or missing. The principal's grants and denials follow. A default clause is "waived"
+if a grant takes its place. It exits with status 0 even if access is denied, so use acl check in
+scripts. With --at, which may be "now", it also says who wrote each rule and who granted each role.`,
 		Example:           "  acquired acl explain Read /data/physics --principal /user/alice",
 		Args:              cli.Arguments(2, 2, "OPERATION PATH"),
 		ValidArgsFunction: completeOperation,

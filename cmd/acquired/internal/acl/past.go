@@ -75,6 +75,8 @@ type pastExplanation struct {
 	ClauseOrigins []cli.Answer `json:"clause_origins"`
 	Grants        []cli.Answer `json:"grants"`
 	PrincipalsNow []string     `json:"principals_now,omitempty"`
+	// PermissionOrigins has the last change of each grant and denial.
+	PermissionOrigins []cli.Answer `json:"permission_origins,omitempty" csv:"-"`
 
 	answer *pb.PastExplainResponse
 }
@@ -91,6 +93,10 @@ func (e pastExplanation) Table(w io.Writer) {
 	for i, clause := range e.answer.Explanation.Clauses {
 		printExplained(w, clause)
 		fmt.Fprintf(w, "  the clause was written %s\n", history.Origin(e.answer.ClauseOrigins[i]))
+	}
+	for i, p := range e.Permissions {
+		printPermission(w, p)
+		fmt.Fprintf(w, "  the %s was written %s\n", p.Kind(), history.Origin(e.answer.PermissionOrigins[i]))
 	}
 	for _, grant := range e.answer.Grants {
 		fmt.Fprintf(w, "\n%s was granted to %s %s\n", grant.Role, grant.AppliedTo, history.Origin(grant.Granted))
@@ -120,7 +126,8 @@ func explainPast(g *cli.Globals, when *past.Flags, about checked) (err error) {
 		about.Principal = req.Principal
 		return pastExplanation{
 			explanation: describeExplanation(about, answer.Explanation), Time: cli.FormatNanos(answer.UnixNanos), Disabled: answer.Disabled,
-			ClauseOrigins: cli.Answers(answer.ClauseOrigins), Grants: cli.Answers(answer.Grants), PrincipalsNow: answer.PrincipalsNow, answer: answer,
+			ClauseOrigins: cli.Answers(answer.ClauseOrigins), Grants: cli.Answers(answer.Grants), PrincipalsNow: answer.PrincipalsNow,
+			PermissionOrigins: cli.Answers(answer.PermissionOrigins), answer: answer,
 		}, nil
 	})
 }

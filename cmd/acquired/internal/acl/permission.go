@@ -2,11 +2,13 @@ package acl
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // A Permission is a grant or a denial of one operation, as it is printed.
@@ -26,6 +28,14 @@ func (p Permission) Kind() string {
 		return "denial"
 	}
 	return "grant"
+}
+
+// text returns, for example, "Read: granted to /role/lab".
+func (p Permission) text() string {
+	if p.Denied {
+		return p.Operation + ": denied to " + p.To
+	}
+	return p.Operation + ": granted to " + p.To
 }
 
 func describePermission(entry *pb.PermissionEntry) Permission {
@@ -49,4 +59,14 @@ func ListPermissions(ctx context.Context, c *client.Client, pages *cli.ListFlags
 		page, err := c.Permission.List(ctx, req)
 		return cli.Described(page.GetPermissions(), describePermission), page.GetCursor(), err
 	})
+}
+
+// IsGranted reports whether a grant of an operation applies to a path, as far as the caller may know. A new
+// clause there must be a default, or it would take the operation from the grant's subject.
+func IsGranted(ctx context.Context, c *client.Client, operation, path string) (bool, error) {
+	all, _, err := ListPermissions(ctx, c, &cli.ListFlags{}, &pb.ListPermissionsRequest{Path: path, Inherited: true})
+	if fault.IsUnsupported(err) {
+		return false, nil
+	}
+	return slices.ContainsFunc(all, func(p Permission) bool { return !p.Denied && p.Operation == operation }), err
 }

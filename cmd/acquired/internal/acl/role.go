@@ -10,6 +10,8 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/help"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/advice"
@@ -42,6 +44,9 @@ func GrantCommand(g *cli.Globals) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := CheckHolder(args[0], args[1]); err != nil {
+				return err
+			}
 			applied := RoleAnnotation(args[0])
 			applied.StartUnixNanos, applied.EndUnixNanos = start, end
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
@@ -58,6 +63,25 @@ func GrantCommand(g *cli.Globals) *cobra.Command {
 	request.Register(cmd.Flags())
 	times.register(cmd.Flags())
 	return cmd
+}
+
+// CheckHolder refuses to grant a role to a path where nobody would hold it. The cluster only warns of
+// that, and is left to refuse malformed paths.
+func CheckHolder(role, holder string) error {
+	p, err := path.Parse(holder)
+	if err != nil || tree.Users.Covers(p) || tree.Workloads.Covers(p) {
+		return nil
+	}
+	refusal := fault.Invalid.New("%s cannot hold a role: only users, workloads and their directories can. To give access, use acquired permission grant", p)
+	switch {
+	case tree.IsProject(p):
+		return cli.WithHint(refusal, "for the project's members: acquired permission grant PATH --op OPERATION --to %s", p)
+	case tree.Roles.Covers(p) && !strings.HasPrefix(role, rolesRoot+"/"):
+		return cli.WithHint(refusal, "the role comes first, the principal second")
+	case tree.Roles.Covers(p):
+		return cli.WithHint(refusal, "roles do not contain roles: acquired permission grant PATH --op OPERATION --to %s", p)
+	}
+	return cli.WithHint(refusal, "to give the role access to this path: acquired permission grant %s --op OPERATION --to %s", p, role)
 }
 
 // RoleAnnotation returns the annotation that grants a role.

@@ -59,7 +59,14 @@ func aclSimulateCommand(g *cli.Globals) *cobra.Command {
 		Use:   "simulate FILE",
 		Short: "Preview who would gain or lose access through a change",
 		Long: `simulate reads a list of changes, as YAML or JSON with the API's field names, and shows which
-principals would gain or lose access. With --universe, it previews an acl load of FILE instead.`,
+principals would gain or lose access. With --universe, it previews an acl load of FILE instead.
+
+A change is one of create, remove, move, annotate, unannotate, grant, revoke and deny:
+
+  - grant: {path: /data/lab, operations: [Write], to: [/role/lab]}
+  - move: {path: /data/chem/set, parent: /data/lab, name: set}
+
+To preview a single command, add --dry-run to it.`,
 		Example: `  acquired acl simulate changes.yaml --principals-under /user/physics
   acquired acl simulate universe.yaml --universe --merge`,
 		Args: cli.Arguments(1, 1, "FILE"),

@@ -17,12 +17,18 @@ import (
 	"acquired/proto/fault"
 )
 
+// permissionTag is the tag of an event about grants or denials.
+const permissionTag = "permission"
+
 // watchPause is between two attempts to go on watching.
 const watchPause = 200 * time.Millisecond
 
 func eventText(e *pb.Event) string {
 	line := fmt.Sprintf("%d  %s  %s  %s", e.Index, cli.FormatTime(e.UnixNanos), e.What, e.Path)
-	if e.Tag != "" {
+	switch {
+	case e.Tag == permissionTag && e.Unique == 0:
+		line += "  (grants or denials)"
+	case e.Tag != "":
 		line += "#" + annotationName(e.Tag, e.Unique)
 	}
 	if e.From != "" {
@@ -39,6 +45,9 @@ func aclWatchCommand(g *cli.Globals) *cobra.Command {
 		Long: `watch prints a line for each change to the tree, from now on or after the index in --after. If its
 node fails, it resumes on another without missing a change. It runs until interrupted, and then exits
 with status 0. If a backup is restored, it exits with status 1: read the tree again before you continue.
+
+A change of grants or denials names only their path: see "acquired permission list". A move to
+another directory is printed as "removed" and "created".
 
 With -o json, each line is an object. With -o yaml, each change is a document.`,
 		Example: "  acquired acl watch --under /data",

@@ -21,8 +21,8 @@ func ReviewCommand(g *cli.Globals) *cobra.Command {
 		Use:         "review PATH",
 		Short:       "Review who has which access to a project or below a path, or what changed",
 		Annotations: help.Everyday(),
-		Long: `review lists each principal with the role that gives it access, since when, who granted it, and its last
-login. It covers the path and each node below it that has clauses of its own. View is left out. Shares, public
+		Long: `review lists each principal with the role or grant that gives it access, since when, who granted it, and its last
+login. It covers the path and each node below it that has rules of its own. View is left out. Shares, public
 links and lent keys follow; for a project, those of its drives. With --from, it lists the access that was
 gained or lost instead, oldest first. It requires Audit on the path.`,
 		Example: `  acquired acl review /project/physics -o csv > review.csv
@@ -44,11 +44,17 @@ gained or lost instead, oldest first. It requires Audit on the path.`,
 			}
 			history.SortChanges(all.Rows)
 			rows := [][]string{history.ReviewColumns(period.UntilUnixNanos != 0)}
-			return newReport(all, append(rows, cli.Described(all.Rows, history.ReviewRecord)...)), err
+			rows = append(rows, cli.Described(all.Rows, history.ReviewRecord)...)
+			if g.Output == cli.FormatTable && !slices.ContainsFunc(all.Rows, comesFromGrant) {
+				rows = cli.Described(rows, func(row []string) []string { return row[:len(row)-1] }) // the table is wide enough
+			}
+			return newReport(all, rows), err
 		})
 	}
 	return cmd
 }
+
+func comesFromGrant(row *pb.AccessReviewRow) bool { return row.Permission != nil }
 
 func namesSharedFile(row *pb.AccessReviewRow) bool { return row.Delegated.GetFile() != "" }
 

@@ -1,12 +1,12 @@
 package preview
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"strings"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/jsonobject"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -121,20 +121,8 @@ func (r result) printDetails(w io.Writer) {
 
 // MarshalJSON appends the shared fields to the object of the verb's answer.
 func (r result) MarshalJSON() ([]byte, error) {
-	var own, shared bytes.Buffer
-	if err := cli.WriteJSON(&own, r.Shape); err != nil {
-		return nil, err
-	}
-	if r.Access == nil && r.outcome.Undo == "" {
-		return own.Bytes(), nil
-	}
-	err := cli.WriteJSON(&shared, struct {
+	return jsonobject.Join(r.Shape, struct {
 		Access *counts `json:"access,omitempty"`
 		Undo   string  `json:"undo,omitempty"`
 	}{r.Access, r.outcome.Undo})
-	if err != nil {
-		return nil, err
-	}
-	opened := bytes.TrimSuffix(bytes.TrimSpace(own.Bytes()), []byte("}"))
-	return fmt.Appendf(nil, "%s,%s", opened, bytes.TrimPrefix(shared.Bytes(), []byte("{"))), nil
 }

@@ -113,7 +113,7 @@ func (s *setup) inspectRevenue(ctx context.Context) error {
 		return cli.WithHint(fault.NotFound.New("there is no revenue account %s", s.Revenue),
 			"acquired account create %s --asset %s", s.Revenue, asset)
 	case errors.Is(err, fault.Denied):
-		return cli.WithHint(err, "you need Read and Spend on the revenue account: give yourself both with acquired acl allow, or open one with acquired account create --for USER")
+		return cli.WithHint(err, "you need Read and Spend on the revenue account: give yourself both with acquired permission grant, or open one with acquired account create --for USER")
 	case err != nil:
 		return err
 	case account.Asset != asset:

@@ -125,5 +125,5 @@ func (d *definition) Table(w io.Writer) {
 	cli.Row(w, "  Go", "export ACQUIRED_CONTEXT="+d.ContextFile)
 	cli.Row(w, "  Python, curl", "export ACQUIRED_ACCESS_KEY=$(sed -n 's/^token: //p' "+d.ContextFile+")")
 	cli.Row(w, "  users", "acquired identity access-key create USER --for "+d.Resource+" --project PROJECT")
-	fmt.Fprintf(w, "To let the service read its usage: acquired acl allow %s --op Read --to %s\n", d.Resource, d.Role)
+	fmt.Fprintf(w, "To let the service read its usage: acquired permission grant %s --op Read --to %s\n", d.Resource, d.Role)
 }

@@ -8,6 +8,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/acl"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/pricing"
@@ -138,6 +139,13 @@ func (s *setup) allowMeter(ctx context.Context) error {
 	isForMeter := func(a *pb.InheritedAnnotation) bool { return a.Annotation.GetClause().GetOperation() == "Meter" }
 	if !slices.ContainsFunc(resource.Inherited, isForMeter) {
 		clause := &pb.Clause{Operation: "Meter", Sets: []*pb.RoleSet{{Roles: []*pb.RoleName{{Path: s.Role}}}}}
+		isGranted, err := acl.IsGranted(ctx, s.client, "Meter", s.Resource)
+		if err != nil {
+			return err
+		}
+		if isGranted {
+			clause.IsDefault = new(true)
+		}
 		changes = append(changes, annotate(s.Resource, &pb.Annotation{Tag: "clause", Content: &pb.Annotation_Clause{Clause: clause}}))
 	}
 	return s.change(ctx, changes)
@@ -148,8 +156,12 @@ func (s *setup) checkMeter(ctx context.Context) error {
 	if err != nil || answer.Allowed {
 		return err
 	}
+	if answer.Reason == "denied" {
+		refusal := fault.Conflict.New("%s could not charge for %s: it is denied %s there", s.Workload, s.Resource, answer.Operation)
+		return cli.WithHint(refusal, "acquired permission list %s --inherited --to %s", s.Resource, s.Workload)
+	}
 	for _, clause := range answer.Clauses {
-		if !clause.Met {
+		if !clause.Met && !clause.Waived {
 			refusal := fault.Conflict.New("%s could not charge for %s: it does not meet the rule for %s at %s#clause-%d",
 				s.Workload, s.Resource, clause.Operation, clause.At, clause.Unique)
 			return cli.WithHint(refusal, "add --role with a role of that rule; acquired acl describe %s lists them", clause.At)
