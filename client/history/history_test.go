@@ -38,10 +38,27 @@ func TestRecordsOfDelegatedAccess(t *testing.T) {
 		record("/user/mia", &pb.DelegatedAccess{Kind: "urls", Id: "4", By: []string{"/user/mia"}}),
 	}
 	want := []string{
-		"/p/a.csv,/user/bo,share 1,Read,,,/user/mia,,,",
-		"/p,anyone with the link,link 2,Read,,,/user/mia,,,backed by /user/ada",
-		"/p,/user/mia,key 3,Read,,,/user/mia,,,",
-		"/p,/user/mia,presigned URLs 4,Read,,,/user/mia,,,",
+		"/p/a.csv,/user/bo,share 1,Read,,,/user/mia,,,,",
+		"/p,anyone with the link,link 2,Read,,,/user/mia,,,backed by /user/ada,",
+		"/p,/user/mia,key 3,Read,,,/user/mia,,,,",
+		"/p,/user/mia,presigned URLs 4,Read,,,/user/mia,,,,",
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("records (-want +got):\n%s", diff)
+	}
+}
+
+func TestRecordsOfGrants(t *testing.T) {
+	record := func(role, to string) string {
+		return strings.Join(history.ReviewRecord(&pb.AccessReviewRow{
+			Path: "/p/a", Principal: "/user/bo", Role: role, Operations: []string{"Read"}, Permission: &pb.PermissionEntry{Path: "/p", To: to},
+		}), ",")
+	}
+	got := []string{record("", "/user/bo"), record("", "everyone"), record("/role/lab", "/role/lab")}
+	want := []string{
+		"/p/a,/user/bo,direct grant,Read,,,,,,,grant on /p to /user/bo",
+		"/p/a,/user/bo,everyone,Read,,,,,,,grant on /p to everyone",
+		"/p/a,/user/bo,/role/lab,Read,,,,,,,grant on /p to /role/lab",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("records (-want +got):\n%s", diff)

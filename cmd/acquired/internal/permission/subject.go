@@ -27,7 +27,7 @@ func findSubject(ctx context.Context, c *client.Client, name string) (string, er
 	var found []string
 	for _, directory := range []string{"/role/", "/user/"} {
 		candidate, err := cli.ParsePath(directory + name)
-		if err != nil {
+		if err != nil || name == "" {
 			return "", cli.Usage("--to %q is not a path, the name of a role or a user, or %q", name, everyone)
 		}
 		_, err = c.Acl.Describe(ctx, &pb.DescribeRequest{Path: candidate})
