@@ -19,7 +19,11 @@ import (
 )
 
 // acquired is three nodes, which are called as an ordinary workload.
-type acquired struct{ pool }
+type acquired struct {
+	pool
+	// operatorContext is the context file with which the world is loaded.
+	operatorContext string
+}
 
 func (*acquired) String() string { return "acquired" }
 
@@ -32,28 +36,44 @@ func startAcquired(ctx context.Context, s settings, servers *harness.Processes, 
 			return nil, err
 		}
 	}
-	if err := loadTree(ctx, filepath.Join(servers.Folder, "cluster", "operator.context"), w); err != nil {
+	a := &acquired{operatorContext: filepath.Join(servers.Folder, "cluster", "operator.context")}
+	if err := a.load(ctx, treeOf(w)); err != nil {
 		return nil, err
 	}
 	contextFile := filepath.Join(servers.Folder, "service.context")
 	if err := servers.Run(ctx, s.acquired, "identity", "certificate", service, "--files", "cluster", "--context-file", contextFile); err != nil {
 		return nil, err
 	}
-	a := new(acquired)
 	if err := a.connect(contextFile); err != nil {
 		return nil, err
 	}
-	// A consistent read makes each node catch up.
-	for range connections {
-		if err := w.repeated[0].verify(ctx, a, true); err != nil {
-			return nil, err
-		}
+	if err := a.catchUp(ctx, w.repeated[0]); err != nil {
+		return nil, err
 	}
 	return a, nil
 }
 
-func loadTree(ctx context.Context, contextFile string, w *world) error {
-	config, err := client.LoadContext(contextFile)
+// catchUp makes each node apply all completed writes, by asking it a consistent question.
+func (a *acquired) catchUp(ctx context.Context, q question) error {
+	for range connections {
+		if err := q.verify(ctx, a, true); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *acquired) loadGrants(ctx context.Context, w *world) error {
+	if err := a.load(ctx, grantsOf(w)); err != nil {
+		return err
+	}
+	grant := w.grants.stable[0]
+	return a.catchUp(ctx, question{user: grant.user, file: grant.file, allowed: true})
+}
+
+// load applies changes as an operator.
+func (a *acquired) load(ctx context.Context, all []*pb.Change) error {
+	config, err := client.LoadContext(a.operatorContext)
 	if err != nil {
 		return err
 	}
@@ -63,7 +83,7 @@ func loadTree(ctx context.Context, contextFile string, w *world) error {
 		return err
 	}
 	defer operator.Close()
-	for changes := range slices.Chunk(treeOf(w), 1000) {
+	for changes := range slices.Chunk(all, 1000) {
 		if _, err := operator.Acl.Change(ctx, &pb.ChangeRequest{Changes: changes}); err != nil {
 			return err
 		}
@@ -130,8 +150,22 @@ func (a *acquired) createFile(ctx context.Context, file int) error {
 func (a *acquired) setMember(ctx context.Context, user, group int, isMember bool) error {
 	change := revokeOnlyRole(userPath(user))
 	if isMember {
-		change = grant(userPath(user), groupPath(group))
+		change = applyRole(userPath(user), groupPath(group))
 	}
 	_, err := a.acl().Change(ctx, &pb.ChangeRequest{Changes: []*pb.Change{change}})
+	return err
+}
+
+func (a *acquired) setGrant(ctx context.Context, grant personalGrant, isGranted bool) (err error) {
+	permissions, req := pb.NewPermissionClient(a.next()), grantRequest(grant)
+	var res *pb.ChangePermissionResponse
+	if isGranted {
+		res, err = permissions.Grant(ctx, req)
+	} else {
+		res, err = permissions.Revoke(ctx, &pb.RevokePermissionRequest{Path: req.Path, Operations: req.Operations, To: req.To})
+	}
+	if err == nil && res.Changed != 1 {
+		return fmt.Errorf("changed grants of user %d on file %d: got %d, want 1", grant.user, grant.file, res.Changed)
+	}
 	return err
 }

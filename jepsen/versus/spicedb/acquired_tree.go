@@ -34,7 +34,7 @@ func numbersOf(paths []string) (numbers []int, err error) {
 
 // treeOf returns the changes that create the world in an empty cluster.
 func treeOf(w *world) []*pb.Change {
-	changes := []*pb.Change{create(service), create(serviceRole), grant(service, serviceRole)}
+	changes := []*pb.Change{create(service), create(serviceRole), applyRole(service, serviceRole)}
 	for file := range w.files() {
 		changes = append(changes, create(filePath(file)))
 	}
@@ -45,7 +45,7 @@ func treeOf(w *world) []*pb.Change {
 	for user, groups := range w.groupsOf {
 		changes = append(changes, create(userPath(user)))
 		for _, group := range groups {
-			changes = append(changes, grant(userPath(user), groupPath(group)))
+			changes = append(changes, applyRole(userPath(user), groupPath(group)))
 		}
 	}
 	return append(changes,
@@ -58,6 +58,32 @@ func treeOf(w *world) []*pb.Change {
 	)
 }
 
+// grantsOf returns the changes that add the world's grants to its tree, and let the caller change them.
+func grantsOf(w *world) []*pb.Change {
+	changes := []*pb.Change{rule("/data", "Admin", serviceRole)}
+	for group := range w.groups() {
+		changes = append(changes, markFolderRuleAsDefault(group))
+	}
+	for _, grant := range w.grants.all {
+		changes = append(changes, &pb.Change{Change: &pb.Change_Grant{Grant: grantRequest(grant)}})
+	}
+	return changes
+}
+
+// markFolderRuleAsDefault replaces a folder's only rule with one that does not bind those who have a grant.
+func markFolderRuleAsDefault(group int) *pb.Change {
+	change := rule(folderPath(group), "Read", groupPath(group))
+	replacement := change.GetAnnotate()
+	replacement.IfVersion = -1 // any version
+	replacement.Annotation.Unique = 1
+	replacement.Annotation.GetClause().IsDefault = new(true)
+	return change
+}
+
+func grantRequest(grant personalGrant) *pb.GrantPermissionRequest {
+	return &pb.GrantPermissionRequest{Path: filePath(grant.file), Operations: []string{"Read"}, To: []string{userPath(grant.user)}}
+}
+
 func create(p string) *pb.Change {
 	return &pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: p, Parents: true}}}
 }
@@ -66,7 +92,7 @@ func annotate(p string, a *pb.Annotation) *pb.Change {
 	return &pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: p, Annotation: a}}}
 }
 
-func grant(principal, role string) *pb.Change {
+func applyRole(principal, role string) *pb.Change {
 	return annotate(principal, &pb.Annotation{Tag: "applied-role", Content: &pb.Annotation_Role{Role: &pb.RoleName{Path: role}}})
 }
 

@@ -1,5 +1,5 @@
-// Spicedb measures permission checks and listings beside SpiceDB on PostgreSQL, and prints a Markdown
-// table. docs/contribute/benchmarks.md describes the method. It is a separate module, so that no other module
+// Spicedb measures permission checks and listings beside SpiceDB on PostgreSQL, and prints Markdown
+// tables. docs/contribute/benchmarks.md describes the method. It is a separate module, so that no other module
 // needs SpiceDB's client.
 package main
 
@@ -13,11 +13,13 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
 
 	"acquired/jepsen/versus/internal/harness"
+	"acquired/proto/fault"
 )
 
 // settings are the flags.
@@ -27,6 +29,8 @@ type settings struct {
 	rounds                      int
 	duration                    time.Duration
 	basePort                    int
+	system                      string
+	rows, skip                  *regexp.Regexp
 }
 
 func main() {
@@ -34,10 +38,19 @@ func main() {
 	flag.StringVar(&s.acquired, "acquired", "acquired", "the acquired binary")
 	flag.StringVar(&s.spicedb, "spicedb", "spicedb", "the SpiceDB binary")
 	flag.StringVar(&s.postgres, "postgres", "/usr/lib/postgresql/15/bin", "the folder with PostgreSQL's binaries")
-	flag.Float64Var(&s.scale, "scale", 1, "multiplies the 3,000 users, 400 groups and 100,000 files")
+	flag.Float64Var(&s.scale, "scale", 1, "multiplies the 3,000 users, 400 groups, 100,000 files and 100,000 grants")
 	flag.IntVar(&s.rounds, "rounds", 3, "how often to measure each figure")
 	flag.DurationVar(&s.duration, "duration", 20*time.Second, "the length of each measurement")
 	flag.IntVar(&s.basePort, "base-port", 7600, "the first of 30 ports on loopback")
+	flag.StringVar(&s.system, "system", "both", "what to measure: acquired, spicedb or both")
+	flag.Func("rows", "measure only the rows whose title matches this `regexp`, such as grants", func(text string) (err error) {
+		s.rows, err = regexp.Compile(text)
+		return err
+	})
+	flag.Func("skip", "leave out the rows whose title matches this `regexp`", func(text string) (err error) {
+		s.skip, err = regexp.Compile(text)
+		return err
+	})
 	flag.Parse()
 	if err := s.resolve(); err != nil {
 		log.Fatal(err)
@@ -55,16 +68,39 @@ func (s *settings) resolve() error {
 	if s.rounds < 1 || s.duration < 10*time.Millisecond {
 		return errors.New("-rounds must be at least 1, and -duration at least 10ms")
 	}
-	for _, program := range []*string{&s.acquired, &s.spicedb} {
-		found, err := exec.LookPath(*program)
-		if err != nil {
-			return err
-		}
-		if *program, err = filepath.Abs(found); err != nil {
-			return err
+	if len(s.selected(roleRows))+len(s.selected(grantRows)) == 0 {
+		return errors.New("-rows and -skip leave no row to measure")
+	}
+	switch s.system {
+	case "acquired":
+		return findProgram(&s.acquired)
+	case "spicedb":
+		return findProgram(&s.spicedb)
+	case "both":
+		return errors.Join(findProgram(&s.acquired), findProgram(&s.spicedb))
+	}
+	return fmt.Errorf("-system is %q, and must be acquired, spicedb or both", s.system)
+}
+
+func findProgram(program *string) error {
+	found, err := exec.LookPath(*program)
+	if err != nil {
+		return err
+	}
+	*program, err = filepath.Abs(found)
+	return err
+}
+
+// selected returns the rows that -rows and -skip leave.
+func (s *settings) selected(all []row) (rows []row) {
+	for _, r := range all {
+		isWanted := s.rows == nil || s.rows.MatchString(r.title())
+		isSkipped := s.skip != nil && s.skip.MatchString(r.title())
+		if isWanted && !isSkipped {
+			rows = append(rows, r)
 		}
 	}
-	return nil
+	return rows
 }
 
 // clearConfiguration keeps the servers from inheriting the settings of others on this machine.
@@ -99,34 +135,70 @@ func run(s settings) (err error) {
 
 	w := newWorld(s.scale)
 	log.Printf("loading %s", w)
-	ours, err := startAcquired(ctx, s, servers, w)
-	if err != nil {
-		return servers.Explain("start acquired", err)
+	var sides []side
+	if s.system != "spicedb" {
+		ours, err := startAcquired(ctx, s, servers, w)
+		if err != nil {
+			return servers.Explain("start acquired", err)
+		}
+		defer ours.close()
+		sides = append(sides, ours)
 	}
-	defer ours.close()
-	store, err := startPostgres(ctx, s, database)
-	if err != nil {
+	if s.system != "acquired" {
+		store, err := startPostgres(ctx, s, database)
+		if err != nil {
+			return err
+		}
+		theirs, err := startSpiceDB(ctx, s, servers, store, w)
+		if err != nil {
+			return servers.Explain("start SpiceDB", err)
+		}
+		defer theirs.close()
+		sides = append(sides, theirs)
+	}
+	if err := compareRoles(ctx, s, w, sides); err != nil {
 		return err
 	}
-	theirs, err := startSpiceDB(ctx, s, servers, store, w)
-	if err != nil {
-		return servers.Explain("start SpiceDB", err)
+	return compareGrants(ctx, s, w, sides)
+}
+
+// compareRoles measures and prints the rows without grants.
+func compareRoles(ctx context.Context, s settings, w *world, sides []side) error {
+	t := table{contents: w.String(), rows: s.selected(roleRows), sides: sides}
+	if len(t.rows) == 0 {
+		return nil
 	}
-	defer theirs.close()
-	rates, err := measureAll(ctx, s, w, [2]side{ours, theirs})
-	if err != nil {
+	if err := t.measure(ctx, s, w); err != nil {
 		return err
 	}
-	printTable(s, w, rates)
+	t.print(s)
 	return nil
 }
 
-func printTable(s settings, w *world, rates [][2][]float64) {
-	fmt.Printf("Calls per second with %s, as the median of %d runs of %s:\n\n", w, s.rounds, s.duration)
-	fmt.Println("| | callers | acquired | SpiceDB | ratio |")
-	fmt.Println("| --- | ---: | ---: | ---: | ---: |")
-	for i, r := range rows {
-		ours, theirs := harness.Median(rates[i][0]), harness.Median(rates[i][1])
-		fmt.Printf("| %s | %d | %.0f | %.0f | %.1f× |\n", r.title(), r.callers, ours, theirs, ours/theirs)
+// compareGrants loads the grants, and measures and prints their rows.
+func compareGrants(ctx context.Context, s settings, w *world, sides []side) error {
+	rows := s.selected(grantRows)
+	if len(rows) == 0 {
+		return nil
 	}
+	w.addGrants()
+	for _, side := range sides {
+		log.Printf("%s: loading %d grants", side, len(w.grants.all))
+		err := side.loadGrants(ctx, w)
+		if fault.IsUnsupported(err) {
+			log.Printf("skipping the rows with grants, which %s does not support: %v", s.acquired, err)
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("load grants into %s: %w", side, err)
+		}
+	}
+	contents := fmt.Sprintf("%s, and %d grants to single users", w, len(w.grants.all))
+	t := table{contents: contents, rows: rows, sides: sides, showsWrites: true}
+	if err := t.measure(ctx, s, w); err != nil {
+		return err
+	}
+	fmt.Println()
+	t.print(s)
+	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"acquired/jepsen/versus/internal/harness"
@@ -21,18 +22,8 @@ type row struct {
 	during *writer
 }
 
-// A writer changes the world during a measurement.
-type writer struct {
-	name  string
-	write func(ctx context.Context, w *world, s side, step int) error
-}
-
-var (
-	memberships = &writer{"memberships change", changeMembership}
-	newFiles    = &writer{"files are created", createFile}
-)
-
-var rows = []row{
+// roleRows are measured before any grant exists.
+var roleRows = []row{
 	{name: "check", callers: 1, ask: checkRandom},
 	{name: "check", callers: 16, ask: checkRandom},
 	{name: "consistent check", callers: 1, ask: checkConsistent},
@@ -47,6 +38,14 @@ var rows = []row{
 	{name: "a user's files", callers: 4, ask: listFiles, during: newFiles},
 }
 
+var grantRows = []row{
+	{name: "check", callers: 1, ask: checkWithGrants, during: grantChanges},
+	{name: "check", callers: 16, ask: checkWithGrants, during: grantChanges},
+	{name: "consistent check", callers: 16, ask: checkConsistentWithGrants, during: grantChanges},
+	{name: "a user's files", callers: 4, ask: listFilesWithGrants, during: grantChanges},
+	{name: "a file's readers", callers: 4, ask: listReadersWithGrants, during: grantChanges},
+}
+
 func (r row) title() string {
 	if r.during != nil {
 		return r.name + ", while " + r.during.name
@@ -54,32 +53,40 @@ func (r row) title() string {
 	return r.name
 }
 
-// measureAll returns calls per second by row, side and round. The sides take turns to go first.
-func measureAll(ctx context.Context, s settings, w *world, sides [2]side) ([][2][]float64, error) {
-	rates := make([][2][]float64, len(rows))
+// measure fills in the results. The sides take turns to go first.
+func (t *table) measure(ctx context.Context, s settings, w *world) error {
+	t.results = make([][]result, len(t.rows))
+	for i := range t.results {
+		t.results[i] = make([]result, len(t.sides))
+	}
 	for round := range s.rounds {
-		for i, r := range rows {
-			seed := uint64(round*len(rows) + i)
-			for turn := range sides {
-				which := (round + turn) % len(sides)
-				label := fmt.Sprintf("round %d, %s, %d callers, %s", round+1, r.title(), r.callers, sides[which])
-				rate, err := r.measure(ctx, w, sides[which], seed, s.duration)
+		for i, r := range t.rows {
+			seed := uint64(round*len(t.rows) + i)
+			for turn := range t.sides {
+				which := (round + turn) % len(t.sides)
+				label := fmt.Sprintf("round %d, %s, %d callers, %s", round+1, r.title(), r.callers, t.sides[which])
+				calls, writes, err := r.measure(ctx, w, t.sides[which], seed, s.duration)
 				if err != nil {
-					return nil, fmt.Errorf("%s: %w", label, err)
+					return fmt.Errorf("%s: %w", label, err)
 				}
-				log.Printf("%s: %.0f", label, rate)
-				rates[i][which] = append(rates[i][which], rate)
+				if r.during != nil {
+					log.Printf("%s: %s %.1f times a second", t.sides[which], r.during.name, writes)
+				}
+				log.Printf("%s: %.0f", label, calls)
+				result := &t.results[i][which]
+				result.calls, result.writes = append(result.calls, calls), append(result.writes, writes)
 			}
 		}
 	}
-	return rates, nil
+	return nil
 }
 
-// measure returns calls per second after a warm-up. The seed decides the questions.
-func (r row) measure(ctx context.Context, w *world, s side, seed uint64, duration time.Duration) (rate float64, err error) {
+// measure returns calls and writes per second after a warm-up. The seed decides the questions.
+func (r row) measure(ctx context.Context, w *world, s side, seed uint64, duration time.Duration) (calls, writes float64, err error) {
+	var written atomic.Int64
 	if r.during != nil {
 		stop, result := make(chan struct{}), make(chan error)
-		go func() { result <- r.during.run(ctx, w, s, stop) }()
+		go func() { result <- r.during.run(ctx, w, s, &written, stop) }()
 		defer func() {
 			close(stop)
 			err = errors.Join(err, <-result)
@@ -91,55 +98,10 @@ func (r row) measure(ctx context.Context, w *world, s side, seed uint64, duratio
 	}
 	ask := func(ctx context.Context, caller, _ int) error { return r.ask(ctx, w, s, randoms[caller]) }
 	if _, err := harness.Drive(ctx, r.callers, duration/10, ask); err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	return harness.Drive(ctx, r.callers, duration, ask)
-}
-
-const changeInterval = 100 * time.Millisecond
-
-// run writes until it is stopped, and logs its rate. It writes in pairs, so that no guest remains in a group.
-func (wr *writer) run(ctx context.Context, w *world, s side, stop <-chan struct{}) error {
-	ticker := time.NewTicker(changeInterval)
-	defer ticker.Stop()
-	start, steps := time.Now(), 0
-	for {
-		for range 2 {
-			if err := wr.write(ctx, w, s, steps); err != nil {
-				return err
-			}
-			steps++
-			<-ticker.C
-		}
-		select {
-		case <-stop:
-			log.Printf("%s: %s %.1f times a second", s, wr.name, float64(steps)/time.Since(start).Seconds())
-			return nil
-		default:
-		}
-	}
-}
-
-// changeMembership has the guest of one group after another join and leave, and verifies each change.
-func changeMembership(ctx context.Context, w *world, s side, step int) error {
-	group, isMember := step/2%w.groups(), step%2 == 0
-	q := question{user: w.guestOf(group), file: group * filesPerFolder, allowed: isMember}
-	if err := s.setMember(ctx, q.user, group, isMember); err != nil {
-		return err
-	}
-	err := q.verify(ctx, s, true)
-	if _, isPeer := s.(*spiceDB); !isPeer || err == nil {
-		return err
-	}
-	// Concurrent checks in SpiceDB share one lookup of the newest revision, which can predate the change.
-	log.Printf("%s: asking again after a change: %v", s, err)
-	for deadline := time.Now().Add(10 * time.Second); err != nil && time.Now().Before(deadline); {
-		err = q.verify(ctx, s, true)
-	}
-	return err
-}
-
-func createFile(ctx context.Context, w *world, s side, _ int) error {
-	w.created++
-	return s.createFile(ctx, w.files()+w.created)
+	written.Store(0)
+	start := time.Now()
+	calls, err = harness.Drive(ctx, r.callers, duration, ask)
+	return calls, float64(written.Load()) / time.Since(start).Seconds(), err
 }

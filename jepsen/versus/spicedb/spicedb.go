@@ -17,18 +17,28 @@ import (
 	"acquired/jepsen/versus/internal/harness"
 )
 
-const schema = `
+// The schema only gains a file's own readers with the grants, so that the other rows do not pay for them.
+const (
+	commonSchema = `
 definition user {}
 definition group {
 	relation member: user
 }
 definition folder {
 	relation reader: group#member
-}
+}`
+	roleSchema = commonSchema + `
 definition file {
 	relation parent: folder
 	permission read = parent->reader
 }`
+	grantSchema = commonSchema + `
+definition file {
+	relation parent: folder
+	relation reader: user
+	permission read = reader + parent->reader
+}`
+)
 
 // settleTime is how long default reads may miss a write: two of SpiceDB's intervals of 5 seconds.
 const settleTime = 10 * time.Second
@@ -36,7 +46,8 @@ const settleTime = 10 * time.Second
 // spiceDB is one server with its default caches.
 type spiceDB struct {
 	pool
-	key string
+	key   string
+	store *postgres
 }
 
 func (*spiceDB) String() string { return "SpiceDB" }
@@ -46,7 +57,7 @@ func startSpiceDB(ctx context.Context, s settings, servers *harness.Processes, s
 	if err := servers.Run(ctx, s.spicedb, append([]string{"datastore", "migrate", "head"}, common...)...); err != nil {
 		return nil, err
 	}
-	db := &spiceDB{key: rand.Text()}
+	db := &spiceDB{key: rand.Text(), store: store}
 	address := fmt.Sprintf("127.0.0.1:%d", s.basePort+29)
 	serve := []string{"serve", "--grpc-addr=" + address, "--grpc-preshared-key=" + db.key, "--telemetry-endpoint=", "--metrics-enabled=false"}
 	if err := servers.Start(ctx, s.spicedb, append(serve, common...)...); err != nil {
@@ -55,22 +66,42 @@ func startSpiceDB(ctx context.Context, s settings, servers *harness.Processes, s
 	if err := db.dial([]string{address}, insecure.NewCredentials()); err != nil {
 		return nil, err
 	}
-	if err := harness.Await(ctx, db.writeSchema); err != nil {
+	if err := db.load(ctx, roleSchema, relationshipsOf(w)); err != nil {
 		return nil, err
 	}
-	for updates := range slices.Chunk(relationshipsOf(w), 1000) {
+	return db, nil
+}
+
+// load writes a schema and relationships, and waits until default reads see them.
+func (db *spiceDB) load(ctx context.Context, schema string, relationships []*v1.RelationshipUpdate) error {
+	if err := harness.Await(ctx, func(ctx context.Context) error { return db.writeSchema(ctx, schema) }); err != nil {
+		return err
+	}
+	for updates := range slices.Chunk(relationships, 1000) {
 		if err := db.write(ctx, updates...); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	settled := time.After(settleTime)
 	for _, statement := range []string{"vacuum analyze", "checkpoint"} {
-		if err := store.execute(ctx, statement); err != nil {
-			return nil, err
+		if err := db.store.execute(ctx, statement); err != nil {
+			return err
 		}
 	}
 	<-settled
-	return db, nil
+	return nil
+}
+
+func (db *spiceDB) loadGrants(ctx context.Context, w *world) error {
+	var relationships []*v1.RelationshipUpdate
+	for _, grant := range w.grants.all {
+		relationships = append(relationships, relationshipOf(grant))
+	}
+	return db.load(ctx, grantSchema, relationships)
+}
+
+func relationshipOf(grant personalGrant) *v1.RelationshipUpdate {
+	return relate(object("file", grant.file), "reader", subject("user", grant.user))
 }
 
 func relationshipsOf(w *world) (all []*v1.RelationshipUpdate) {
@@ -110,7 +141,7 @@ func (db *spiceDB) permissions() v1.PermissionsServiceClient {
 	return v1.NewPermissionsServiceClient(db.next())
 }
 
-func (db *spiceDB) writeSchema(ctx context.Context) error {
+func (db *spiceDB) writeSchema(ctx context.Context, schema string) error {
 	_, err := v1.NewSchemaServiceClient(db.conns[0]).WriteSchema(db.withKey(ctx), &v1.WriteSchemaRequest{Schema: schema})
 	return err
 }
@@ -128,6 +159,14 @@ func (db *spiceDB) createFile(ctx context.Context, file int) error {
 func (db *spiceDB) setMember(ctx context.Context, user, group int, isMember bool) error {
 	update := relate(object("group", group), "member", subject("user", user))
 	if !isMember {
+		update.Operation = v1.RelationshipUpdate_OPERATION_DELETE
+	}
+	return db.write(ctx, update)
+}
+
+func (db *spiceDB) setGrant(ctx context.Context, grant personalGrant, isGranted bool) error {
+	update := relationshipOf(grant)
+	if !isGranted {
 		update.Operation = v1.RelationshipUpdate_OPERATION_DELETE
 	}
 	return db.write(ctx, update)

@@ -23,6 +23,9 @@ type side interface {
 	setMember(ctx context.Context, user, group int, isMember bool) error
 	// createFile adds a file to a folder that no group may read.
 	createFile(ctx context.Context, file int) error
+	// loadGrants adds the world's personal grants. It returns once default reads see them.
+	loadGrants(ctx context.Context, w *world) error
+	setGrant(ctx context.Context, grant personalGrant, isGranted bool) error
 }
 
 // world knows the correct answers. Each group may read the folder with its number.
@@ -32,6 +35,8 @@ type world struct {
 	repeated            []question
 	// created counts the files that were added during measurements.
 	created int
+	// grants is empty until the rows without grants have been measured.
+	grants grants
 }
 
 type question struct {
@@ -76,6 +81,17 @@ func (w *world) otherGroup(random *rand.Rand, user int) int {
 	}
 }
 
+// groupFilesOf returns the files that a user's groups may read, in order.
+func (w *world) groupFilesOf(user int) []int {
+	files := make([]int, 0, groupsPerUser*filesPerFolder)
+	for _, group := range w.groupsOf[user] {
+		for i := range filesPerFolder {
+			files = append(files, group*filesPerFolder+i)
+		}
+	}
+	return files
+}
+
 func (w *world) randomQuestion(random *rand.Rand) question {
 	q := question{user: random.IntN(w.users()), allowed: random.IntN(2) == 0}
 	group := w.groupsOf[q.user][random.IntN(groupsPerUser)]
@@ -112,13 +128,7 @@ func listFiles(ctx context.Context, w *world, s side, random *rand.Rand) error {
 	if err != nil {
 		return err
 	}
-	want := make([]int, 0, groupsPerUser*filesPerFolder)
-	for _, group := range w.groupsOf[user] {
-		for i := range filesPerFolder {
-			want = append(want, group*filesPerFolder+i)
-		}
-	}
-	return compareLists("files of user", user, got, want)
+	return compareLists("files of user", user, got, w.groupFilesOf(user))
 }
 
 func listReaders(ctx context.Context, w *world, s side, random *rand.Rand) error {
