@@ -14,6 +14,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/notify"
+	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/abacus"
@@ -167,7 +168,10 @@ func (n *Node) startHTTPS() error {
 	mux.Handle("OPTIONS /{$}", limitConsoleRequests(n.drives.WebDAVOptions()))
 	mux.Handle("/s/", limitConsoleRequests(n.drives.Links()))
 	if site != nil {
-		pages, err := web.New(web.Config{URL: site, Provider: n.provider, API: n.rpc.REST(), Log: n.log, Upload: n.drives.Upload, Start: c.Start, Sample: c.Sample, Sources: n.sources, Centre: n.centre})
+		pages, err := web.New(web.Config{
+			URL: site, Provider: n.provider, API: n.rpc.REST(), Log: n.log, Upload: n.drives.Upload, Start: c.Start, Sample: c.Sample,
+			Sources: n.sources, Centre: n.centre, Format: n.clusterFormat,
+		})
 		if err != nil {
 			return err
 		}
@@ -283,4 +287,11 @@ func (n *Node) centre() *pb.CentreResponse {
 	v := n.store.View(command.Caller{})
 	defer v.Close()
 	return notify.CentreOf(v)
+}
+
+// clusterFormat returns the format that this node has applied.
+func (n *Node) clusterFormat() uint32 {
+	v := n.store.View(command.Caller{})
+	defer v.Close()
+	return system.CurrentFormat(v)
 }

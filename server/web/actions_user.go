@@ -1,6 +1,7 @@
 package web
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -31,13 +32,15 @@ var userActions = map[string]action{
 			if changes := m.(*pb.ChangeRequest).Changes; len(changes) > 1 {
 				role := changes[1].GetAnnotate()
 				role.Path, role.Annotation.Tag = changes[0].GetCreate().Path, roleTag
+				return checkHoldsRoles(role.Path)
 			}
 			return nil
 		},
 		done: "Created {principal}.", next: toUser, answer: warnOfIneffectiveRole,
 	},
 	"grant-role": {
-		title: "Grant a role to {principal}", call: pb.Acl_Change_FullMethodName, allowed: requires("Admin", "principal"), prepare: tagged(roleTag),
+		title: "Grant a role to {principal}", call: pb.Acl_Change_FullMethodName, allowed: mayChangeRoles, prepare: tagged(roleTag),
+		complete: func(_ *visit, vs values, _ proto.Message) error { return checkHoldsRoles(vs["principal"]) },
 		inputs: []input{
 			{field: "changes.0.annotate.path", as: "principal", fixed: true, kind: personKind},
 			{field: "changes.0.annotate.annotation.role.path", as: "role", label: "Role", under: "/role", suggest: suggestRoles},
@@ -45,7 +48,7 @@ var userActions = map[string]action{
 		done: "Granted {role} to {principal}.", next: toUser, answer: warnOfIneffectiveRole,
 	},
 	"revoke-role": {
-		title: "Revoke a role of {principal}", call: pb.Acl_Change_FullMethodName, allowed: requires("Admin", "principal"), button: "Revoke role",
+		title: "Revoke a role of {principal}", call: pb.Acl_Change_FullMethodName, allowed: mayChangeRoles, button: "Revoke role",
 		inputs: annotationInputs, prepare: untagged(roleTag), facts: roleFacts, answer: warnOfGroupRole,
 		warning: "{principal} loses the permissions of this role at once.",
 		done:    "Revoked the role.", next: toUser,
@@ -138,6 +141,25 @@ func prepareSSHKey(v *visit, m proto.Message) error {
 		return fault.Invalid.New("this day has passed").With("field", "expires")
 	}
 	return tagged(sshKeyTag)(v, m)
+}
+
+// checkHoldsRoles refuses a path on which a role would have no effect. The API stores it, for old files.
+func checkHoldsRoles(path string) error {
+	if isAtOrBelow(path, "/user") || isAtOrBelow(path, "/workload") {
+		return nil
+	}
+	return fault.Invalid.New("only users and workloads hold roles, and %s is neither: to give access, "+
+		"choose Grant access on the page of a path, or run `acquired permission grant`", path)
+}
+
+// mayChangeRoles requires Admin on the principal, or ApplyRole on it through a grant. A clause does not count.
+func mayChangeRoles(v *visit, vs values) (bool, error) {
+	if administers, err := v.can("Admin", vs["principal"]); administers || err != nil {
+		return administers, err
+	}
+	why, err := v.acl.Explain(v.Context(), &pb.ExplainRequest{Operation: "ApplyRole", Path: vs["principal"]})
+	isGranted := slices.ContainsFunc(why.GetPermissions(), func(e *pb.PermissionEntry) bool { return e.Operation == "ApplyRole" })
+	return why.GetAllowed() && isGranted, err
 }
 
 func mayChangeSSHKeys(v *visit, vs values) (bool, error) {

@@ -16,10 +16,18 @@ import (
 const previewInput = "preview"
 
 // CanPreview reports whether the form corrects charges, and its user may do so.
-func (f *form) CanPreview() bool { return !f.Request && correction.NewResponse(f.call) != nil }
+func (f *form) CanPreview() bool {
+	return !f.Request && (correction.NewResponse(f.call) != nil || f.changesAccess())
+}
 
 // showPreview shows the form again, with what submitting it would do.
-func (f *form) showPreview(v *visit, req proto.Message) error {
+func (f *form) showPreview(v *visit, req proto.Message) (err error) {
+	if f.changesAccess() {
+		if f.AccessPreview, err = v.previewAccess(req); err != nil {
+			return err
+		}
+		return f.show(v, http.StatusOK)
+	}
 	res, err := correction.Preview(v.Context(), v, f.call, req)
 	if err != nil {
 		return err

@@ -9,10 +9,11 @@
 //   - Helpers for pages: text.go, paging.go, search.go, person.go, chart.go, curve.go.
 //   - Logins and sessions: session.go, login_cookie.go, sso.go, oauth.go, device.go, first_codes.go,
 //     terms.go.
-//   - The form framework: form*.go, person_input.go, transaction.go, warnings.go, correction.go.
+//   - The form framework: form*.go, person_input.go, transaction.go, warnings.go, correction.go,
+//     access_preview.go.
 //   - Form definitions: actions*.go, new_account.go, new_resource.go.
 //   - Home page and cluster status: home*.go, health.go, cluster.go.
-//   - Users and permissions: me.go, users.go, tree.go, review.go, audit.go.
+//   - Users and permissions: me.go, users.go, tree*.go, holders.go, permissions.go, review.go, audit.go.
 //   - Projects and quotas: projects.go, project_fields.go, members.go, class.go, invitation.go,
 //     claims.go.
 //   - Requests for approval: request*.go, pools.go.

@@ -80,6 +80,8 @@ type folderPage struct {
 	Text string
 	// Files are the contents of a folder, or the versions of a file.
 	Files list[*pb.DriveFile]
+	// DrivePath is the drive that has the folder, if the user may see it.
+	DrivePath string
 	// Drive, Trash and Shares are set at the top of a drive.
 	Drive  *pb.DriveInfo
 	Trash  list[*pb.TrashEntry]
@@ -139,14 +141,11 @@ func browseFiles(v *visit) error {
 	return v.show("folder", title, "", page)
 }
 
-// describeDrive adds the details of the drive, if the folder is the top of one.
+// describeDrive adds the path of the drive, and its details if the folder is the top of it.
 func (p *folderPage) describeDrive(v *visit) (err error) {
 	top := strings.TrimSuffix(p.Path, "/")
-	drive, err := v.drive.Describe(v.Context(), &pb.DrivePathRequest{Path: p.Path})
-	if drive.GetPath() != top {
-		if isHidden(err) || isInvalid(err) {
-			return nil
-		}
+	drive, err := v.driveOf(top)
+	if p.DrivePath = drive.GetPath(); p.DrivePath != top {
 		return err
 	}
 	p.Drive = drive
@@ -163,6 +162,19 @@ func (p *folderPage) describeDrive(v *visit) (err error) {
 	}
 	p.URLs, err = v.linkURLs(p.Shares.Items)
 	return err
+}
+
+// driveOf returns the drive that has a folder, or nil if the user may not see it. Projects can be
+// nested, so the path alone does not say where the drive's name ends.
+func (v *visit) driveOf(folder string) (*pb.DriveInfo, error) {
+	names := strings.Split(folder, "/")
+	for end := 3; end <= len(names); end++ { // from /drive/NAME
+		drive, err := v.drive.Describe(v.Context(), &pb.DrivePathRequest{Path: strings.Join(names[:end], "/")})
+		if !isHidden(err) && !isInvalid(err) {
+			return drive, err
+		}
+	}
+	return nil, nil
 }
 
 // download redirects to a signed URL of this node, which serves the file in a sandbox.

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	pb "acquired/proto/acquired/v1"
 	"acquired/proto/api"
 	"acquired/proto/fault"
 )
@@ -97,6 +98,8 @@ type form struct {
 	Refusal string
 	// Preview is what submitting the form would do, if the user has asked.
 	Preview *correctionTable
+	// AccessPreview is its counterpart for a change of access.
+	AccessPreview *pb.PreviewPermissionsResponse
 }
 
 // wasPrefix starts the names of the hidden inputs that hold control.Was.
@@ -134,7 +137,11 @@ func newForm(name string, a action, given url.Values) (*form, error) {
 	}
 	fixed := values{}
 	for _, in := range a.inputs {
-		c := in.control(f.newRequest(), given.Get(in.name()))
+		text := given.Get(in.name())
+		if in.several {
+			text = strings.Join(given[in.name()], ",")
+		}
+		c := in.control(f.newRequest(), text)
 		if in.fixed && c.Value == "" && !in.optional {
 			return nil, fault.Invalid.New("the address lacks the parameter %q", c.Name)
 		}
@@ -203,6 +210,7 @@ func showForm(v *visit) error {
 		}
 		f.Request = !allowed
 	}
+	f.previewIfComplete(v)
 	return f.show(v, http.StatusOK)
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -33,6 +34,8 @@ type input struct {
 	// inclusive makes a date stand for the end of its day.
 	inclusive bool
 	multiline bool
+	// several shows the options as checkboxes, and separates the chosen ones with commas.
+	several bool
 	// options returns all valid values with their labels. Without any, the value is typed.
 	options func(*visit, values) ([]option, error)
 	kind    *kind
@@ -55,7 +58,7 @@ type option struct{ Value, Label string }
 // control is an input on a page.
 type control struct {
 	Name, Label, Help, Value, Refusal string
-	// Type is that of the HTML input element, or "textarea".
+	// Type is that of the HTML input element, "textarea" or "checkboxes".
 	Type     string
 	Required bool
 	// Unit is shown after the label.
@@ -77,6 +80,9 @@ func (c *control) unchanged() bool {
 	}
 	return c.Edits && strings.TrimSpace(normal.Replace(c.Value)) == strings.TrimSpace(normal.Replace(c.Was))
 }
+
+// IsChosen reports whether one of several checkboxes is checked.
+func (c control) IsChosen(value string) bool { return slices.Contains(splitNames(c.Value), value) }
 
 const timeSuffix = "_unix_nanos"
 
@@ -114,6 +120,8 @@ func (in input) control(request protoreflect.Message, text string) control {
 	switch options, _ := f.Options().(*descriptorpb.FieldOptions); {
 	case in.fixed:
 		c.Type = "hidden"
+	case in.several:
+		c.Type = "checkboxes"
 	case in.multiline:
 		c.Type, c.Value = "textarea", plainText(text)
 	case options.GetDebugRedact():
@@ -177,6 +185,9 @@ func (in input) paths(request protoreflect.Message, text string) (paths []string
 // set parses text into the input's field of request.
 func (in input) set(request protoreflect.Message, text string) error {
 	if text == "" {
+		if in.several && !in.optional {
+			return errors.New("choose at least one")
+		}
 		if !in.optional && in.descriptor(request).Kind() != protoreflect.BoolKind {
 			return errors.New("this field is required")
 		}

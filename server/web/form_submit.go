@@ -100,6 +100,9 @@ func (f *form) submit(v *visit) error {
 	if f.Request {
 		return f.ask(v, req)
 	}
+	if f.changesAccess() {
+		return f.changeAccess(v, req)
+	}
 	if f.perform != nil {
 		warnings, err := f.perform(v, f.values, req)
 		if err != nil {

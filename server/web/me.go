@@ -13,7 +13,8 @@ import (
 // mePage is with what the person proves who it is.
 type mePage struct {
 	*pb.PasswordResponse
-	Consents []*pb.Consent
+	Consents    []*pb.Consent
+	Permissions list[permissionRow]
 }
 
 func me(v *visit) error {
@@ -24,6 +25,11 @@ func me(v *visit) error {
 	}
 	if consents, err := pb.NewOauthClient(v.Caller).Consents(v.Context(), &pb.ConsentsRequest{}); err == nil {
 		page.Consents = consents.Consents
+	}
+	if !v.Me.Operator {
+		if page.Permissions, err = v.permissionsOf(v.Me.Principal); err != nil {
+			return err
+		}
 	}
 	return v.show("me", v.Me.Principal, "acquired whoami", page)
 }

@@ -150,11 +150,23 @@ func allChanges(ctx context.Context, v *visit, req *pb.AccessReviewRequest) (*pb
 func describeReview(all []*pb.AccessReviewRow) (described []reviewRow) {
 	for _, row := range all {
 		described = append(described, reviewRow{
-			AccessReviewRow: row, Who: history.Who(row), Where: history.Where(row), Via: history.Role(row), Status: history.ReviewStatus(row),
+			AccessReviewRow: row, Who: history.Who(row), Where: history.Where(row), Via: reviewReason(row), Status: history.ReviewStatus(row),
 			GrantedThrough: history.Through(row.Grant.GetGranted()), ChangedThrough: history.Through(row.Cause),
 		})
 	}
 	return described
+}
+
+// reviewReason names the grant, the role or the share that a row's access comes from.
+func reviewReason(row *pb.AccessReviewRow) string {
+	switch grant := row.Permission; {
+	case grant == nil:
+		return history.Role(row)
+	case grant.To == row.Principal:
+		return "grant on " + grant.Path
+	default:
+		return "grant to " + groupName(grant.To) + " on " + grant.Path
+	}
 }
 
 // IsPerson reports whether the row is about a principal that still exists, and not a link, a role or a directory.

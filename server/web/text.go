@@ -54,6 +54,8 @@ var functions = template.FuncMap{
 	"release":       func(version string) string { name, _, _ := strings.Cut(version, " "); return name },
 	"spending":      spendingAddress,
 	"about":         about,
+	"groupname":     groupName,
+	"others":        othersText,
 }
 
 // money writes an amount with its asset, as forms accept it.
@@ -190,10 +192,13 @@ func roleWords(roles []*pb.RoleName) string {
 // clauseWords describes the roles that a clause requires.
 func clauseWords(c *pb.Clause) string {
 	if len(c.Sets) == 0 {
-		return "everyone"
+		return "no role"
 	}
 	var sets []string
 	for _, set := range c.Sets {
+		if len(set.Roles) == 0 {
+			return "a role that does not exist"
+		}
 		sets = append(sets, roleWords(set.Roles))
 	}
 	return strings.Join(sets, ", and also ")

@@ -1,18 +1,31 @@
 package web
 
 import (
+	"errors"
+	"slices"
 	"strings"
+	"time"
 
 	"acquired/fsm/command"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // treePage is a node of the access tree.
 type treePage struct {
 	*pb.DescribeResponse
 	Children list[*pb.Node]
-	// Rules are the access rules that apply to the node.
-	Rules []rule
+	// Access is nil if the cluster cannot work it out: because it is TooLarge, or during an upgrade.
+	Access   *accessOverview
+	TooLarge bool
+	// HasGrants is false below format 7. Then the page has neither Permissions nor forms.
+	HasGrants bool
+	// Permissions are the grants and denials that apply to the node, or those of the typed Subject.
+	Permissions list[permissionRow]
+	Subject     string
+	Administers bool
+	// Rules are the clauses that apply to the node. OtherRules are for operations that mean nothing on it.
+	Rules, OtherRules []rule
 	// Roles are a principal's roles, and Texts are the remaining annotations.
 	Roles []appliedRole
 	Texts []*pb.Annotation
@@ -21,26 +34,23 @@ type treePage struct {
 	Question   question
 }
 
-// rule is a clause in words.
+// rule is clauses in words that differ only in their operation.
 type rule struct {
-	Operation, Who, At string
-	Local              bool
-	Until              int64
+	Operations []string
+	ruleTerms
+}
+
+// ruleTerms are what a clause says of its operation. From is 0 unless it has yet to take effect.
+type ruleTerms struct {
+	Requires, At          string
+	IsOwn, Local, Default bool
+	From, Until           int64
 }
 
 type appliedRole struct {
 	*pb.RoleName
 	At    string
 	Until int64
-}
-
-// question asks who has a permission or, with Principal, why that principal has or lacks it.
-type question struct {
-	Operation, Principal string
-	Who                  list[string]
-	Why                  *pb.ExplainResponse
-	// Disabled marks those of Who that are disabled.
-	Disabled map[string]bool
 }
 
 func tree(v *visit) error {
@@ -66,10 +76,18 @@ func tree(v *visit) error {
 	for _, o := range command.Operations() {
 		page.Operations = append(page.Operations, o.String())
 	}
+	if err := page.fetchPermissions(v, path); err != nil {
+		return err
+	}
+	relevant := page.relevantOperations(path)
+	page.groupRules(relevant)
+	if err := page.fetchAccess(v, path, relevant); err != nil {
+		return err
+	}
 	title, shown := path, "acquired acl describe "+path
 	if q := v.URL.Query(); q.Get("operation") != "" {
-		page.Question = question{Operation: q.Get("operation"), Principal: strings.TrimSpace(q.Get("principal"))}
-		if page.Question.Principal, err = v.findPerson(page.Question.Principal); err != nil {
+		page.Question = question{Operation: q.Get("operation")}
+		if page.Question.Principal, err = v.findPerson(q.Get("principal")); err != nil {
 			return err
 		}
 		if shown, err = page.Question.ask(v, path); err != nil {
@@ -80,9 +98,13 @@ func tree(v *visit) error {
 }
 
 func (p *treePage) add(at string, a *pb.Annotation) {
-	switch {
-	case a.GetClause() != nil:
-		p.Rules = append(p.Rules, rule{a.GetClause().Operation, clauseWords(a.GetClause()), at, a.GetClause().Local, a.EndUnixNanos})
+	switch c := a.GetClause(); {
+	case c != nil:
+		terms := ruleTerms{Requires: clauseWords(c), At: at, IsOwn: at == p.Node.Path, Local: c.Local, Default: c.GetIsDefault(), Until: a.EndUnixNanos}
+		if a.StartUnixNanos > time.Now().UnixNano() {
+			terms.From = a.StartUnixNanos
+		}
+		p.Rules = append(p.Rules, rule{[]string{c.Operation}, terms})
 	case a.GetRole() != nil:
 		p.Roles = append(p.Roles, appliedRole{a.GetRole(), at, a.EndUnixNanos})
 	default:
@@ -90,19 +112,70 @@ func (p *treePage) add(at string, a *pb.Annotation) {
 	}
 }
 
-// ask fills in the answer, and returns the equivalent command line.
-func (q *question) ask(v *visit, path string) (shown string, err error) {
-	if q.Principal == "" {
-		q.Disabled = make(map[string]bool)
-		q.Who, err = fetchList(v, "principals_cursor", 2*rows, func(cursor string, limit uint32) ([]string, string, error) {
-			res, err := v.acl.WhoCan(v.Context(), &pb.WhoCanRequest{Operation: q.Operation, Path: path, Cursor: cursor, Limit: limit})
-			for _, p := range res.GetDisabled() {
-				q.Disabled[p] = true
-			}
-			return append(res.GetPrincipals(), res.GetDisabled()...), res.GetCursor(), err
-		})
-		return "acquired acl who-can " + q.Operation + " " + path, err
+func (p *treePage) fetchPermissions(v *visit, path string) (err error) {
+	if p.HasGrants = v.site.hasGrants(); !p.HasGrants {
+		return nil
 	}
-	q.Why, err = v.acl.Explain(v.Context(), &pb.ExplainRequest{Principal: q.Principal, Operation: q.Operation, Path: path})
-	return "acquired acl explain " + q.Operation + " " + path + " --principal " + q.Principal, err
+	req := &pb.ListPermissionsRequest{Path: path, Inherited: true}
+	p.Subject = strings.TrimSpace(v.URL.Query().Get("to"))
+	if req.To = p.Subject; req.To != everyone {
+		if req.To, err = v.findPerson(p.Subject); err != nil {
+			return err
+		}
+	}
+	if p.Permissions, err = v.listPermissions(req); err != nil {
+		return err
+	}
+	p.Administers, err = v.can("Admin", path)
+	return err
 }
+
+// relevantOperations returns those that mean something for this kind of path. An application can give
+// any operation a meaning, so it adds those that a grant names, or a clause below the root.
+func (p *treePage) relevantOperations(path string) []string {
+	var named []string
+	for _, r := range p.Rules {
+		if r.At != "/" {
+			named = append(named, r.Operations...)
+		}
+	}
+	for _, row := range p.Permissions.Items {
+		if row.Path != "/" {
+			named = append(named, row.Operations...)
+		}
+	}
+	return operationsFor(path, named)
+}
+
+// groupRules merges the rules, which have one operation each so far, and moves those of other operations aside.
+func (p *treePage) groupRules(relevant []string) {
+	all := p.Rules
+	p.Rules = nil
+	for _, r := range all {
+		if slices.Contains(relevant, r.Operations[0]) {
+			p.Rules = mergeRule(p.Rules, r)
+		} else {
+			p.OtherRules = mergeRule(p.OtherRules, r)
+		}
+	}
+}
+
+func mergeRule(rules []rule, r rule) []rule {
+	i := slices.IndexFunc(rules, func(other rule) bool { return other.ruleTerms == r.ruleTerms })
+	if i < 0 {
+		return append(rules, r)
+	}
+	rules[i].Operations = append(rules[i].Operations, r.Operations...)
+	return rules
+}
+
+func (p *treePage) fetchAccess(v *visit, path string, operations []string) (err error) {
+	p.Access, err = v.accessTo(path, operations, overviewHolders)
+	if p.TooLarge = errors.Is(err, fault.Exhausted); p.TooLarge || fault.IsUnsupported(err) {
+		return nil
+	}
+	return err
+}
+
+// InDrives reports whether shares and public links can give access too.
+func (p treePage) InDrives() bool { return strings.HasPrefix(p.Node.Path, "/drive/") }

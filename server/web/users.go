@@ -48,6 +48,9 @@ type userPage struct {
 	*pb.Person
 	// Administers reports that the visitor has Admin on the user.
 	Administers bool
+	// ChangesRoles reports that the visitor may give the user some roles, and take them.
+	ChangesRoles bool
+	Permissions  list[permissionRow]
 	// End is when the user will be disabled, or 0.
 	End         int64
 	Credentials []string
@@ -55,7 +58,7 @@ type userPage struct {
 	Projects    list[*pb.ProjectDescription]
 }
 
-// heldRole is a role of a user. Number is that of its annotation, or empty if the role is inherited.
+// heldRole is a role of a user. Number is that of its annotation, or empty if the visitor cannot revoke it here.
 type heldRole struct{ Name, Number string }
 
 func user(v *visit, node *pb.DescribeResponse) error {
@@ -67,6 +70,12 @@ func user(v *visit, node *pb.DescribeResponse) error {
 		return err
 	}
 	page := userPage{Person: found[0].Person}
+	if page.Administers, err = v.can("Admin", page.Path); err != nil {
+		return err
+	}
+	if page.ChangesRoles, err = mayChangeRoles(v, values{"principal": page.Path}); err != nil {
+		return err
+	}
 	annotations := slices.Clone(node.Annotations)
 	for _, inherited := range node.Inherited {
 		annotations = append(annotations, inherited.Annotation)
@@ -74,7 +83,13 @@ func user(v *visit, node *pb.DescribeResponse) error {
 	for i, a := range annotations {
 		if role := a.GetRole(); role != nil && !strings.HasPrefix(role.Path, "/role/in/") {
 			held := heldRole{Name: roleWords([]*pb.RoleName{role})}
-			if i < len(node.Annotations) {
+			revocable := page.Administers
+			if !revocable && page.ChangesRoles && role.Path != "" {
+				if revocable, err = v.canAny(need{"ApplyRole", role.Path}); err != nil {
+					return err
+				}
+			}
+			if revocable && i < len(node.Annotations) {
 				held.Number = strconv.FormatUint(a.Unique, 10)
 			}
 			page.Roles = append(page.Roles, held)
@@ -91,7 +106,7 @@ func user(v *visit, node *pb.DescribeResponse) error {
 	if page.Projects, err = fetchList(v, "cursor", rows, v.projectsIn(&pb.ProjectsRequest{Member: page.Path})); err != nil {
 		return err
 	}
-	if page.Administers, err = v.can("Admin", page.Path); err != nil {
+	if page.Permissions, err = v.permissionsOf(page.Path); err != nil {
 		return err
 	}
 	return v.show("user", cmp.Or(page.DisplayName, page.Login), "acquired user show "+page.Path, page)

@@ -41,6 +41,8 @@ type Config struct {
 	Start func(ctx context.Context, key string) (credential string, err error)
 	// Centre returns the centre's name and help address, without a login or a leader. It may be nil.
 	Centre func() *pb.CentreResponse
+	// Format returns the cluster's format, so that pages offer no form that it lacks. Nil means the newest.
+	Format func() uint32
 	// Sample makes every page say that it shows sample data.
 	Sample bool
 }
@@ -241,6 +243,7 @@ type visit struct {
 	allocation pb.AllocationClient
 	drive      pb.DriveClient
 	history    pb.HistoryClient
+	permission pb.PermissionClient
 }
 
 // newVisit connects a request to the API. A visit is for one goroutine.
@@ -250,7 +253,7 @@ func (s *site) newVisit(w http.ResponseWriter, r *http.Request) *visit {
 		Request: r, site: s, w: w, Caller: c, titles: make(map[string]string), units: make(map[string]unit.Unit),
 		identity: pb.NewIdentityClient(c), acl: pb.NewAclClient(c), ledger: pb.NewLedgerClient(c), project: pb.NewProjectClient(c),
 		claim: pb.NewClaimClient(c), request: pb.NewRequestClient(c), cluster: pb.NewClusterClient(c), job: pb.NewJobClient(c), usage: pb.NewUsageClient(c),
-		allocation: pb.NewAllocationClient(c), drive: pb.NewDriveClient(c), history: pb.NewHistoryClient(c),
+		allocation: pb.NewAllocationClient(c), drive: pb.NewDriveClient(c), history: pb.NewHistoryClient(c), permission: pb.NewPermissionClient(c),
 	}
 }
 

@@ -288,6 +288,19 @@ const administrator = {
     await user.open('Accounts');
     await user.inspect('accounts');
   },
+  async 'grants access to a path, and revokes it'(user) {
+    await user.page.goto('/tree/account/centre/pool');
+    await user.follow('Grant access');
+    await user.submit('Preview', { To: 'everyone' });
+    await user.sees('Nothing has been changed yet');
+    await user.inspect('grant');
+    await user.submit('Grant');
+    await user.sees('Granted View, Read to everyone');
+    await user.inspect('tree-with-grant');
+    await user.follow('Revoke the grant to everyone');
+    await user.submit('Revoke');
+    await user.sees('Revoked View, Read from everyone', 'None apply to this path');
+  },
 };
 
 const director = {

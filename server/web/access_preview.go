@@ -1,0 +1,116 @@
+package web
+
+import (
+	"fmt"
+	"log/slog"
+	"strconv"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+// A preview names this many principals. A confirmation names fewer, because it travels in a cookie.
+const previewedPrincipals, confirmedPrincipals = 50, 5
+
+// asAccessChange returns a request of the service Permission as a change of the tree, and any other as nil.
+func asAccessChange(req proto.Message) *pb.Change {
+	switch req := req.(type) {
+	case *pb.GrantPermissionRequest:
+		return &pb.Change{Change: &pb.Change_Grant{Grant: req}}
+	case *pb.RevokePermissionRequest:
+		return &pb.Change{Change: &pb.Change_Revoke{Revoke: req}}
+	case *pb.DenyPermissionRequest:
+		return &pb.Change{Change: &pb.Change_Deny{Deny: req}}
+	}
+	return nil
+}
+
+func (a *action) changesAccess() bool { return asAccessChange(a.newRequest().Interface()) != nil }
+
+func (v *visit) previewAccess(req proto.Message) (*pb.PreviewPermissionsResponse, error) {
+	change := &pb.ChangeRequest{Changes: []*pb.Change{asAccessChange(req)}}
+	return v.permission.Preview(v.Context(), &pb.PreviewPermissionsRequest{
+		Proposal: &pb.PreviewPermissionsRequest_Change{Change: change}, Limit: previewedPrincipals,
+	})
+}
+
+// tryPreviewAccess returns nil if there is no preview. One that is too expensive must not prevent a
+// revocation, and the call itself reports a refusal.
+func (v *visit) tryPreviewAccess(req proto.Message) *pb.PreviewPermissionsResponse {
+	preview, err := v.previewAccess(req)
+	if err != nil {
+		v.site.Log.Debug("preview a change of access", slog.Any("error", err))
+		return nil
+	}
+	return preview
+}
+
+// previewIfComplete adds the preview to a form whose address has filled in every input.
+func (f *form) previewIfComplete(v *visit) {
+	if !f.changesAccess() || f.Request {
+		return
+	}
+	if req, err := f.read(v); err == nil {
+		f.AccessPreview = v.tryPreviewAccess(req)
+	}
+}
+
+// changeAccess makes the call of a form, and confirms it with who gains and who loses.
+func (f *form) changeAccess(v *visit, req proto.Message) error {
+	preview := v.tryPreviewAccess(req)
+	previewedAt, _ := strconv.ParseUint(v.Index, 10, 64) // 0 if no call has returned one
+	answer, err := f.invoke(v, req)
+	if err != nil {
+		return err
+	}
+	res := answer.(*pb.ChangePermissionResponse)
+	if res.Changed == 0 {
+		return v.confirmWith("Nothing was changed: that was so already.", res.Warnings, f.next(f.values))
+	}
+	if res.Index <= previewedAt { // the stored response to a form that was submitted twice
+		preview = nil
+	}
+	var gaining, losing []string
+	for _, effect := range preview.GetEffects() {
+		if len(effect.Gained) > 0 {
+			gaining = append(gaining, effect.Principal)
+		}
+		if len(effect.Lost) > 0 {
+			losing = append(losing, effect.Principal)
+		}
+	}
+	done := f.say(v, f.done) + v.sayAffected("Gained", gaining, preview.GetGaining()) + v.sayAffected("Lost", losing, preview.GetLosing())
+	return v.confirmWith(done, append(res.Warnings, preview.GetConsequences()...), f.next(f.values))
+}
+
+// sayAffected returns a sentence such as " Gained access: Ann, Ben and 3 others.", or "" if the count is 0.
+func (v *visit) sayAffected(verb string, principals []string, count uint32) string {
+	if count == 0 {
+		return ""
+	}
+	principals = principals[:min(len(principals), confirmedPrincipals)]
+	v.lookUp(principals)
+	var names []string
+	for _, p := range principals {
+		names = append(names, v.nameOf(p))
+	}
+	who := strings.Join(names, ", ")
+	if others := count - uint32(len(names)); others > 0 {
+		who = strings.TrimSpace(who + " " + othersText(others, len(names) > 0))
+	}
+	return fmt.Sprintf(" %s access: %s.", verb, who)
+}
+
+// othersText counts principals that are not named, after some that are or instead of any.
+func othersText(count uint32, afterNames bool) string {
+	plural := "s"
+	if count == 1 {
+		plural = ""
+	}
+	if afterNames {
+		return fmt.Sprintf("and %d other%s", count, plural)
+	}
+	return fmt.Sprintf("%d principal%s", count, plural)
+}

@@ -1,0 +1,116 @@
+package web
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"acquired/fsm/command"
+	pb "acquired/proto/acquired/v1"
+)
+
+// everyone is the subject of a grant to all principals.
+const everyone = "everyone"
+
+// grantFormat is the first format with grants and denials.
+const grantFormat = 7
+
+func (s *site) hasGrants() bool { return s.Format == nil || s.Format() >= grantFormat }
+
+// specialOperations are those that mean something below one top-level directory only.
+var specialOperations = map[string][]string{
+	"account":  {"Spend"},
+	"drive":    {"Share", "Publish"},
+	"queue":    {"Submit", "Work"},
+	"resource": {"Meter"},
+	"role":     {"UseRole", "ApplyRole"},
+	"user":     {"ApplyRole", "VouchFor"},
+	"workload": {"ApplyRole", "VouchFor"},
+}
+
+// operationsFor returns, in the API's order, the operations that mean something on a path, and the extra ones.
+func operationsFor(at string, extra []string) (operations []string) {
+	top, _, _ := strings.Cut(strings.TrimPrefix(at, "/"), "/")
+	wanted := slices.Concat([]string{"View", "Read", "Write", "Admin", "Audit"}, specialOperations[top], extra)
+	for _, o := range command.Operations() {
+		if at == "/" || slices.Contains(wanted, o.String()) {
+			operations = append(operations, o.String())
+		}
+	}
+	return operations
+}
+
+// isHiddenName reports whether the API has replaced a name that the user may not see.
+func isHiddenName(name string) bool { return strings.HasSuffix(name, "~hidden") }
+
+var projectRoleHolders = map[string]string{"+member": "members", "+manager": "managers"}
+
+// groupName returns a role, or any other subject of a grant but a user, as people say it.
+func groupName(subject string) string {
+	switch {
+	case isUserPath(subject):
+		return subject
+	case isHiddenName(subject):
+		top, _, _ := strings.Cut(strings.TrimPrefix(subject, "/"), "/")
+		return "a hidden " + top
+	}
+	project, ok := strings.CutPrefix(path.Dir(subject), "/role/in/")
+	if holders := projectRoleHolders[path.Base(subject)]; ok && holders != "" {
+		return holders + " of /project/" + project
+	}
+	return subject
+}
+
+// permissionRow is the grants or denials of one subject on one path that end together.
+type permissionRow struct {
+	Path, To   string
+	Operations []string
+	Denied     bool
+	Until      int64
+}
+
+// Removal returns the address of the form that removes them, or "" if the user cannot name the subject.
+func (r permissionRow) Removal() string {
+	if isHiddenName(r.To) {
+		return ""
+	}
+	name := "revoke-permission"
+	if r.Denied {
+		name = "remove-denial"
+	}
+	return formAddress(name, "path", r.Path, "to", r.To, "operations", strings.Join(r.Operations, ","))
+}
+
+func permissionRows(entries []*pb.PermissionEntry) (all []permissionRow) {
+	for _, e := range entries {
+		i := slices.IndexFunc(all, func(r permissionRow) bool {
+			return r.Path == e.Path && r.To == e.To && r.Denied == e.Denied && r.Until == e.EndUnixNanos && !isHiddenName(e.To)
+		})
+		if i < 0 {
+			i, all = len(all), append(all, permissionRow{Path: e.Path, To: e.To, Denied: e.Denied, Until: e.EndUnixNanos})
+		}
+		all[i].Operations = append(all[i].Operations, e.Operation)
+	}
+	return all
+}
+
+// listPermissions returns a page of grants and denials.
+func (v *visit) listPermissions(req *pb.ListPermissionsRequest) (list[permissionRow], error) {
+	return fetchList(v, "grants_cursor", rows, func(cursor string, limit uint32) ([]permissionRow, string, error) {
+		req.Cursor, req.Limit = cursor, limit // a row has at least one entry, so the rows fit the page too
+		res, err := v.permission.List(v.Context(), req)
+		return permissionRows(res.GetPermissions()), res.GetCursor(), err
+	})
+}
+
+// permissionsOf returns the grants and denials that name a principal.
+func (v *visit) permissionsOf(principal string) (list[permissionRow], error) {
+	if !v.site.hasGrants() {
+		return list[permissionRow]{Empty: true}, nil
+	}
+	found, err := v.listPermissions(&pb.ListPermissionsRequest{To: principal})
+	if isHidden(err) {
+		return list[permissionRow]{Empty: true}, nil
+	}
+	return found, err
+}

@@ -1,0 +1,71 @@
+package web
+
+import (
+	"errors"
+	"slices"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// question asks who has a permission or, with Principal, why that principal has or lacks it.
+type question struct {
+	Operation, Principal string
+	Why                  *pb.ExplainResponse
+	// Holders says who has it, and why. If it is nil, Who pages through those that the user may check.
+	Holders *accessOverview
+	Who     list[string]
+	// Disabled marks those of Who that are disabled.
+	Disabled map[string]bool
+}
+
+// ask fills in the answer, and returns the equivalent command line.
+func (q *question) ask(v *visit, path string) (shown string, err error) {
+	if q.Principal != "" {
+		q.Why, err = v.acl.Explain(v.Context(), &pb.ExplainRequest{Principal: q.Principal, Operation: q.Operation, Path: path})
+		return "acquired acl explain " + q.Operation + " " + path + " --principal " + q.Principal, err
+	}
+	if err := q.fetchCheckable(v, path); err != nil {
+		return "", err
+	}
+	if !v.URL.Query().Has("principals_cursor") {
+		err = q.fetchHolders(v, path)
+	}
+	return "acquired acl who-can " + q.Operation + " " + path, err
+}
+
+func (q *question) fetchCheckable(v *visit, path string) (err error) {
+	q.Disabled = make(map[string]bool)
+	q.Who, err = fetchList(v, "principals_cursor", answerHolders, func(cursor string, limit uint32) ([]string, string, error) {
+		res, err := v.acl.WhoCan(v.Context(), &pb.WhoCanRequest{Operation: q.Operation, Path: path, Cursor: cursor, Limit: limit})
+		for _, p := range res.GetDisabled() {
+			q.Disabled[p] = true
+		}
+		return append(res.GetPrincipals(), res.GetDisabled()...), res.GetCursor(), err
+	})
+	return err
+}
+
+// fetchHolders links only the holders in Who to their explanations, because the others' would be refused.
+func (q *question) fetchHolders(v *visit, path string) (err error) {
+	q.Holders, err = v.accessTo(path, []string{q.Operation}, answerHolders)
+	if fault.IsUnsupported(err) || errors.Is(err, fault.Exhausted) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for _, row := range q.Holders.Rows {
+		for _, group := range row.Groups {
+			for i, h := range group.Holders {
+				if slices.Contains(q.Who.Items, h.Principal) {
+					group.Holders[i].Explanation = address("/tree"+path, "operation", q.Operation, "principal", h.Principal)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// Permissions returns the grants and denials of the explanation.
+func (q question) Permissions() []permissionRow { return permissionRows(q.Why.GetPermissions()) }
