@@ -118,9 +118,11 @@ func suggestGroups(v *visit) ([]string, error) {
 	return slices.Concat([]string{everyone}, roles, projects), err
 }
 
-// offeredOperations are those that mean something on the form's path, and those that are chosen already.
-func offeredOperations(_ *visit, vs values) ([]option, error) {
-	return optionsOf(operationsFor(vs["path"], splitNames(vs["operations"]))), nil
+// offeredOperations are those that the page of the form's path shows, and those that are chosen already.
+func offeredOperations(v *visit, vs values) ([]option, error) {
+	node, err := v.acl.Describe(v.Context(), &pb.DescribeRequest{Path: vs["path"]})
+	extra := append(splitNames(vs["operations"]), restrictedOperations(node)...)
+	return optionsOf(operationsFor(vs["path"], extra)), err
 }
 
 // grantableOperations leaves out Audit on the root, which only a role can give.

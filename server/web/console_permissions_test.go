@@ -121,6 +121,9 @@ func TestGrantingAndRevokingInTheConsole(t *testing.T) {
 
 		form, lastDay := admin.get(grantOnLab), time.Now().UTC().AddDate(0, 0, 7)
 		form.want(t, http.StatusOK, `value="Read" checked`, `value="/role/lab"`)
+		form.omits(t, `value="Submit"`)
+		cluster.Clause("/data/lab/set", "Submit", "/role/staff")
+		admin.get(grantOnLab+"/set").want(t, http.StatusOK, `value="Submit"`)
 		admin.submit(form, "to", "sam").want(t, http.StatusBadRequest, "Choose at least one")
 		admin.submit(form, "to", "nobody-at-all", "operations", "Read").want(t, http.StatusBadRequest, "nobody-at-all", `value="Read" checked`)
 		admin.submit(form, "to", "/data", "operations", "Read").want(t, http.StatusBadRequest, "is not the path of a role")

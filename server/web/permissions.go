@@ -40,6 +40,23 @@ func operationsFor(at string, extra []string) (operations []string) {
 	return operations
 }
 
+// restrictedOperations returns those that a clause below the root names for a node. An application can
+// give any operation a meaning in that way.
+func restrictedOperations(node *pb.DescribeResponse) (operations []string) {
+	annotations := slices.Clone(node.GetAnnotations())
+	for _, inherited := range node.GetInherited() {
+		if inherited.At != "/" {
+			annotations = append(annotations, inherited.Annotation)
+		}
+	}
+	for _, a := range annotations {
+		if clause := a.GetClause(); clause != nil {
+			operations = append(operations, clause.Operation)
+		}
+	}
+	return operations
+}
+
 // isHiddenName reports whether the API has replaced a name that the user may not see.
 func isHiddenName(name string) bool { return strings.HasSuffix(name, "~hidden") }
 

@@ -130,15 +130,9 @@ func (p *treePage) fetchPermissions(v *visit, path string) (err error) {
 	return err
 }
 
-// relevantOperations returns those that mean something for this kind of path. An application can give
-// any operation a meaning, so it adds those that a grant names, or a clause below the root.
+// relevantOperations returns those that mean something for this kind of path, or that are named below the root.
 func (p *treePage) relevantOperations(path string) []string {
-	var named []string
-	for _, r := range p.Rules {
-		if r.At != "/" {
-			named = append(named, r.Operations...)
-		}
-	}
+	named := restrictedOperations(p.DescribeResponse)
 	for _, row := range p.Permissions.Items {
 		if row.Path != "/" {
 			named = append(named, row.Operations...)
