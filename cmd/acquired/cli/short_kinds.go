@@ -116,6 +116,7 @@ var nameRules = []nameRule{
 	{"acl", "review", "PATH", projectName},
 	{"acl", "create mkdir", "PATH", nameKind{directory: "/", lookup: byCommand}},
 	{"acl", "", "--to", roleName.in(commaList)},
+	{"permission", "", "--to", nameKind{directory: "/", lookup: byCommand}},
 	{"acl audit permission", "", "PATH --path --under --paths-under --principals-under", anyName},
 	{"identity", "delegate", "PATH", datasetName},
 	{"identity user", "create list", "PATH DIRECTORY --in", personName.exact()},

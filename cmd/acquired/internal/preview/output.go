@@ -88,6 +88,7 @@ type result struct {
 	cli.Shape
 	// Access is nil if the change was not counted.
 	Access *counts `json:"access"`
+	Undo   string  `json:"undo"`
 
 	outcome  Outcome
 	onStdout bool
@@ -96,7 +97,7 @@ type result struct {
 }
 
 func newResult(outcome Outcome, previewed *pb.PreviewPermissionsResponse) result {
-	r := result{Shape: outcome.Data, outcome: outcome}
+	r := result{Shape: outcome.Data, Undo: outcome.Undo, outcome: outcome}
 	if previewed != nil {
 		r.Access = new(newCounts(previewed))
 	}
@@ -114,8 +115,8 @@ func (r result) printDetails(w io.Writer) {
 	if r.Access != nil && !r.outcome.Unchanged {
 		r.Access.print(w)
 	}
-	if r.outcome.Undo != "" {
-		fmt.Fprintln(w, "To undo it:", r.outcome.Undo)
+	if r.Undo != "" {
+		fmt.Fprintln(w, "To undo it:", r.Undo)
 	}
 }
 
@@ -124,5 +125,5 @@ func (r result) MarshalJSON() ([]byte, error) {
 	return jsonobject.Join(r.Shape, struct {
 		Access *counts `json:"access,omitempty"`
 		Undo   string  `json:"undo,omitempty"`
-	}{r.Access, r.outcome.Undo})
+	}{r.Access, r.Undo})
 }
