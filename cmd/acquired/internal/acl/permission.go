@@ -52,6 +52,14 @@ func subjectText(to string) string {
 	return to
 }
 
+// HintFormat explains the refusal of a cluster that is too old for grants. It returns other errors unchanged.
+func HintFormat(err error) error {
+	if !fault.IsUnsupported(err) {
+		return err
+	}
+	return cli.WithHint(err, "grants, denials, default clauses and moves to another directory require cluster format 7: see acquired cluster upgrade")
+}
+
 // ListPermissions gathers the pages of a list of grants and denials, and returns the cursor of the rest.
 func ListPermissions(ctx context.Context, c *client.Client, pages *cli.ListFlags, req *pb.ListPermissionsRequest) ([]Permission, string, error) {
 	return cli.Gather(pages, func(cursor string, limit uint32) ([]Permission, string, error) {

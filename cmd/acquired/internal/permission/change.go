@@ -150,7 +150,7 @@ func withEdit(g *cli.Globals, cmd *cobra.Command, toHelp string, makeEdit func(t
 			return preview.Plan{Change: acl.ChangesOf(e.change), Apply: func() (preview.Outcome, error) {
 				answer, err := send(client.WithRequestID(ctx, request.Resolve()), c, e.change)
 				if err != nil {
-					return preview.Outcome{}, cli.HintVisible(request.Explain(err))
+					return preview.Outcome{}, cli.HintVisible(request.Explain(acl.HintFormat(err)))
 				}
 				for _, warning := range answer.Warnings {
 					cli.Warn(cmd, warning)
