@@ -30,7 +30,9 @@ move with it. In another directory it inherits other rules, so try --dry-run fir
 
 Only paths below /data can change their directory. That requires Write on both directories and Admin
 on the node. It also requires Admin wherever a denial, or a rule that is not a default, would stop
-applying. A node cannot leave a two-person rule or a required security level.`,
+applying. A node cannot leave a two-person rule or a required security level.
+
+For a rename outside /data, --dry-run lists access to the old name as lost, and to the new one as gained.`,
 		Example: `  acquired acl mv /data/physics/lhc atlas
   acquired acl mv /data/chem/set /data/physics/set --dry-run`,
 		Args: cli.Arguments(2, 2, "PATH TO"),
