@@ -5519,7 +5519,7 @@ class PermissionService(Service):
     everything below it, follow their subject through a rename, and end when it is removed. An operation
     is allowed if no denial names the principal, the principal meets every clause that is not a default,
     and either it has a grant, or at least one clause applies and it meets the defaults too. Every
-    operation also requires View. These calls need format 7.
+    operation also requires View. Changes need format 7.
     """
 
     def grant(
@@ -5558,7 +5558,9 @@ class PermissionService(Service):
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.ChangePermissionResponse:
-        """Revoke removes grants. Repeating it succeeds. Requires Admin on the path and View on the subjects."""
+        """Revoke removes grants. Repeating it succeeds. Requires Admin on the path. To name all subjects there
+        that the caller may not View, use the name that List shows: /user/~hidden or /role/~hidden.
+        """
         return self._call(m.ChangePermissionResponse, "permission/revoke", {
             "path": path or None,
             "operations": operations,
@@ -5576,7 +5578,8 @@ class PermissionService(Service):
         idempotency_key: str = "",
     ) -> m.ChangePermissionResponse:
         """Deny adds or removes denials. Repeating it succeeds. Requires Admin on the path and View on the
-        subjects.
+        subjects, but a removal can name hidden ones as Revoke does. Denying View or Admin to somebody who
+        administers an ancestor of the path requires Admin there or further up.
 
         to: 1 to 100 users or workloads.
 

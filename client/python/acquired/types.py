@@ -91,9 +91,9 @@ class MoveNode:
     name: str = ""
     parent: str = ""
     """Moves a node below /data into this directory, with its own rules and those of its descendants. That
-    also requires Write on the directory, Admin on the node, and Admin wherever a denial or a clause that
-    is not a default would stop applying. It is refused if the node would leave a two-person rule, a
-    required security level or its credential provider.
+    also requires Write on the directory and Admin on the node. Wherever a denial, a security level or a
+    clause that is not a default would stop applying, it requires what removing that would. It is refused
+    if the node would leave a two-person rule, require lower levels or get another credential provider.
     """
 
 
@@ -2704,7 +2704,8 @@ class AccessReviewRow:
     """AccessReviewRow is what one role, share, link or key gives one principal on one path."""
     path: str = ""
     """The reviewed path, or a node below it that has rules of its own. A path that ends in "/*" stands for
-    the children of a node whose local clauses make it differ from them.
+    the children of a node whose local clauses make it differ from them. A node whose only rules are
+    grants lists their subjects: all others have the access that they have above it.
     """
     principal: str = ""
     """For a share, one recipient, which may be a role, or a directory such as /user/uni/*. For a key, its

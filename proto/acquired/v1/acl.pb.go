@@ -527,9 +527,9 @@ type MoveNode struct {
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// Moves a node below /data into this directory, with its own rules and those of its descendants. That
-	// also requires Write on the directory, Admin on the node, and Admin wherever a denial or a clause that
-	// is not a default would stop applying. It is refused if the node would leave a two-person rule, a
-	// required security level or its credential provider.
+	// also requires Write on the directory and Admin on the node. Wherever a denial, a security level or a
+	// clause that is not a default would stop applying, it requires what removing that would. It is refused
+	// if the node would leave a two-person rule, require lower levels or get another credential provider.
 	Parent        string `protobuf:"bytes,3,opt,name=parent,proto3" json:"parent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1363,7 +1363,8 @@ func (x *AccessReviewResponse) GetIncomplete() bool {
 type AccessReviewRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The reviewed path, or a node below it that has rules of its own. A path that ends in "/*" stands
-	// for the children of a node whose local clauses make it differ from them.
+	// for the children of a node whose local clauses make it differ from them. A node whose only rules are
+	// grants lists their subjects: all others have the access that they have above it.
 	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	// For a share, one recipient, which may be a role, or a directory such as /user/uni/*. For a key, its
 	// borrower. Empty for a link.

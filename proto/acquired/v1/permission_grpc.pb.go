@@ -36,16 +36,18 @@ const (
 //
 // An operation is allowed if no denial names the principal, the principal meets every clause that is
 // not a default, and either it has a grant, or at least one clause applies and it meets the defaults
-// too. Every operation also requires View. These calls need format 7.
+// too. Every operation also requires View. Changes need format 7.
 type PermissionClient interface {
 	// Grant gives operations. Repeating it succeeds. Requires Admin on the path, and UseRole on a role,
 	// Admin on a project, or View on a user or workload. A grant that a clause blocks is stored, with a
 	// warning.
 	Grant(ctx context.Context, in *GrantPermissionRequest, opts ...grpc.CallOption) (*ChangePermissionResponse, error)
-	// Revoke removes grants. Repeating it succeeds. Requires Admin on the path and View on the subjects.
+	// Revoke removes grants. Repeating it succeeds. Requires Admin on the path. To name all subjects there
+	// that the caller may not View, use the name that List shows: /user/~hidden or /role/~hidden.
 	Revoke(ctx context.Context, in *RevokePermissionRequest, opts ...grpc.CallOption) (*ChangePermissionResponse, error)
 	// Deny adds or removes denials. Repeating it succeeds. Requires Admin on the path and View on the
-	// subjects.
+	// subjects, but a removal can name hidden ones as Revoke does. Denying View or Admin to somebody who
+	// administers an ancestor of the path requires Admin there or further up.
 	Deny(ctx context.Context, in *DenyPermissionRequest, opts ...grpc.CallOption) (*ChangePermissionResponse, error)
 	// List returns the grants and denials at and below a path, sorted by path. Requires View on the path.
 	// Those of another user or workload are omitted unless the caller has Admin or Audit on their path,
@@ -139,16 +141,18 @@ func (c *permissionClient) Preview(ctx context.Context, in *PreviewPermissionsRe
 //
 // An operation is allowed if no denial names the principal, the principal meets every clause that is
 // not a default, and either it has a grant, or at least one clause applies and it meets the defaults
-// too. Every operation also requires View. These calls need format 7.
+// too. Every operation also requires View. Changes need format 7.
 type PermissionServer interface {
 	// Grant gives operations. Repeating it succeeds. Requires Admin on the path, and UseRole on a role,
 	// Admin on a project, or View on a user or workload. A grant that a clause blocks is stored, with a
 	// warning.
 	Grant(context.Context, *GrantPermissionRequest) (*ChangePermissionResponse, error)
-	// Revoke removes grants. Repeating it succeeds. Requires Admin on the path and View on the subjects.
+	// Revoke removes grants. Repeating it succeeds. Requires Admin on the path. To name all subjects there
+	// that the caller may not View, use the name that List shows: /user/~hidden or /role/~hidden.
 	Revoke(context.Context, *RevokePermissionRequest) (*ChangePermissionResponse, error)
 	// Deny adds or removes denials. Repeating it succeeds. Requires Admin on the path and View on the
-	// subjects.
+	// subjects, but a removal can name hidden ones as Revoke does. Denying View or Admin to somebody who
+	// administers an ancestor of the path requires Admin there or further up.
 	Deny(context.Context, *DenyPermissionRequest) (*ChangePermissionResponse, error)
 	// List returns the grants and denials at and below a path, sorted by path. Requires View on the path.
 	// Those of another user or workload are omitted unless the caller has Admin or Audit on their path,
