@@ -24,7 +24,7 @@ import (
 // ACQUIRED_LONG=1 compares ten times as much. ACQUIRED_SEED repeats a world.
 func TestAgreesWithTheReference(t *testing.T) {
 	t.Parallel()
-	wanted, most := 1_000_000, 60
+	wanted, most := 1_000_000, 90
 	if os.Getenv("ACQUIRED_LONG") == "1" {
 		wanted, most = 10*wanted, 10*most
 	}
@@ -33,7 +33,10 @@ func TestAgreesWithTheReference(t *testing.T) {
 		t.Run(fmt.Sprintf("ACQUIRED_SEED=%d", seed+uint64(i)), func(t *testing.T) {
 			s := newWorkshop(t, seed+uint64(i))
 			s.furnish()
-			compared += s.play(6, nil)
+			// Only the worlds with grants count, so that as many answers are compared there as are wanted.
+			if answers := s.play(6, nil); s.hasGrants {
+				compared += answers
+			}
 		})
 	}
 	t.Logf("%d answers for a principal, an operation and a path are compared", compared)
@@ -108,15 +111,15 @@ func (at *moment) compareChecks(t *testing.T) int {
 	}
 	mistakes := 0
 	for j, p := range at.paths {
-		view := at.w.governing("View", p, at.v.Time)
+		view := at.w.ruling("View", p, at.v.Time)
 		for k, o := range operations {
-			clauses := at.w.governing(o, p, at.v.Time)
+			rules := at.w.ruling(o, p, at.v.Time)
 			for i, principal := range holders {
-				visible := at.w[p] != nil && met(view, held[i])
-				allowed := visible && met(clauses, held[i])
+				visible := at.w[p] != nil && view.allows(principal, held[i])
+				allowed := visible && rules.allows(principal, held[i])
 				if gotVisible, got := answers[i].Visible[j], answers[i].Allowed[j]>>k&1 == 1; got != allowed || gotVisible != visible {
 					t.Errorf("%s, which holds %v, %s %s: allowed %t, visible %t; want %t, %t by %+v and for View %+v, at %d",
-						principal, held[i], o, p, got, gotVisible, allowed, visible, clauses, view, at.v.Time)
+						principal, held[i], o, p, got, gotVisible, allowed, visible, rules, view, at.v.Time)
 					if mistakes++; mistakes == 5 {
 						t.FailNow() // there may be thousands
 					}
@@ -142,6 +145,8 @@ func (at *moment) compareAsked(s *workshop) {
 			at.compareDescribe(s.t, who, p)
 			at.compareCapabilities(s.t, who, p)
 			at.compareList(s, who, p)
+			at.comparePermissions(s, who, p)
+			at.compareHolders(s, who, p)
 			at.compareAbout(s, who, pick(s, append(at.w.holders(), "/user/none")))
 		}
 	}

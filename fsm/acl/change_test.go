@@ -312,7 +312,7 @@ func TestVersions(t *testing.T) {
 			not(fault.NotFound, takenOff(p, tag, 0, -1))
 			must(t, alice, takenOff(p, tag, 1, 3))
 			not(fault.NotFound, takenOff(p, tag, 1, -1))
-			wrote(-1, 1, 1)
+			wrote(-1, 1, 4) // above the versions of the one that was removed
 			must(t, alice, takenOff(p, tag, 1, -1))
 		})
 	}
@@ -417,7 +417,7 @@ func TestTimesOfAnnotations(t *testing.T) {
 		}
 	}
 	refused(t, m, alice, fault.NotFound, all(takenOff("/user/u", "applied-role", 1, 0)))
-	if got := must(t, alice, annotated("/user/u", roleNote("/role/r", 0))).Changed[0]; got.Unique != 1 || got.Version != 1 {
+	if got := must(t, alice, annotated("/user/u", roleNote("/role/r", 0))).Changed[0]; got.Unique != 1 || got.Version != 2 {
 		t.Errorf("what has ended makes no room: the role is %v", got)
 	}
 }
@@ -660,7 +660,7 @@ func TestWhatHasEndedNeedsNothing(t *testing.T) {
 			refused(t, m, alice, want, all(change))
 		}
 	}
-	if got := must(t, alice, at(-1, "/data/d", clauseNote("Meter", 1))).Changed[0]; got.Version != 1 {
+	if got := must(t, alice, at(-1, "/data/d", clauseNote("Meter", 1))).Changed[0]; got.Version != 2 {
 		t.Errorf("what takes the place of an ended clause is %v", got)
 	}
 }

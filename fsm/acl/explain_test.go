@@ -75,6 +75,8 @@ func (at *moment) explained(who somebody, req *pb.ExplainRequest) *pb.ExplainRes
 		about = who
 	}
 	res := &pb.ExplainResponse{Allowed: w.may(about, o, p, now), Visible: w.sees(about, p, now)}
+	res.Permissions = w.explainPermits(who, about, o, p, now)
+	held := w.rolesOf(about, now)
 	shown := []string{o}
 	switch {
 	case about.operator:
@@ -84,20 +86,23 @@ func (at *moment) explained(who somebody, req *pb.ExplainRequest) *pb.ExplainRes
 	case !res.Visible:
 		res.Reason, res.Operation = "not-found", "View"
 		shown = slices.Compact([]string{"View", o})
+		if w.ruling("View", p, now).has(true, about.path, held) {
+			res.Reason = "denied"
+		}
+	case w.ruling(o, p, now).has(true, about.path, held):
+		res.Reason, res.Operation = "denied", o
 	case len(w.governing(o, p, now)) == 0:
 		res.Reason, res.Operation = "no-clause", o
 	default:
 		res.Reason, res.Operation = "clause", o
 	}
-	held := w.held(about.path, now)
-	if w[about.path] == nil {
-		held = nil // an operator need not be in the tree
-	}
 	for _, o := range shown {
 		for _, step := range way(p) {
 			for _, n := range ordered(w.notesAt(step)) {
 				if n.tag == "clause" && n.operation == o && n.inForce(now) && (!n.local || step == p) {
-					res.Clauses = append(res.Clauses, w.explain(who, held, step, &n, now))
+					c := w.explain(who, held, step, &n, now)
+					c.IsDefault, c.Waived = n.isDefault, n.isDefault && w.ruling(o, p, now).has(false, about.path, held)
+					res.Clauses = append(res.Clauses, c)
 				}
 			}
 		}

@@ -1,8 +1,10 @@
 package acl_test
 
 import (
+	"cmp"
 	"fmt"
 	"math"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -21,7 +23,7 @@ func TestLossesAreWhatCheckSays(t *testing.T) {
 	t.Parallel()
 	seed := firstSeed(t)
 	var made, refused int
-	for i := range uint64(16) {
+	for i := range lossWorlds() {
 		t.Run(fmt.Sprintf("ACQUIRED_SEED=%d", seed+i), func(t *testing.T) {
 			s := newWorkshop(t, seed+i)
 			s.furnish()
@@ -40,6 +42,13 @@ func TestLossesAreWhatCheckSays(t *testing.T) {
 	if (made == 0 || refused == 0) && !t.Failed() {
 		t.Errorf("%d commands are made and %d refused, want some of both", made, refused)
 	}
+}
+
+func lossWorlds() uint64 {
+	if os.Getenv("ACQUIRED_LONG") == "1" {
+		return 600
+	}
+	return 30
 }
 
 // tryToLose makes a command as an operator, and with force if it is refused. It
@@ -93,6 +102,9 @@ func (s *workshop) anyLoss() *pb.Change {
 	if top := way(p)[min(1, len(way(p))-1)]; s.oneIn(3) {
 		p = top
 	}
+	if s.hasGrants && s.oneIn(2) {
+		return s.anyLossOfGrants(p)
+	}
 	switch s.rand.IntN(7) {
 	case 0:
 		if p, n, ok := s.anyOf(isRole); ok {
@@ -118,6 +130,27 @@ func (s *workshop) anyLoss() *pb.Change {
 	return s.anyChange(p)
 }
 
+// anyLossOfGrants gives a move, a revocation or a denial, or a grant that a later change can take.
+func (s *workshop) anyLossOfGrants(p string) *pb.Change {
+	if from, to, ok := s.anyMove(s.before); ok && s.oneIn(4) {
+		return moving(from, to)
+	}
+	var revocations []*pb.Change
+	for _, at := range s.before.paths() {
+		for _, g := range s.before[at].permits {
+			if g.operation == "Admin" || g.operation == "View" {
+				revocations = append(revocations, g.removing(at))
+			}
+		}
+	}
+	if len(revocations) > 0 && s.oneIn(2) {
+		return pick(s, revocations)
+	}
+	g := s.anyPermit(s.before)
+	g.operation, g.end = pick(s, []string{"Admin", "View"}), 0
+	return g.adding(p)
+}
+
 func isRole(n note) bool { return n.tag == "applied-role" }
 
 func isAboutAdministrators(n note) bool { return n.operation == "Admin" || n.operation == "View" }
@@ -134,13 +167,19 @@ func (s *workshop) anyOf(those func(note) bool) (p string, n note, ok bool) {
 }
 
 func (s *workshop) rewritten(p string, n note) *pb.Change {
-	return &pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: p, Annotation: n.annotation(), IfVersion: -1}}}
+	a := n.annotation()
+	if clause := a.GetClause(); clause != nil {
+		clause.IsDefault = &n.isDefault
+	}
+	return &pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: p, Annotation: a, IfVersion: -1}}}
 }
 
 // edited changes a clause a little.
 func (s *workshop) edited(n note) note {
 	n.sets = slices.Clone(n.sets)
 	switch i := s.rand.IntN(len(n.sets) + 3); {
+	case s.hasGrants && s.oneIn(4):
+		n.isDefault = !n.isDefault
 	case i == 0:
 		n.local = !n.local
 	case i == 1:
@@ -167,7 +206,7 @@ func (s *workshop) listed() world {
 		at := &place{leaf: n.Node.Kind == "leaf"}
 		for _, a := range n.Annotations {
 			n := note{tag: a.Tag, unique: a.Unique, start: a.StartUnixNanos, end: a.EndUnixNanos, role: a.GetRole().GetPath()}
-			n.operation, n.local = a.GetClause().GetOperation(), a.GetClause().GetLocal()
+			n.operation, n.local, n.isDefault = a.GetClause().GetOperation(), a.GetClause().GetLocal(), a.GetClause().GetIsDefault()
 			for _, set := range a.GetClause().GetSets() {
 				var roles []string
 				for _, role := range set.Roles {
@@ -178,6 +217,13 @@ func (s *workshop) listed() world {
 			at.notes = append(at.notes, n)
 		}
 		w[n.Node.Path] = at
+	}
+	permissions, err := fsmtest.Ask(s.m.Operator, acl.Permissions, &pb.ListPermissionsRequest{Limit: acl.MaxPage})
+	if err != nil {
+		s.t.Fatalf("Permissions: %v", err)
+	}
+	for _, e := range permissions.Permissions {
+		w[e.Path].permits = append(w[e.Path].permits, permit{e.Denied, e.Operation, e.To, e.EndUnixNanos})
 	}
 	return w
 }
@@ -212,7 +258,7 @@ func followed(w world, changes []*pb.Change) map[string]string {
 				delete(now, origin)
 			case one.GetMove() != nil && within(one.GetMove().Path, p):
 				from := one.GetMove().Path
-				now[origin] = above(from) + "/" + one.GetMove().Name + p[len(from):]
+				now[origin] = cmp.Or(one.GetMove().Parent, above(from)) + "/" + one.GetMove().Name + p[len(from):]
 			}
 		}
 	}

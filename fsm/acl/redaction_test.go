@@ -119,6 +119,7 @@ func (p *pair) disguise(s *workshop, w world) {
 		p.addHidden(s, w, at)
 	case 1:
 		maps.DeleteFunc(w, func(below string, _ *place) bool { return within(at, below) })
+		w.forgetSubjects()
 	case 2, 3:
 		w.rename(at, above(at)+"/"+pick(s, names)+pick(s, []string{"", "-hidden"}))
 	case 4:
@@ -161,6 +162,7 @@ func (w world) rename(from, to string) {
 	if w[to] != nil {
 		return
 	}
+	w.renameSubjects(from, to)
 	renamed := func(p string) string {
 		if within(from, p) {
 			return to + p[len(from):]
@@ -208,10 +210,11 @@ func (p *pair) alike(w world) bool {
 // those about whom it may ask may do there.
 func (p *pair) knows(w world) (known knowledge) {
 	known.holds = len(w.held(p.who.path, p.now))
-	var askable []map[string]bool // the roles of each
+	var askable []string
+	held := make(map[string]map[string]bool)
 	for _, other := range w.holders() {
 		if other == p.who.path || w.may(p.who, "Read", other, p.now) {
-			askable = append(askable, w.held(other, p.now))
+			askable, held[other] = append(askable, other), w.held(other, p.now)
 		}
 	}
 	nodes := w.list(p.who, "/", true, p.now)
@@ -220,10 +223,13 @@ func (p *pair) knows(w world) (known knowledge) {
 		if n.Path != "/" {
 			known.shown = append(known.shown, w.describe(p.who, n.Path, p.now))
 		}
+		for _, entry := range w.explainPermits(p.who, p.who, "Read", n.Path, p.now) {
+			known.shown = append(known.shown, entry)
+		}
 		for _, o := range operations {
-			clauses := w.governing(o, n.Path, p.now)
-			for _, roles := range askable {
-				known.allowed = append(known.allowed, met(clauses, roles))
+			rules := w.ruling(o, n.Path, p.now)
+			for _, other := range askable {
+				known.allowed = append(known.allowed, rules.allows(other, held[other]))
 			}
 		}
 	}
@@ -295,6 +301,9 @@ func (p *pair) build(s *workshop, w world) *fsmtest.Machine {
 		}
 		for _, n := range w[at].notes {
 			notes = append(notes, &pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: at, Annotation: n.annotation()}}})
+		}
+		for _, g := range w[at].permits {
+			notes = append(notes, g.adding(at))
 		}
 	}
 	for _, changes := range [][]*pb.Change{nodes, notes} {
@@ -386,6 +395,10 @@ func (p *pair) anyChange(s *workshop, paths []string) *pb.Change {
 			break
 		}
 		at = pick(s, paths)
+	}
+	if s.hasGrants && s.oneIn(4) {
+		g := permit{denied: s.oneIn(3), operation: "Read", to: pick(s, paths)}
+		return pick(s, []*pb.Change{g.adding(at), g.removing(at), moving("/data/"+pick(s, names), pick(s, paths[1:])+"/new")})
 	}
 	unique := uint64(s.rand.IntN(4))
 	switch s.rand.IntN(8) {

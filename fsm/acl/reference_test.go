@@ -27,6 +27,9 @@ type place struct {
 	leaf    bool
 	created uint64
 	notes   []note
+	permits []permit
+	// gone are the annotations that it had.
+	gone []note
 }
 
 // note is an annotation: a clause, an applied role, or a text.
@@ -37,6 +40,7 @@ type note struct {
 
 	operation string
 	local     bool
+	isDefault bool
 	sets      [][]string
 
 	role string
@@ -52,7 +56,7 @@ type somebody struct {
 func (w world) clone() world {
 	other := make(world, len(w))
 	for p, at := range w {
-		other[p] = &place{leaf: at.leaf, created: at.created, notes: slices.Clone(at.notes)}
+		other[p] = &place{leaf: at.leaf, created: at.created, notes: slices.Clone(at.notes), permits: slices.Clone(at.permits), gone: slices.Clone(at.gone)}
 	}
 	return other
 }
@@ -133,9 +137,9 @@ func met(clauses []note, roles map[string]bool) bool {
 	return len(clauses) > 0
 }
 
-// could says whether somebody meets the clauses of a path, whatever is there.
+// could says whether the rules of a path allow somebody, whatever is there.
 func (w world) could(who somebody, operation, p string, now int64) bool {
-	return who.operator || met(w.governing(operation, p, now), w.held(who.path, now))
+	return who.operator || w.ruling(operation, p, now).allows(who.path, w.held(who.path, now))
 }
 
 func (w world) sees(who somebody, p string, now int64) bool {
@@ -153,7 +157,7 @@ func (w world) capabilities(who somebody, p string, now int64) (all []string) {
 	}
 	roles := w.held(who.path, now)
 	for _, o := range operations {
-		if who.operator || met(w.governing(o, p, now), roles) {
+		if who.operator || w.ruling(o, p, now).allows(who.path, roles) {
 			all = append(all, o)
 		}
 	}
@@ -253,6 +257,9 @@ func (n *note) annotation() *pb.Annotation {
 	switch n.tag {
 	case "clause":
 		c := &pb.Clause{Operation: n.operation, Local: n.local, EndWidens: n.end != 0}
+		if n.isDefault {
+			c.IsDefault = new(true)
+		}
 		for _, set := range n.sets {
 			roles := &pb.RoleSet{}
 			for _, role := range set {

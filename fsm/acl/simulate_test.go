@@ -91,6 +91,7 @@ func (s *workshop) compareSimulated(who somebody) int {
 		}
 		got, cursor = append(got, next.Differences...), next.Cursor
 	}
+	s.comparePreview(who)
 	want := s.differences(who, req)
 	if diff := cmp.Diff(want, got, protocmp.Transform()); diff != "" {
 		s.t.Errorf("%v simulates %v, under %q and %q, operations %v (-want +got): %s",

@@ -33,6 +33,9 @@ type workshop struct {
 	changed []*pb.Changed
 	// ever are all paths that there ever were, and some that there never were.
 	ever []string
+	// hasGrants is set for a world with grants, denials, defaults and moves. A third have none, because the
+	// evaluator takes other ways there.
+	hasGrants bool
 }
 
 // firstSeed is the seed of the first random world of a test: that of ACQUIRED_SEED,
@@ -59,7 +62,7 @@ var tops = []struct {
 func newWorkshop(t *testing.T, seed uint64) *workshop {
 	t.Helper()
 	s := &workshop{
-		t: t, rand: rand.New(rand.NewPCG(seed, 1)), m: fsmtest.New(t), w: world{"/": {}},
+		t: t, rand: rand.New(rand.NewPCG(seed, 1)), m: fsmtest.New(t), w: world{"/": {}}, hasGrants: seed%3 != 0,
 		ever: []string{"/", "/account", "/role/gone", "/role/gone/too", "/data/none", "/user/none", "/data/~/a/b/c"},
 	}
 	s.m.Upgrade()
@@ -97,6 +100,7 @@ func (s *workshop) openRoot() {
 		if s.oneIn(4) {
 			n.sets = [][]string{s.someRoles()}
 		}
+		n.isDefault = s.hasGrants && s.oneIn(2)
 		s.write("/", n)
 	}
 }
@@ -139,6 +143,11 @@ func (s *workshop) hang(p string) {
 	for range few(3, 3) {
 		s.write(p, s.clause())
 	}
+	for range few(3, 3) {
+		if s.hasGrants {
+			s.permit(p, s.anyPermit(s.w))
+		}
+	}
 	roles := few(8, 2)
 	if within("/user", p) || within("/workload", p) {
 		roles = s.rand.IntN(4)
@@ -156,6 +165,9 @@ func (s *workshop) clause() note {
 	n := note{tag: "clause", operation: pick(s, operations), local: s.oneIn(3)}
 	if s.oneIn(3) {
 		n.operation = "View"
+	}
+	if s.hasGrants {
+		n.operation, n.isDefault = s.someOperation(), !s.oneIn(3)
 	}
 	for range s.rand.IntN(4) {
 		n.sets = append(n.sets, s.someRoles())
@@ -218,7 +230,7 @@ func (s *workshop) writeRole(p string) {
 func (s *workshop) write(p string, n note) {
 	at := s.w[p]
 	s.dropEnded(at)
-	asked := n
+	asked := n.annotation()
 	if n.unique == 0 {
 		for _, other := range at.notes {
 			if other.tag == n.tag {
@@ -227,20 +239,46 @@ func (s *workshop) write(p string, n note) {
 		}
 		n.unique++
 	}
-	n.version = 1
+	n.version = at.firstVersion(n)
 	i := slices.IndexFunc(at.notes, func(o note) bool { return o.tag == n.tag && o.unique == n.unique })
 	if i >= 0 {
 		n.version = at.notes[i].version + 1
+		switch {
+		case n.tag != "clause" || n.isDefault:
+		case s.oneIn(2):
+			asked.GetClause().IsDefault = new(false)
+		default:
+			n.isDefault = at.notes[i].isDefault
+		}
 		at.notes[i] = n
 	} else {
 		at.notes = append(at.notes, n)
 	}
-	s.add(&pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: p, Annotation: asked.annotation(), IfVersion: -1}}},
+	s.add(&pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: p, Annotation: asked, IfVersion: -1}}},
 		&pb.Changed{Unique: n.unique, Version: n.version})
+}
+
+// firstVersion is 1, unless the number of a new annotation may have been used.
+func (at *place) firstVersion(n note) uint64 {
+	var unique, version uint64
+	for _, old := range at.gone {
+		if old.tag == n.tag {
+			unique, version = max(unique, old.unique), max(version, old.version)
+		}
+	}
+	if n.unique > unique {
+		return 1
+	}
+	return version + 1
 }
 
 // dropEnded: what has ended makes room for what is written.
 func (s *workshop) dropEnded(at *place) {
+	for _, n := range at.notes {
+		if n.ended(s.now) {
+			at.gone = append(at.gone, n)
+		}
+	}
 	at.notes = slices.DeleteFunc(at.notes, func(n note) bool { return n.ended(s.now) })
 }
 
@@ -302,6 +340,12 @@ func (s *workshop) attempts() (commands []*statev1.Command) {
 
 // anyChange gives one at the path that may be allowed or not.
 func (s *workshop) anyChange(p string) *pb.Change {
+	if s.hasGrants && s.oneIn(3) {
+		if permits := s.before[p].permits; len(permits) > 0 && s.oneIn(2) {
+			return pick(s, permits).removing(p)
+		}
+		return s.anyPermit(s.before).adding(p)
+	}
 	switch s.rand.IntN(8) {
 	case 0:
 		return &pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: p + "/new", Parents: true}}}
@@ -342,6 +386,10 @@ func (s *workshop) mutate() {
 }
 
 func (s *workshop) mutateOnce() {
+	if s.hasGrants && s.oneIn(2) {
+		s.mutatePermits()
+		return
+	}
 	p := pick(s, s.w.paths())
 	at := s.w[p]
 	switch s.rand.IntN(8) {
@@ -379,7 +427,7 @@ func (s *workshop) takeOff(p string) {
 		s.write(p, n)
 		return
 	}
-	at.notes = slices.Delete(at.notes, i, i+1)
+	at.notes, at.gone = slices.Delete(at.notes, i, i+1), append(at.gone, old)
 	s.add(&pb.Change{Change: &pb.Change_Unannotate{Unannotate: &pb.Unannotate{Path: p, Tag: old.tag, Unique: old.unique}}}, &pb.Changed{})
 }
 
@@ -394,8 +442,8 @@ func (s *workshop) move(from, to string) {
 			delete(s.w, p)
 		}
 	}
-	name := to[strings.LastIndexByte(to, '/')+1:]
-	s.add(&pb.Change{Change: &pb.Change_Move{Move: &pb.MoveNode{Path: from, Name: name}}}, &pb.Changed{})
+	s.w.renameSubjects(from, to)
+	s.add(moving(from, to), &pb.Changed{})
 }
 
 func (s *workshop) remove(top string) {
@@ -404,6 +452,7 @@ func (s *workshop) remove(top string) {
 			delete(s.w, p)
 		}
 	}
+	s.w.forgetSubjects()
 	s.add(&pb.Change{Change: &pb.Change_Remove{Remove: &pb.RemoveNode{Path: top, Recursive: true}}}, &pb.Changed{})
 }
 

@@ -25,7 +25,7 @@ import (
 )
 
 var (
-	modelChanges = flag.Int("changes", 500, "how many changes TestThePastIsWhatThePresentWas makes")
+	modelChanges = flag.Int("changes", 800, "how many changes TestThePastIsWhatThePresentWas makes")
 	modelSeed    = flag.Uint64("seed", 1, "the seed of TestThePastIsWhatThePresentWas")
 )
 
@@ -47,6 +47,8 @@ type observation struct {
 	users    roster
 	// readers has the answer of WhoCan Read for each of dataPaths; nil if there was nothing at the path.
 	readers map[string][]string
+	// restricted has the paths with a clause or denial of their own for View or Read.
+	restricted map[string]bool
 }
 
 type model struct {
@@ -59,6 +61,8 @@ type model struct {
 	authorsChecked int
 	// hasEndDates is set once the format lets memberships end.
 	hasEndDates bool
+	// hasGrants is set in the second half, so that the first has periods with clauses alone.
+	hasGrants bool
 }
 
 func (m *model) pick(from []string) string { return from[m.rand.IntN(len(from))] }
@@ -84,7 +88,26 @@ func (m *model) timed(a *pb.Annotation) *pb.Annotation {
 	return a
 }
 
+// randomPermission grants, revokes, denies or moves.
+func (m *model) randomPermission() *pb.Change {
+	p, ops := m.pick(dataPaths), []string{m.pick(operations)}
+	to := []string{m.pick([]string{m.user(), m.user(), m.user(), m.pick(roleNames), m.pick(roleNames), "/project/p", "everyone"})}
+	switch m.rand.IntN(10) {
+	case 0, 1, 2, 3:
+		end := m.timed(new(pb.Annotation)).EndUnixNanos
+		return &pb.Change{Change: &pb.Change_Grant{Grant: &pb.GrantPermissionRequest{Path: p, Operations: ops, To: to, EndUnixNanos: end}}}
+	case 4, 5:
+		return &pb.Change{Change: &pb.Change_Revoke{Revoke: &pb.RevokePermissionRequest{Path: p, Operations: operations, To: to}}}
+	case 6, 7:
+		return &pb.Change{Change: &pb.Change_Deny{Deny: &pb.DenyPermissionRequest{Path: p, Operations: ops, To: []string{m.user()}, Remove: m.rand.IntN(2) == 0}}}
+	}
+	return &pb.Change{Change: &pb.Change_Move{Move: &pb.MoveNode{Path: m.pick(dataPaths[3:]), Parent: m.pick(dataPaths[1:3]), Name: "s"}}}
+}
+
 func (m *model) randomChange() *pb.Change {
+	if m.hasGrants && m.rand.IntN(3) == 0 {
+		return m.randomPermission()
+	}
 	switch m.rand.IntN(20) {
 	case 0, 1, 2:
 		return create(m.user(), false)
@@ -103,6 +126,9 @@ func (m *model) randomChange() *pb.Change {
 	case 16, 17:
 		a := clause(m.pick(operations), m.pick(roleNames), m.pick(roleNames))
 		a.Unique, a.GetClause().Local = 1+m.rand.Uint64N(2), m.rand.IntN(4) == 0
+		if m.hasGrants {
+			a.GetClause().IsDefault = new(m.rand.IntN(3) > 0)
+		}
 		a = m.timed(a)
 		a.GetClause().EndWidens = a.EndUnixNanos != 0
 		return annotate(m.pick(dataPaths), a)
@@ -139,7 +165,7 @@ func verdictOf(allowed, visible bool, err error) string {
 // observe records the live answers.
 func (m *model) observe() {
 	o := observation{
-		time: m.Position().Time, readers: make(map[string][]string),
+		time: m.Position().Time, readers: make(map[string][]string), restricted: make(map[string]bool),
 		question: &pb.CheckRequest{Principal: m.holder(), Operation: m.pick(operations), Path: m.pick(dataPaths)},
 	}
 	o.users, o.verdicts = m.roster(), make(map[string]string)
@@ -152,12 +178,23 @@ func (m *model) observe() {
 		if err != nil {
 			continue
 		}
-		o.readers[p] = []string{}
+		o.readers[p], o.restricted[p] = []string{}, m.isRestricted(p)
 		for _, principal := range slices.Sorted(slices.Values(slices.Concat(res.Principals, res.Disabled))) {
 			o.readers[p] = append(o.readers[p], readerName(principal, slices.Contains(res.Disabled, principal)))
 		}
 	}
 	m.seen = append(m.seen, o)
+}
+
+func (m *model) isRestricted(p string) bool {
+	decides := func(operation string) bool { return operation == "View" || operation == "Read" }
+	for _, a := range mustAsk(m.t, m.Operator, acl.Describe, &pb.DescribeRequest{Path: p}).Annotations {
+		if decides(a.GetClause().GetOperation()) && a.StartUnixNanos <= m.Position().Time {
+			return true
+		}
+	}
+	permissions := mustAsk(m.t, m.Operator, acl.Permissions, &pb.ListPermissionsRequest{Path: p}).Permissions
+	return slices.ContainsFunc(permissions, func(e *pb.PermissionEntry) bool { return e.Path == p && e.Denied && decides(e.Operation) })
 }
 
 func readerName(principal string, disabled bool) string {
@@ -222,7 +259,9 @@ func (m *model) checkPeriod(seen []observation) {
 }
 
 // checkReview compares the changes of Read between two observations with who could Read at each.
-func (m *model) checkReview(first, last observation) {
+// A path whose only rules are grants lists their subjects, and leaves the others to the rows of its parent.
+func (m *model) checkReview(seen []observation) {
+	first, last := seen[0], seen[len(seen)-1]
 	// gains has, by path and principal, how many more roles were gained than lost.
 	gains := map[string]map[string]int{"/data": {}}
 	req := &pb.AccessReviewRequest{Path: "/data", Period: &pb.HistoryPeriod{FromUnixNanos: first.time + 1, UntilUnixNanos: last.time + 1}, Limit: 100}
@@ -243,10 +282,18 @@ func (m *model) checkReview(first, last observation) {
 		for _, folder := range userFolders {
 			for _, name := range userNames {
 				user := folder + "/" + name
-				could := func(o observation) bool {
+				could := func(o observation, p string) bool {
 					return slices.Contains(o.readers[p], user) || slices.Contains(o.readers[p], readerName(user, true))
 				}
-				before, after, net := could(first), could(last), byPrincipal[user]
+				before, after := could(first, p), could(last, p)
+				net, hasRows := byPrincipal[user]
+				isLikeParent := func(o observation) bool {
+					return o.readers[p] == nil || could(o, p) == could(o, string(path.Path(p).Parent()))
+				}
+				hasOnlyGrants := p != "/data" && !slices.ContainsFunc(seen, func(o observation) bool { return o.restricted[p] })
+				if hasOnlyGrants && !hasRows && isLikeParent(first) && isLikeParent(last) {
+					continue
+				}
 				if !before && after != (net > 0) || !after && before != (net < 0) {
 					m.t.Fatalf("%v: %s gained %d roles for Read on %s; it could before: %t, and after: %t", req, user, net, p, before, after)
 				}
@@ -278,6 +325,12 @@ func TestThePastIsWhatThePresentWas(t *testing.T) {
 	backups := []fsmtest.Backup{m.Save()}
 	changes, restarts, restores := 0, 0, 0
 	for changes < *modelChanges {
+		if !m.hasGrants && changes >= *modelChanges/2 {
+			m.hasGrants = true
+			read := clause("Read", "/role/r", "/role/s", "/role/t", "/role/in/p/+member")
+			read.Unique, read.GetClause().IsDefault = 2, new(true)
+			m.Change(annotate("/", read))
+		}
 		before := m.Hash()
 		switch n := m.rand.IntN(400); {
 		case n < 2:
@@ -312,7 +365,7 @@ func TestThePastIsWhatThePresentWas(t *testing.T) {
 	for part := range slices.Chunk(m.seen, 150) {
 		m.checkPeriod(part)
 		if len(part) > 1 && part[0].time < part[len(part)-1].time {
-			m.checkReview(part[0], part[len(part)-1])
+			m.checkReview(part)
 		}
 	}
 	t.Logf("%d changes, %d observations, %d restarts, %d restores, %d readers of /data/p", changes, len(m.seen), restarts, restores, readers)
