@@ -11,10 +11,13 @@ import (
 // The machine remembers the last entry that changed permissions, so that a watch can tell its caller to
 // check again. It looks at tables instead of commands, so no domain has to report its changes.
 
-// notePassedBoundary notes an entry with which a role or a clause starts or expires. Call it before the
+// notePassedBoundary notes an entry with which a role, a clause or a grant starts or expires. Call it before the
 // entry's commands, which may forget the boundary.
 func (m *Machine) notePassedBoundary(r kv.Reader, index uint64, previousTime, entryTime int64) {
 	if boundary, ok := tree.Due(r, previousTime); ok && boundary <= entryTime {
+		m.accessChanged.Store(index)
+	}
+	if _, end, ok := permission.NextToExpire(r); ok && end <= entryTime { // it may be deleted by a later entry
 		m.accessChanged.Store(index)
 	}
 }

@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"iter"
 	"slices"
 
 	"acquired/fsm/command"
@@ -38,8 +39,8 @@ func (c *changer) allow(p path.Path, a *pb.Annotation) (written tree.Header, err
 	below, isComplete := rulesBelow(c.tx, p, wanted.Operation)
 	if len(rules) == 0 {
 		added := wanted
-		added.Local = wanted.Local || len(below) > 0 || !isComplete // it would restrict the clauses below
-		added.Default = added.Default || hasGrantsAround(c.tx, p)   // or the grants
+		added.Local = wanted.Local || len(below) > 0 || !isComplete                 // it would restrict the clauses below
+		added.Default = added.Default || hasGrantsAround(c.tx, p, wanted.Operation) // or the grants
 		written, err = c.storeClause(p, added)
 		rules = append(rules, rule{p, added})
 	} else {
@@ -49,12 +50,16 @@ func (c *changer) allow(p path.Path, a *pb.Annotation) (written tree.Header, err
 	return written, err
 }
 
-// hasGrantsAround reports whether a grant applies to a path or to one below it.
-func hasGrantsAround(tx *command.Tx, p path.Path) bool {
-	for range permission.Grants.PathsBelow(tx, p) {
-		return true
+// hasGrantsAround reports whether a grant of an operation applies to a path or to one below it.
+func hasGrantsAround(tx *command.Tx, p path.Path, o command.Operation) bool {
+	for _, grants := range []iter.Seq[permission.Rule]{permission.Grants.Above(tx, p), permission.Grants.Below(tx, p, "")} {
+		for grant := range grants {
+			if grant.Has(tx.Time, o) {
+				return true
+			}
+		}
 	}
-	return permission.Grants.AppliesTo(tx, p)
+	return false
 }
 
 func (c *changer) parseAllow(a *pb.Annotation) (tree.Clause, error) {

@@ -6,6 +6,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -135,7 +136,10 @@ func (c *changer) make(one *pb.Change) (written tree.Header, err error) {
 	case *pb.Change_Deny:
 		return written, c.deny(one.Deny)
 	}
-	return written, fault.Invalid.New("a change is to create, remove, move, annotate or unannotate")
+	if c.tx.Format < permission.Format {
+		return written, fault.Invalid.New("a change is to create, remove, move, annotate or unannotate")
+	}
+	return written, fault.Invalid.New("a change is to create, remove, move, annotate, unannotate, grant, revoke or deny")
 }
 
 // find gives the node at the path of a change, which the caller must see.

@@ -153,6 +153,9 @@ func (d *demand) coveredBy(to permission.Node) iter.Seq[*tree.Node] {
 		return d.everybody()
 	}
 	n := tree.Ref(to).Find(d.r)
+	if n == nil { // it was removed, and its grants are being deleted
+		return slices.Values([]*tree.Node{})
+	}
 	if to.IsGroup() {
 		return d.holders([]path.Path{n.Path})
 	}

@@ -119,8 +119,8 @@ func grantEnds(r kv.Reader, caller *command.Caller, now int64, p path.Path) (tim
 	return times
 }
 
-// checkRoleEnd is CheckGrantEnd for applying a role to a holder. A temporary administrator may give
-// lasting roles to others, but not to themselves, and not a role that they hold only for a time.
+// checkRoleEnd is CheckGrantEnd for applying a role to a holder. An administrator through a role with an
+// end may give lasting roles to others, but not to themselves, and not a role that they hold only for a time.
 func (c *changer) checkRoleEnd(holder, role path.Path, end int64) error {
 	tx := c.tx
 	if !hasEnds(tx, &tx.Caller) {

@@ -3,7 +3,6 @@ package acl
 import (
 	"iter"
 	"slices"
-	"strings"
 
 	"acquired/fsm/command"
 	"acquired/fsm/internal/permission"
@@ -126,7 +125,7 @@ func (s *subject) explainPermissions(asker *subject, o command.Operation, p path
 			all = append(all, asker.showEntries(t, rule, setOf(command.View)|setOf(o))...)
 		})
 	}
-	slices.SortStableFunc(all, func(a, b *pb.PermissionEntry) int { return strings.Compare(a.Path, b.Path) })
+	slices.SortFunc(all, compareEntries)
 	return all
 }
 

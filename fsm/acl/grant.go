@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -36,9 +37,13 @@ type permissionChange struct {
 	at         permission.Node
 	operations []command.Operation
 	subjects   []permission.Node
+	// hidden are further subjects of a removal, which the caller may not View.
+	hidden []permission.Node
 }
 
-func (c *changer) parsePermissions(req permissionRequest) (change permissionChange, err error) {
+// parsePermissions authorizes a request. If it removes rules from a table, it may name hidden subjects as
+// the list does. Otherwise removedFrom is nil.
+func (c *changer) parsePermissions(req permissionRequest, removedFrom *permission.Table) (change permissionChange, err error) {
 	if err := requireGrantFormat(c.tx, "a grant or denial"); err != nil {
 		return change, err
 	}
@@ -61,6 +66,10 @@ func (c *changer) parsePermissions(req permissionRequest) (change permissionChan
 	}
 	change.at = permission.Node{Path: n.Path, Born: n.Born}
 	for _, name := range req.GetTo() {
+		if removedFrom != nil && isStandIn(name) && !who.mayView(path.Path(name)) {
+			change.hidden = append(change.hidden, who.hiddenSubjects(removedFrom, n.Path, name)...)
+			continue
+		}
 		to, err := who.findSubject(name)
 		if err != nil {
 			return change, err
@@ -70,6 +79,18 @@ func (c *changer) parsePermissions(req permissionRequest) (change permissionChan
 		}
 	}
 	return change, nil
+}
+
+func isStandIn(name string) bool { return name == standIn(tree.Roles) || name == standIn(tree.Users) }
+
+// hiddenSubjects returns the subjects of a path's rules that the subject is shown under a stand-in.
+func (s *subject) hiddenSubjects(t *permission.Table, p path.Path, shownAs string) (subjects []permission.Node) {
+	for rule := range t.At(s.r, p) {
+		if s.nameOfSubject(rule.Subject) == shownAs {
+			subjects = append(subjects, rule.Subject)
+		}
+	}
+	return subjects
 }
 
 // requireGrantFormat guards what a simulation can try in a cluster that has not been upgraded.
@@ -121,7 +142,7 @@ func memberRoleOf(project path.Path) path.Path {
 }
 
 func (c *changer) grant(req *pb.GrantPermissionRequest) error {
-	change, err := c.parsePermissions(req)
+	change, err := c.parsePermissions(req, nil)
 	if err != nil {
 		return err
 	}
@@ -139,19 +160,19 @@ func (c *changer) grant(req *pb.GrantPermissionRequest) error {
 		return err
 	}
 	c.warnOfEach(&change, c.obstacleToGrant)
+	c.warnOfEach(&change, takeoverByGrant)
 	return nil
 }
 
 // mayGrantTo requires what naming the subjects in a clause would, and that the grants end in time.
 func (c *changer) mayGrantTo(subjects []permission.Node, p path.Path, end int64) error {
-	own := c.caller().grantSubjects()
 	for _, to := range subjects {
 		if tree.Roles.Covers(to.Path) {
 			if err := c.caller().require(c.toUse(command.UseRole, to.Path)); err != nil {
 				return err
 			}
 		}
-		if slices.Contains(own, to) {
+		if to.IsGroup() || to.Path == c.tx.Caller.Principal { // the caller could join any role later
 			if err := CheckOwnGrantEnd(c.tx, c.tx.Caller.Principal, command.Admin, p, end); err != nil {
 				return err
 			}
@@ -161,7 +182,7 @@ func (c *changer) mayGrantTo(subjects []permission.Node, p path.Path, end int64)
 }
 
 func (c *changer) revoke(req *pb.RevokePermissionRequest) error {
-	change, err := c.parsePermissions(req)
+	change, err := c.parsePermissions(req, permission.Grants)
 	if err != nil {
 		return err
 	}
@@ -171,23 +192,23 @@ func (c *changer) revoke(req *pb.RevokePermissionRequest) error {
 	return nil
 }
 
+// errDeniesGroup refuses what a denial cannot name: see docs/adr/0057-grants.md.
+func errDeniesGroup() error {
+	return fault.Invalid.New("a denial names a user or a workload: to restrict access by role, write a clause").With("field", "to")
+}
+
 func (c *changer) deny(req *pb.DenyPermissionRequest) error {
-	change, err := c.parsePermissions(req)
+	if req.Remove {
+		return c.liftDenials(req)
+	}
+	change, err := c.parsePermissions(req, nil)
 	if err != nil {
 		return err
 	}
 	if slices.ContainsFunc(change.subjects, permission.Node.IsGroup) {
-		return fault.Invalid.New("a denial names a user or a workload: to restrict access by role, write a clause").With("field", "to")
+		return errDeniesGroup()
 	}
-	if req.Remove {
-		if err := c.mayLiftDenials(&change); err != nil {
-			return err
-		}
-		c.takeAway(permission.Denials, &change)
-		c.warnOfEach(&change, c.remainingDenial)
-		return nil
-	}
-	if err := c.checkNotOverseers(&change); err != nil {
+	if err := cmp.Or(c.checkNotOverseers(&change), c.checkNotSuperiors(&change)); err != nil {
 		return err
 	}
 	c.lost.permissions(change.at.Path, change.operations)
@@ -198,14 +219,27 @@ func (c *changer) deny(req *pb.DenyPermissionRequest) error {
 	return nil
 }
 
-// mayLiftDenials refuses a temporary administrator, because a denial would have lasted for good.
-func (c *changer) mayLiftDenials(change *permissionChange) error {
+// liftDenials requires Admin without an end, because a denial would have lasted for good. Admin from a role
+// with an end suffices, except for the caller's own denial.
+func (c *changer) liftDenials(req *pb.DenyPermissionRequest) error {
+	change, err := c.parsePermissions(req, permission.Denials)
+	if err != nil {
+		return err
+	}
 	for _, to := range change.subjects {
+		if to.IsGroup() {
+			return errDeniesGroup()
+		}
 		if err := CheckOwnGrantEnd(c.tx, to.Path, command.Admin, change.at.Path, 0); err != nil {
 			return err
 		}
 	}
-	return CheckGrantEnd(c.tx, command.Admin, change.at.Path, 0)
+	if err := CheckGrantEnd(c.tx, command.Admin, change.at.Path, 0); err != nil {
+		return err
+	}
+	c.takeAway(permission.Denials, &change)
+	c.warnOfEach(&change, c.remainingDenial)
+	return nil
 }
 
 func (c *changer) add(t *permission.Table, change *permissionChange, end int64) error {
@@ -228,7 +262,7 @@ func (c *changer) add(t *permission.Table, change *permissionChange, end int64) 
 }
 
 func (c *changer) takeAway(t *permission.Table, change *permissionChange) {
-	for _, to := range change.subjects {
+	for _, to := range slices.Concat(change.subjects, change.hidden) {
 		for _, o := range change.operations {
 			if t.Remove(c.tx, change.at.Path, to, o) {
 				c.permissions++

@@ -56,18 +56,25 @@ func changePermissions(tx *command.Tx, req *pb.ChangeRequest) (*pb.ChangePermiss
 	return &pb.ChangePermissionResponse{Index: res.Index, Changed: res.Changed[0].Permissions, Warnings: warnings}, nil
 }
 
-// ExpireGrants deletes grants that have expired. They give nothing any more, so it never holds up commands.
-func ExpireGrants(tx *command.Tx) (all bool) {
+// Expire deletes grants that have expired, and the rules of removed subjects. They have no effect any more,
+// so it never holds up commands.
+func Expire(tx *command.Tx) (all bool) {
 	for {
 		rule, end, ok := permission.NextToExpire(tx)
-		if !ok || end > tx.Time || tx.StepDone() || !tx.Expire() {
+		hasExpired := ok && end <= tx.Time
+		if !hasExpired && !permission.HasOrphans(tx) || tx.StepDone() || !tx.Expire() {
 			return true
 		}
 		tx.Caller, tx.Command, tx.RequestID = command.Caller{Principal: command.System}, "permission.expire", ""
 		tx.RecordChanges()
-		permission.DropExpired(tx, rule)
-		tree.NoteAnnotation(tx, tree.Unannotated, rule.At.Path, tagPermission, 0)
-		tx.Note(command.NoteOn("expire a grant on", string(rule.At.Path)))
+		if hasExpired {
+			permission.DropExpired(tx, rule)
+			tree.NoteAnnotation(tx, tree.Unannotated, rule.At.Path, tagPermission, 0)
+			tx.Note(command.NoteOn("expire a grant on", string(rule.At.Path)))
+		} else {
+			permission.DropOrphans(tx)
+			tx.Note(&command.Note{What: "delete the grants and denials of a removed subject"})
+		}
 		audit.EndExpiry(tx)
 	}
 }

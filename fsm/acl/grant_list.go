@@ -138,6 +138,8 @@ func (l *permissionList) shows(rule *permission.Rule) bool {
 	switch {
 	case l.to != nil && rule.Subject.Born != l.to.Born, !l.path.Covers(judgedAt), !l.who.mayView(judgedAt):
 		return false
+	case rule.Subject != permission.Everyone && tree.Ref(rule.Subject).Find(l.who.r) == nil: // it is being deleted
+		return false
 	case rule.Subject.IsGroup(), l.who.wouldAllow(command.Admin, judgedAt), l.who.wouldAllow(command.Audit, judgedAt):
 		return true
 	}
@@ -167,4 +169,17 @@ func (s *subject) nameOfSubject(to permission.Node) string {
 		return standIn(p)
 	}
 	return string(p)
+}
+
+// compareEntries orders entries by what is shown of them, so that their order does not hint at hidden names.
+func compareEntries(a, b *pb.PermissionEntry) int {
+	switch {
+	case a.Path != b.Path:
+		return strings.Compare(a.Path, b.Path)
+	case a.Denied && !b.Denied:
+		return -1
+	case b.Denied && !a.Denied:
+		return 1
+	}
+	return cmp.Or(strings.Compare(a.Operation, b.Operation), strings.Compare(a.To, b.To), cmp.Compare(a.EndUnixNanos, b.EndUnixNanos))
 }

@@ -61,23 +61,37 @@ func subjectName(to permission.Node) string {
 
 // obstacleToGrant says what else a subject needs before its grant has an effect.
 func (c *changer) obstacleToGrant(who *subject, name string, o command.Operation, p path.Path) string {
+	// What blocks View blocks every operation, so its warnings name none and are given once.
 	for _, needed := range []command.Operation{command.View, o} {
+		blocked := o.String()
+		if needed == command.View {
+			blocked = "access"
+		}
 		if at := who.denialOf(needed, p); at != "" {
-			return fmt.Sprintf("the grant of %s to %s has no effect: a denial of %s on %s blocks it", o, name, needed, at)
+			return fmt.Sprintf("the grant to %s does not give %s: a denial of %s on %s blocks it", name, blocked, needed, at)
 		}
 		for at, clause := range governing(c.tx, c.tx.Time, needed, p) {
 			if !clause.Default && !who.meetsSets(clause.Sets) {
-				return fmt.Sprintf("the grant to %s does not give %s by itself, which also requires %s", name, o, c.describeRule(rule{at, *clause}))
+				return fmt.Sprintf("the grant to %s does not give %s by itself, which also requires %s", name, blocked, c.describeRule(rule{at, *clause}))
 			}
 		}
 	}
 	if !who.mayView(p) {
-		return fmt.Sprintf("the grant to %s does not give %s by itself, which also requires View: grant that too", name, o)
+		return fmt.Sprintf("the grant to %s does not give access by itself, which also requires View: grant that too", name)
 	}
 	if o == command.ApplyRole && tree.Roles.Covers(p) && !who.mayApplyRolesSomewhere() {
 		return fmt.Sprintf("to give a role to others, %s also needs a grant of ApplyRole on them, such as on %s", name, tree.Users)
 	}
 	return ""
+}
+
+// takeoverByGrant warns of the grants that reach further than their path, because they let their subject act
+// as somebody else.
+func takeoverByGrant(_ *subject, name string, o command.Operation, p path.Path) string {
+	if o != command.Admin && o != command.VouchFor || !holdsPrincipals(p) {
+		return ""
+	}
+	return fmt.Sprintf("%s on %s lets %s get credentials for the principals there, and use all their access", o, p, name)
 }
 
 // denialOf returns the path of a denial that applies to the subject, or "".
@@ -97,7 +111,7 @@ func (s *subject) mayApplyRolesSomewhere() bool {
 	}
 	for _, to := range s.grantSubjects() {
 		for grant := range permission.Grants.NamingFrom(s.r, to.Born, permission.Key(tree.Users)) {
-			if grant.Has(s.now, command.ApplyRole, command.Admin) { // only principals sort after /user
+			if grant.Has(s.now, command.ApplyRole, command.Admin) && mayHold(grant.At.Path) {
 				return true
 			}
 		}
@@ -110,10 +124,15 @@ func (c *changer) remainingAccess(who *subject, name string, o command.Operation
 	if allowed, _ := who.check(o, p); !allowed {
 		return ""
 	}
-	through := "the clauses"
+	caller, through := c.caller(), "the clauses"
 	who.eachRule(permission.Grants, p, func(grant *permission.Rule) {
-		if grant.Has(c.tx.Time, o) {
-			through = fmt.Sprintf("a grant on %s to %s", grant.At.Path, c.caller().nameOfSubject(grant.Subject))
+		if !grant.Has(c.tx.Time, o) {
+			return
+		}
+		through = "a grant on " + string(grant.At.Path)
+		isRoleOfPerson := who.principal != "" && tree.Roles.Covers(grant.Subject.Path)
+		if !isRoleOfPerson || caller.mayAsk(who.principal) || caller.seesHoldersOf(grant.Subject.Path) {
+			through += " to " + caller.nameOfSubject(grant.Subject)
 		}
 	})
 	return fmt.Sprintf("%s keeps %s on %s through %s", name, o, p, through)
@@ -130,8 +149,11 @@ func (c *changer) remainingDenial(who *subject, name string, o command.Operation
 // remainingAsAuditor says that a denial does not bind an auditor.
 func (c *changer) remainingAsAuditor(who *subject, name string, o command.Operation, p path.Path) string {
 	who.querying = true
-	if auditorMay(o, p) && who.isAuditor() {
+	switch {
+	case !auditorMay(o, p) || !who.isAuditor():
+		return ""
+	case c.caller().mayAsk(who.principal):
 		return fmt.Sprintf("%s keeps %s on %s as an auditor", name, o, p)
 	}
-	return ""
+	return fmt.Sprintf("%s keeps %s on %s despite the denial", name, o, p)
 }

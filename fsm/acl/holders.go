@@ -70,11 +70,18 @@ func (s *subject) holdersOf(o command.Operation, p path.Path, limit int) *pb.Ope
 		holder := who.reasons(s, o, p, rights)
 		holder.Disabled = identity.Disabled(s.r, principal)
 		if !mayAsk {
-			holder.Roles = slices.DeleteFunc(holder.Roles, func(role string) bool { return !s.seesHoldersOf(path.Path(role)) })
+			s.hideOtherRoles(holder)
 		}
 		res.Holders = append(res.Holders, holder)
 	}
 	return res
+}
+
+// hideOtherRoles removes the reasons that would reveal a role whose holders the subject cannot list.
+func (s *subject) hideOtherRoles(holder *pb.PermissionHolder) {
+	isHidden := func(name string) bool { return tree.Roles.Covers(path.Path(name)) && !s.seesHoldersOf(path.Path(name)) }
+	holder.Roles = slices.DeleteFunc(holder.Roles, isHidden)
+	holder.Grants = slices.DeleteFunc(holder.Grants, func(grant *pb.PermissionEntry) bool { return isHidden(grant.To) })
 }
 
 func isDeniedToAny(r kv.Reader, now int64, p path.Path, operations ...command.Operation) bool {
@@ -128,5 +135,6 @@ func (s *subject) reasons(asker *subject, o command.Operation, p path.Path, righ
 	s.eachRule(permission.Grants, p, func(grant *permission.Rule) {
 		holder.Grants = append(holder.Grants, asker.showEntries(permission.Grants, grant, setOf(o))...)
 	})
+	slices.SortFunc(holder.Grants, compareEntries)
 	return holder
 }

@@ -135,18 +135,26 @@ func (c *changer) requireLastingAdmin(p path.Path) error {
 	return CheckGrantEnd(c.tx, command.Admin, p, 0)
 }
 
-// mayLeave checks that a node may stop inheriting from one of its ancestors.
+// mayLeave checks that a node may stop inheriting from one of its ancestors. That requires what removing
+// the ancestor's restrictions would.
 func (c *changer) mayLeave(p, ancestor path.Path) error {
 	if c.hasText(ancestor, tree.TagTwoPeople) {
 		return fault.Conflict.New("%s cannot leave the two-person rule of %s", p, ancestor).With("path", string(p))
 	}
-	restricts := func(clause tree.Clause) bool { return !clause.Default && !clause.Local && !clause.Ended(c.tx.Time) }
-	if !slices.ContainsFunc(tree.Clauses(c.tx, ancestor), restricts) && permission.Denials.MarkAt(c.tx, ancestor) == nil {
+	left := slices.DeleteFunc(slices.Clone(tree.Clauses(c.tx, ancestor)), func(clause tree.Clause) bool {
+		return clause.Default || clause.Local || clause.Ended(c.tx.Time)
+	})
+	if len(left) == 0 && permission.Denials.MarkAt(c.tx, ancestor) == nil {
 		return nil
 	}
 	if allowed, _ := c.caller().check(command.Admin, ancestor); !allowed {
 		return fault.Denied.New("moving %s requires Admin on %s, because a clause or denial there would stop applying to it", p, ancestor).
 			With("operation", command.Admin.String()).With("path", string(ancestor))
+	}
+	for _, clause := range left {
+		if err := c.mayAlterClause(clause); err != nil {
+			return err
+		}
 	}
 	return c.requireLastingAdmin(ancestor)
 }

@@ -72,6 +72,27 @@ func (c *changer) checkNotOverseers(change *permissionChange) error {
 	return nil
 }
 
+// checkNotSuperiors keeps the administrator of a part of the tree from shutting out those who administer
+// more of it. They could no longer take her permissions back.
+func (c *changer) checkNotSuperiors(change *permissionChange) error {
+	if !slices.Contains(change.operations, command.View) && !slices.Contains(change.operations, command.Admin) {
+		return nil
+	}
+	caller := c.caller()
+	for above := range change.at.Path.Ancestors() {
+		if caller.wouldAllow(command.Admin, above) {
+			return nil
+		}
+		for _, to := range change.subjects {
+			if who := c.subjectFor(to); who.wouldAllow(command.Admin, above) {
+				return fault.Denied.New("%s administers %s: denying it View or Admin below that requires Admin there", to.Path, above).
+					With("operation", command.Admin.String()).With("path", string(above))
+			}
+		}
+	}
+	return nil
+}
+
 // History decides who may read records about nodes that may have been removed since. A node that
 // takes the path of a removed one gives no access to its records. It is good for one answer.
 type History struct {

@@ -1,6 +1,8 @@
 package acl
 
 import (
+	"slices"
+
 	"acquired/fsm/command"
 	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
@@ -18,15 +20,24 @@ var (
 func OnRestore(tx *command.Tx, r *command.Restore) {
 	for saved := range permission.Grants.All(r.Backup) {
 		current := counterpart(permission.Grants, r.Cluster, &saved, func(n permission.Node) *tree.Node {
-			return tree.Counterpart(r, nodeOf(r.Backup, n))
+			if found := nodeOf(r.Backup, n); found != nil {
+				return tree.Counterpart(r, found)
+			}
+			return nil
 		})
-		if operationsOf(&saved, tx.Time)&^operationsOf(current, tx.Time) != 0 {
+		givesMore := func(entry permission.Entry) bool {
+			other, has := current.Entry(entry.Operation, tx.Time)
+			return entry.HoldsAt(tx.Time) && (!has || other.End != 0 && entry.HoldsAt(other.End))
+		}
+		if slices.ContainsFunc(saved.Entries, givesMore) {
 			r.Report.CameBack.Add(grantKind)
 		}
 	}
 	inBackup := func(n permission.Node) *tree.Node {
-		if found := nodeOf(r.Backup, n); found != nil && r.Knew(found.Created) {
-			return found
+		for _, p := range tree.Ref(n).Paths(r.Cluster) { // it may have been renamed since
+			if found := nodeOf(r.Backup, permission.Node{Path: p, Born: n.Born}); found != nil && r.Knew(found.Created) {
+				return found
+			}
 		}
 		return nil
 	}

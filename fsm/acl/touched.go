@@ -88,7 +88,7 @@ func (t *touched) formerPath(p path.Path) path.Path {
 func (t *touched) permission(r kv.Reader, req permissionRequest) {
 	t.permissions = append(t.permissions, parsed(req.GetPath()))
 	for _, name := range req.GetTo() {
-		if name == everyone {
+		if name == everyone || isStandIn(name) {
 			t.subjects = append(t.subjects, tree.Users, tree.Workloads)
 			continue
 		}

@@ -52,11 +52,16 @@ func answerWhatCan(v *command.Reading, req *pb.WhatCanRequest) (*pb.WhatCanRespo
 
 // searchClauses returns the first allowed paths that need no grant: one more than fit on the page.
 func (q *question) searchClauses(v *command.Reading, o command.Operation, page *pathPage, roles func() []path.Path) (found []path.Path) {
-	// The search relies on equal answers under equal clauses, so grants and denials are checked afterwards.
-	searched, checksAgain := q, !permission.None(v) && !q.about.isAuditor()
-	if checksAgain {
-		searched = &question{about: q.about}
+	// The search relies on equal answers under equal clauses. So it ignores grants, and where a denial or the
+	// asker's grants can matter, each path is checked again.
+	searched, checksAgain := *q, false
+	if !permission.None(v) && !q.about.isAuditor() {
 		searched.about.clausesOnly = true
+		checksAgain = q.about.isNamedBy(permission.Denials) ||
+			q.asker != nil && !q.asker.isAuditor() && (q.asker.isNamedBy(permission.Denials) || q.asker.isNamedBy(permission.Grants))
+	}
+	if checksAgain {
+		searched.asker = nil
 	}
 	search := tree.Search{
 		Operation: o, Under: page.under, After: page.after, Exempt: q.about.isAuditor(), Roles: roles,
@@ -78,6 +83,11 @@ func (q *question) searchClauses(v *command.Reading, o command.Operation, page *
 		}
 	}
 	return found
+}
+
+// isNamedBy reports whether a table has any rule that applies to the subject.
+func (s *subject) isNamedBy(t *permission.Table) bool {
+	return slices.ContainsFunc(s.grantSubjects(), func(to permission.Node) bool { return t.Names(s.r, to.Born) })
 }
 
 // barren says that check allows the operation nowhere below the path.

@@ -56,27 +56,28 @@ func (g *grantedSearch) isPastPage(p path.Path) bool {
 
 // walk adds the allowed paths at and below a path.
 func (g *grantedSearch) walk(top path.Path) {
+	n := tree.Find(g.about.r, top)
 	if top > g.page.after {
-		g.consider(top)
+		g.consider(n)
 	}
-	if tree.Find(g.about.r, top).Kind == tree.Leaf {
+	if n.Kind == tree.Leaf {
 		return
 	}
 	for n := range tree.DescendantsBut(g.about.r, top, g.page.after, func(p path.Path) bool { return g.barren(g.operation, p) }) {
 		if g.isPastPage(n.Path) {
 			return
 		}
-		g.consider(n.Path)
+		g.consider(n)
 	}
 }
 
-func (g *grantedSearch) consider(p path.Path) {
-	at, known := slices.BinarySearch(g.found, p)
-	if known {
+func (g *grantedSearch) consider(n *tree.Node) {
+	at, known := slices.BinarySearch(g.found, n.Path)
+	if known || g.asker != nil && !g.asker.mayView(n.Path) {
 		return
 	}
-	if allowed, _ := g.check(g.operation, p); allowed {
-		g.found = slices.Insert(g.found, at, p)
+	if allowed, _ := g.about.checkNode(g.operation, n); allowed {
+		g.found = slices.Insert(g.found, at, n.Path)
 		g.found = g.found[:min(len(g.found), g.page.limit+1)]
 	}
 }

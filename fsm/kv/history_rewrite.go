@@ -90,6 +90,9 @@ func (p PastRow) Forget(tx *Tx) { p.setPast(tx, p.Since(tx), p.Until, false) }
 
 // MovePast makes the history say that, between two changes, the record whose key is one path had another.
 func (t AnyTable) MovePast(tx *Tx, from, to path.Path, since, until Moment) {
+	if t.t.isTooNew(tx) {
+		return
+	}
 	h := recordHistory{tx, t.t, string(from.AppendKey(t.t.newKey()))}
 	for undoKey := range h.undosAfter(Moment{}) {
 		if len(undoKey) != len(h.undoKey(until)) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
@@ -130,6 +131,18 @@ func checkKeepsLevels(tx *command.Tx, from, to path.Path) error {
 	if !after.Reaches(before) {
 		return fault.Conflict.New("%s requires the levels %s, and would require only %s in %s: set its own levels first", from, before, after, to.Parent()).
 			With("path", string(from))
+	}
+	// Others can lower the levels at the new place, so the move requires what lowering them would.
+	for left := range from.Ancestors() {
+		if set, _ := levelTable.Get(tx, birth(tree.Find(tx, left).Born)); left.Covers(to) || set.levels == (Levels{}) {
+			continue
+		}
+		if err := acl.Allow(tx, &tx.Caller, tx.Time, []command.Need{{Operation: command.Admin, Path: left.Parent()}}); err != nil {
+			return err
+		}
+		if err := acl.CheckGrantEnd(tx, command.Admin, left.Parent(), 0); err != nil {
+			return err
+		}
 	}
 	return nil
 }

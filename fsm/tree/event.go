@@ -139,12 +139,17 @@ func (e *Event) setAudience(tx *command.Tx) {
 
 // deniedView returns the Born of those who are denied View on a path, up to one more than MaxEventRoles.
 func deniedView(tx *command.Tx, p path.Path) (denied []uint64) {
-	for rule := range permission.Denials.Above(tx, p) {
-		if rule.Has(tx.Time, command.View) {
-			denied = append(denied, rule.Subject.Born)
+	for above := range p.Ancestors() {
+		if mark := permission.Denials.MarkAt(tx, above); mark == nil || !mark.HadView {
+			continue
 		}
-		if len(denied) > MaxEventRoles {
-			break
+		for rule := range permission.Denials.At(tx, above) {
+			if rule.Has(tx.Time, command.View) {
+				denied = append(denied, rule.Subject.Born)
+			}
+			if len(denied) > MaxEventRoles {
+				return denied
+			}
 		}
 	}
 	return denied

@@ -71,8 +71,8 @@ func (x *retired) firstVersion(tag string, unique uint64) uint64 {
 }
 
 // SeparateVersions is called with the annotations of a node before and after Place or Displace. It
-// remembers those that are gone, and raises the version of a new one in after if its number may have been
-// used. Both lists are ordered by compare.
+// remembers those that are gone, and changes after: a new annotation gets a higher version if its number may
+// have been used. Both lists are ordered by compare.
 func SeparateVersions[A any](tx *command.Tx, p path.Path, before, after []A, header func(*A) *Header, compare func(a, b *A) int, tag func(*A) string) {
 	if tx.Format < retiredFormat {
 		return

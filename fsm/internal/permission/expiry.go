@@ -27,8 +27,11 @@ func NextToExpire(r kv.Reader) (rule Rule, end int64, ok bool) {
 	return rule, 0, false
 }
 
-// Due returns the log time at which the next grant expires.
-func Due(r kv.Reader, _ int64) (nanos int64, ok bool) {
+// Due returns the log time at which there are rules to delete.
+func Due(r kv.Reader, now int64) (nanos int64, ok bool) {
+	if HasOrphans(r) {
+		return now, true
+	}
 	_, end, ok := NextToExpire(r)
 	return end, ok
 }

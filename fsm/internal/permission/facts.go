@@ -13,7 +13,7 @@ import (
 var (
 	_ = facts.Watch(Grants.rules, Grants.describe)
 	_ = facts.Watch(Denials.rules, Denials.describe)
-	_ = facts.Ignore(facts.Derived, Grants.marks, Denials.marks, counts)
+	_ = facts.Ignore(facts.Derived, Grants.marks, Denials.marks, counts, orphans)
 )
 
 // describe puts the operation in the kind, so that every change says which permission it concerns.
@@ -42,5 +42,5 @@ func Describes(o *facts.Object) bool {
 // Personal exports the rules that name a person. They end with the removal that begins an erasure.
 var Personal = &personal.Hook{Rules: []personal.TableRule{
 	personal.Named("grants and denials", Grants.rules, Denials.rules, Grants.marks, Denials.marks),
-	personal.Skip(counts),
+	personal.Skip(counts, orphans),
 }}

@@ -6,7 +6,7 @@
 // # Files
 //
 //   - The records: permission.go
-//   - Reading and writing them: table.go, write.go, expiry.go
+//   - Reading and writing them: table.go, write.go, expiry.go, orphan.go
 //   - Auditing and personal data: facts.go
 package permission
 
@@ -132,8 +132,10 @@ func (x Rule) Key() Key { return KeyOf(x.At.Path, x.Subject) }
 type Mark struct {
 	At                       Node
 	HasGroups, HasPrincipals bool
+	// HadView is set from the first entry for View until the node has no rule left.
+	HadView bool
 }
 
 func (m *Mark) fields(f kv.Fields) kv.Fields {
-	return f.With(m.At.fields).Bool(&m.HasGroups).Bool(&m.HasPrincipals)
+	return f.With(m.At.fields).Bool(&m.HasGroups).Bool(&m.HasPrincipals).Bool(&m.HadView)
 }

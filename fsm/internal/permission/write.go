@@ -45,6 +45,10 @@ func (t *Table) Add(tx *command.Tx, at, subject Node, entry Entry, by userlimit.
 	rule.Entries = append(without(rule.Entries, entry.Operation), entry)
 	slices.SortFunc(rule.Entries, func(a, b Entry) int { return cmp.Compare(a.Operation, b.Operation) })
 	t.rules.Put(tx.Tx, rule)
+	if mark := *t.MarkAt(tx, at.Path); entry.Operation == command.View && !mark.HadView {
+		mark.HadView = true
+		t.marks.Put(tx.Tx, mark)
+	}
 	return true, nil
 }
 
@@ -138,7 +142,8 @@ func (t *Table) chargeKey(rule *Rule) kv.Key {
 	return partialKey(kv.AppendUint64Key(key, rule.Subject.Born))
 }
 
-// Forget deletes the rules on a node that is removed, and those that name it.
+// Forget deletes the rules on a node that is removed, and those that name it. If these are many, it
+// leaves most of them to DropOrphans.
 func Forget(tx *command.Tx, n Node) {
 	for _, t := range Tables {
 		if t.MarkAt(tx, n.Path) != nil {
@@ -147,9 +152,9 @@ func Forget(tx *command.Tx, n Node) {
 			}
 			t.marks.Delete(tx.Tx, n.Path)
 		}
-		for _, rule := range slices.Collect(t.Naming(tx, n.Born)) {
-			t.keepOnly(tx, rule, nil)
-		}
+	}
+	if !dropSomeOf(tx, n.Born) {
+		orphans.Put(tx.Tx, n.Born)
 	}
 }
 
