@@ -102,7 +102,7 @@ func (c *centre) steps() []func() {
 		c.createUser, c.createUser, c.renameUser, c.removeUser, c.disableUser, c.revokeUser,
 		c.addAccessKey, c.addSSHKey, c.addKeyPair, c.setPassword, c.addCertificate, c.removeOneSecret, c.removeOneSecret, c.removeOneSecret,
 		c.putClient, c.consent, c.putIssuer, c.putSource, c.linkAccount, c.putWebhook, c.putStore, c.removeService,
-		c.share, c.share, c.endShare, c.makeRequest, c.withdrawRequest, c.rotateKeys, c.removeMember, c.addRule,
+		c.share, c.share, c.endShare, c.makeRequest, c.withdrawRequest, c.rotateKeys, c.removeMember, c.addRule, c.toggleGrant,
 		c.eraseGuest, c.inviteGuest, c.runJob, c.upload, c.grantAllocation, c.announcePrice,
 	}
 }
@@ -502,6 +502,22 @@ func (c *centre) removeMember() {
 func (c *centre) addRule() {
 	c.Clause("/data", command.Write, path.Path("/role/"+c.newName()))
 	c.rules = c.ids
+}
+
+func (c *centre) toggleGrant() {
+	operations, to := []string{"Share"}, []string{"/user/manager"}
+	if c.hasGrant() {
+		attempt(c, c.Operator, acl.Revoke, &pb.RevokePermissionRequest{Path: "/data", Operations: operations, To: to})
+		return
+	}
+	attempt(c, c.Operator, acl.Grant, &pb.GrantPermissionRequest{Path: "/data", Operations: operations, To: to})
+}
+
+func (c *centre) hasGrant() (found bool) {
+	c.View(func(v *command.Reading) {
+		found = len(query(v, acl.Permissions, &pb.ListPermissionsRequest{}).GetPermissions()) > 0
+	})
+	return found
 }
 
 func (c *centre) runJob() {

@@ -280,6 +280,7 @@ func (c *centre) undoRestore() {
 }
 
 func (c *centre) restore(b *centreBackup) fsm.Restored {
+	hadGrant := c.hasGrant()
 	linesBefore := c.auditLines()
 	restored := c.Restore(b.Backup)
 	c.log = append(c.log, fmt.Sprintf("restore index %d at %d, rebuild %v", b.index, restored.Index, restored.Rebuild))
@@ -308,6 +309,9 @@ func (c *centre) restore(b *centreBackup) fsm.Restored {
 	}
 	if c.rules != b.rules && !reports(restored.CameBack, "paths with their old access rules") {
 		c.violated("the restore does not say that it changed access rules: %v", restored.CameBack)
+	}
+	if !hadGrant && c.hasGrant() && !reports(restored.CameBack, "grants") {
+		c.violated("the restore does not say that a grant came back: %v", restored.CameBack)
 	}
 	c.rules = b.rules
 	c.checkRecord(restored, b, linesBefore)

@@ -80,6 +80,42 @@ func TestTransactionThatIsUndoneIsAudited(t *testing.T) {
 	}
 }
 
+func TestTransactionThatUsesItsOwnGrantOrMoveIsAudited(t *testing.T) {
+	t.Parallel()
+	c := newTxCentre(t)
+	c.Leaf("/data/from/set")
+	c.Directory("/data/to")
+	for _, o := range []command.Operation{command.Write, command.Admin} {
+		c.Clause("/data", o)
+	}
+	move := func(m *pb.MoveNode) *pb.ChangeRequest {
+		return &pb.ChangeRequest{Changes: []*pb.Change{{Change: &pb.Change_Move{Move: m}}}}
+	}
+	grant := func(p string) *pb.GrantPermissionRequest {
+		return &pb.GrantPermissionRequest{Path: p, Operations: []string{"Read"}, To: []string{"/user/clerk"}}
+	}
+	for _, test := range []struct {
+		name      string
+		steps     []proto.Message
+		isAudited bool
+	}{
+		{"a grant", []proto.Message{grant("/data/from")}, true},
+		{"a grant on a new node", []proto.Message{createStep("/data/new"), grant("/data/new")}, false},
+		{"a move", []proto.Message{move(&pb.MoveNode{Path: "/data/from/set", Parent: "/data/to", Name: "set"})}, true},
+		{"a rename", []proto.Message{move(&pb.MoveNode{Path: "/data/from", Name: "source"})}, false},
+	} {
+		req := c.transaction(append(test.steps, createStep("/user/ada"))...)
+		req.DryRun = true
+		sent := fsmtest.Command(c.clerk, fsm.Transact, req)
+		if err := c.Apply(sent)[0].Err; err != nil {
+			t.Fatalf("%s: %v", test.name, err)
+		}
+		if lines, _ := c.auditOf(sent.RequestId); (len(lines) > 0) != test.isAudited {
+			t.Errorf("%s: got the lines %q, want some: %t", test.name, lines, test.isAudited)
+		}
+	}
+}
+
 // auditOf returns the command and refusal of each line of a request, and all their details.
 func (c *txCentre) auditOf(requestID string) (lines []string, details string) {
 	c.View(func(v *command.Reading) {

@@ -460,6 +460,9 @@ func aclAccess() map[string]access {
 	ofSomeone := func(request proto.Message) access {
 		return access{request: fixed(request), operation: "Read", path: someone}
 	}
+	asAdmin := func(request proto.Message) access {
+		return access{request: fixed(request), operation: "Admin", path: data}
+	}
 	return map[string]access{
 		pb.Acl_Change_FullMethodName: {
 			request: func(n int) proto.Message { return create(n) }, operation: "Write", path: "/data",
@@ -467,6 +470,18 @@ func aclAccess() map[string]access {
 		pb.Acl_Simulate_FullMethodName: {
 			request: func(n int) proto.Message { return &pb.SimulateRequest{Change: create(n)} }, operation: "Write", path: "/data",
 		},
+		pb.Permission_Preview_FullMethodName: {
+			request: func(n int) proto.Message {
+				return &pb.PreviewPermissionsRequest{Proposal: &pb.PreviewPermissionsRequest_Change{Change: create(n)}}
+			},
+			operation: "Write", path: "/data",
+		},
+		pb.Permission_Grant_FullMethodName:   asAdmin(&pb.GrantPermissionRequest{Path: data, Operations: []string{"Backup"}, To: []string{"everyone"}}),
+		pb.Permission_Revoke_FullMethodName:  asAdmin(&pb.RevokePermissionRequest{Path: data, Operations: []string{"Backup"}, To: []string{"everyone"}}),
+		pb.Permission_Deny_FullMethodName:    asAdmin(&pb.DenyPermissionRequest{Path: data, Operations: []string{"Backup"}, To: []string{someone}}),
+		pb.Permission_List_FullMethodName:    {request: fixed(&pb.ListPermissionsRequest{Path: data}), operation: "View", path: data},
+		pb.Permission_Holders_FullMethodName: {request: fixed(&pb.PermissionHoldersRequest{Path: data}), operation: "View", path: data},
+
 		pb.Acl_Check_FullMethodName:        ofSomeone(&pb.CheckRequest{Principal: someone, Operation: "Read", Path: "/data"}),
 		pb.Acl_CheckMany_FullMethodName:    ofSomeone(&pb.CheckManyRequest{Principal: someone, Operations: []string{"Read"}, Paths: []string{"/data"}}),
 		pb.Acl_CheckStream_FullMethodName:  ofSomeone(&pb.CheckManyRequest{Principal: someone, Operations: []string{"Read"}, Paths: []string{"/data"}}),

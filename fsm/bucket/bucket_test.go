@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"acquired/fsm"
+	"acquired/fsm/acl"
 	"acquired/fsm/bucket"
 	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
@@ -164,6 +165,29 @@ func TestLoanEndsWithThePermission(t *testing.T) {
 		Operation: "Read", Sets: []*pb.RoleSet{{Roles: []*pb.RoleName{{Path: "/role/embargo"}}}},
 	}}})
 	wantUntil(0, now+30*minute)
+}
+
+func TestLoansFollowGrantsAndDenials(t *testing.T) {
+	l := newLab(t)
+	rosa, to, read := l.Principal("/user/lab/rosa"), []string{"/user/lab/rosa"}, []string{"Read"}
+	everybodyIsBound := &pb.Clause{Operation: "Read", IsDefault: new(true), Sets: []*pb.RoleSet{{}}}
+	l.Change(&pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{
+		Path: "/data", IfVersion: 1, Annotation: &pb.Annotation{Tag: "clause", Unique: 1, Content: &pb.Annotation_Clause{Clause: everybodyIsBound}},
+	}}})
+	fsmtest.Must(l.Operator, acl.Grant, &pb.GrantPermissionRequest{Path: "/data/other", Operations: read, To: to})
+	l.want(fault.Denied, l.lend(rosa, "beside the grant", minute))
+	fsmtest.Must(l.Operator, acl.Grant, &pb.GrantPermissionRequest{Path: "/data/sky", Operations: read, To: to, EndUnixNanos: l.Position().Time + 30*minute})
+	l.want(fault.Conflict, l.lend(rosa, "beyond the grant", 60*minute))
+	l.want("", l.lend(rosa, "key", 10*minute))
+
+	deny := &pb.Change{Change: &pb.Change_Deny{Deny: &pb.DenyPermissionRequest{Path: "/data", Operations: read, To: to}}}
+	req := &pb.PreviewPermissionsRequest{Proposal: &pb.PreviewPermissionsRequest_Change{Change: &pb.ChangeRequest{Changes: []*pb.Change{deny}}}}
+	res, err := fsmtest.Ask(l.Operator, acl.Preview, req)
+	if err != nil || len(res.Consequences) != 1 || !strings.HasPrefix(res.Consequences[0], "/user/lab/rosa has temporary S3 keys or URLs for /data/sky") {
+		t.Errorf("the preview is %v, %v; want her key in it", res, err)
+	}
+	l.Change(deny)
+	l.want(fault.Denied, l.lend(rosa, "denied", minute))
 }
 
 func TestLent(t *testing.T) {

@@ -63,6 +63,41 @@ func TestSharedFileRevealsNothingElse(t *testing.T) {
 	w.want("a namesake", errOf(stat(w.Principal("/user/guests/bo"), s)), fault.NotFound)
 }
 
+func TestADenialBeatsAShare(t *testing.T) {
+	w := newWorld(t)
+	w.put(w.rosa, run7+"/d/a", "1")
+	s := w.share(w.rosa, &pb.CreateShareRequest{Path: run7 + "/d", With: []string{"/user/guests"}, Permissions: []string{"Read", "Write"}})
+	deny := func(o string, remove bool) {
+		fsmtest.Must(w.Operator, acl.Deny, &pb.DenyPermissionRequest{Path: "/drive", Operations: []string{o}, To: withBo, Remove: remove})
+	}
+	listed := func() int { return len(must(fsmtest.Ask(w.bo, drive.Shares, &pb.DriveSharesRequest{})).Shares) }
+	deny("Write", false)
+	w.want("writing", errOf(begin(w.bo, s+"/b", "x", 1)), fault.Denied)
+	equal(t, "reading", names(w.bo, s), []string{"a"})
+	deny("View", false)
+	w.want("without View", errOf(stat(w.bo, s+"/a")), fault.NotFound)
+	equal(t, "shares without View", listed(), 0)
+	deny("View", true)
+	equal(t, "shares", listed(), 1)
+	deny("Read", false)
+	w.want("without Read", errOf(fsmtest.Ask(w.bo, drive.List, &pb.ListFilesRequest{Path: s})), fault.Denied)
+	equal(t, "another guest", names(w.Principal("/user/guests/cy"), s), []string{"a"})
+}
+
+func TestAPreviewNamesTheSharesThatEnd(t *testing.T) {
+	w := newWorld(t)
+	w.put(w.rosa, run7+"/a", "1")
+	w.share(w.rosa, &pb.CreateShareRequest{Path: run7 + "/a", With: withBo})
+	w.share(w.mia, &pb.CreateShareRequest{Path: run7 + "/a", With: withBo})
+	rosa := must(fsmtest.Ask(w.rosa, acl.Whoami, &pb.WhoamiRequest{})).Principal
+	deny := &pb.Change{Change: &pb.Change_Deny{Deny: &pb.DenyPermissionRequest{Path: run7, Operations: []string{"Read"}, To: []string{rosa}}}}
+	req := &pb.PreviewPermissionsRequest{Proposal: &pb.PreviewPermissionsRequest_Change{Change: &pb.ChangeRequest{Changes: []*pb.Change{deny}}}}
+	got := must(fsmtest.Ask(w.mia, acl.Preview, req)).Consequences
+	if len(got) != 1 || !strings.Contains(got[0], "stops giving Read") {
+		t.Errorf("the consequences are %q, want the end of Rosa's share alone", got)
+	}
+}
+
 func TestSharesWithGroups(t *testing.T) {
 	w := newWorld(t)
 	w.put(w.rosa, run7+"/d/a", "1")

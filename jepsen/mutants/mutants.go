@@ -14,6 +14,7 @@ const (
 var (
 	randomSchedules = test{schedules, "TestSchedules", "-leader-changes 2000"}
 	randomOperators = test{schedules, "TestOperators", "-failfast -sequences 300"}
+	accessReference = test{"fsm/acl", "TestAgreesWithTheReference", "-failfast"}
 	randomHistories = test{"fsm/internal/paying", "TestHistoriesFollowTheRules", "-histories 2000"}
 )
 
@@ -389,4 +390,46 @@ var mutants = []mutant{
 		"firstUncertain(tx, req); p != \"\" {",
 		"firstUncertain(tx, req); p != \"\" && false {",
 	}}, test{"fsm/request", "TestCheckRevealsNothing", ""}},
+
+	// The rule of access, line by line.
+	{"denial-ignored", []edit{{"fsm/acl/permitted.go",
+		"return permitted &^ s.deniedOn(p)",
+		"return permitted",
+	}}, accessReference},
+	{"grant-passes-strict-clause", []edit{{"fsm/acl/permitted.go",
+		"granted.has(o) && s.meetsStrictClauses(o, p) {",
+		"granted.has(o) {",
+	}}, accessReference},
+	{"default-binds-grantee", []edit{{"fsm/acl/permitted.go",
+		"if !clause.Default && !s.meetsSets(clause.Sets) {",
+		"if !s.meetsSets(clause.Sets) {",
+	}}, accessReference},
+	{"default-binds-nobody", []edit{{"fsm/acl/permitted.go",
+		"granted := s.grantedOn(p) & missing",
+		"granted := missing",
+	}}, accessReference},
+	{"grant-needs-no-view", []edit{{"fsm/acl/permitted.go",
+		"return visible && permitted.has(o), visible",
+		"return permitted.has(o), visible",
+	}}, accessReference},
+	{"grant-not-inherited", []edit{{"fsm/acl/permitted.go",
+		"if mark == nil {",
+		"if mark == nil || above != p {",
+	}}, accessReference},
+	{"grant-never-expires", []edit{{"fsm/internal/permission/permission.go",
+		"return e.End == 0 || now < e.End",
+		"return true",
+	}}, test{"fsm/acl", "TestGrantsExpire", ""}},
+	{"move-escapes-strict-clause", []edit{{"fsm/acl/move.go",
+		"return clause.Default || clause.Local || clause.Ended(c.tx.Time)",
+		"return true",
+	}}, test{"fsm/acl", "TestWhatMovesRequire", ""}},
+	{"lockout-by-denial", []edit{{"fsm/acl/grant.go",
+		"\tc.lost.permissions(change.at.Path, change.operations)\n\tif err := c.add(",
+		"\tif err := c.add(",
+	}}, test{"fsm/acl", "TestLossesAreWhatCheckSays", ""}},
+	{"share-beats-denial", []edit{{"fsm/drive/access.go",
+		"} else if acl.IsDenied(a.r, a.caller, a.now, o, p.drive.path) {",
+		"} else if false {",
+	}}, test{"fsm/drive", "TestADenialBeatsAShare", ""}},
 }

@@ -30,6 +30,7 @@ var scenarios = []struct {
 	{"tree", treeRequests},
 	{"subtree", subtreeRequests},
 	{"clauses", clauseRequests},
+	{"permissions", permissionRequests},
 	{"identity", identityRequests},
 	{"oauth", oauthRequests},
 	{"source", sourceRequests},

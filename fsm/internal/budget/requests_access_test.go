@@ -108,6 +108,27 @@ func clauseRequests(w *world) {
 	extreme(w, "a clause above many others", acl.Change, changes(clause("/data", "Admin", []string{"/role/staff", roles[0]})))
 }
 
+func permissionRequests(w *world) {
+	var operations []string
+	for _, o := range command.Operations() {
+		operations = append(operations, o.String())
+	}
+	users := w.createAll("/user/u", w.most(100))
+	w.change(directory("/data/shared"), directory("/data/other"))
+	fits(w, "the largest grant", member, acl.Grant, &pb.GrantPermissionRequest{Path: "/data/shared", Operations: operations, To: users, EndUnixNanos: w.now + calendar.Day})
+	fits(w, "the largest denial", member, acl.Deny, &pb.DenyPermissionRequest{Path: "/data/shared", Operations: operations, To: users})
+	fits(w, "the largest revocation", member, acl.Revoke, &pb.RevokePermissionRequest{Path: "/data/shared", Operations: operations, To: users})
+
+	files := w.createAll("/data/shared/f", w.most(500))
+	share := func(i int) *pb.Change {
+		return &pb.Change{Change: &pb.Change_Grant{Grant: &pb.GrantPermissionRequest{Path: files[i], Operations: operations[:2], To: users}}}
+	}
+	extreme(w, "the most grants", acl.Change, changes(times(len(files), share)...))
+	move := &pb.MoveNode{Path: "/data/shared", Parent: "/data/other", Name: "shared"}
+	extreme(w, "move many grants", acl.Change, changes(&pb.Change{Change: &pb.Change_Move{Move: move}}))
+	extreme(w, "remove the subjects of many grants", acl.Change, changes(each(users, removeAll)...))
+}
+
 func (w *world) putRootKey() {
 	simple(w, cluster, identity.PutRootKey, &statev1.PutRootKeyRequest{Id: "root", KeyEncryptionKey: "outside", Wrapped: []byte{1}})
 	simple(w, cluster, identity.PutSeed, &statev1.PutSeedRequest{Id: 7, Sealed: []byte{2}, RootKey: "root"})

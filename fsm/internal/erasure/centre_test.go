@@ -21,6 +21,7 @@ import (
 	"acquired/fsm/internal/history"
 	"acquired/fsm/internal/pause"
 	"acquired/fsm/internal/people"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/internal/userlimit"
 	"acquired/fsm/internal/userlimit/manage"
 	"acquired/fsm/job"
@@ -153,6 +154,7 @@ var uses = []struct {
 	{&erasure.Schema, "", (*centre).eraseSomebody},
 	{&tree.Schema, "annotations", (*centre).annotate},
 	{&acl.Schema, "", (*centre).setUnixName},
+	{&permission.Schema, "grants and denials", (*centre).changePermissions},
 	{&history.Schema, "", (*centre).grantRole},
 	{&identity.Schema, "logins to applications", (*centre).logIn},
 	{&audit.Schema, "audit lines", (*centre).beRefused},
@@ -212,6 +214,15 @@ func (c *centre) annotate(u *user) {
 		annotation(dataset, text("contact", u.mention())),
 		annotation(u.path(), text("note", u.signature())),
 	}})
+}
+
+func (c *centre) changePermissions(u *user) {
+	dataset, self := "/data/"+c.newID(), []string{u.path()}
+	c.Leaf(path.Path(dataset))
+	fsmtest.Must(c.as(u), acl.Grant, &pb.GrantPermissionRequest{Path: dataset, Operations: []string{"Read", "Write"}, To: self})
+	fsmtest.Must(c.as(u), acl.Revoke, &pb.RevokePermissionRequest{Path: dataset, Operations: []string{"Write"}, To: self})
+	fsmtest.Must(c.as(u), acl.Deny, &pb.DenyPermissionRequest{Path: dataset, Operations: []string{"Publish"}, To: self})
+	fsmtest.Must(c.as(u), acl.Grant, &pb.GrantPermissionRequest{Path: u.path(), Operations: []string{"Read"}, To: []string{"/user/pat"}})
 }
 
 func (c *centre) setUnixName(u *user) {

@@ -109,6 +109,7 @@ var limitCases = map[string]limitCase{
 	"dataset-keys":         {addDatasetKey, true},
 	"queues":               {addQueue, false},
 	"nodes":                {addNode, false},
+	"permissions":          {addPermission, false},
 	"scheduled-times":      {addScheduledTime, false},
 	"drives":               {addDrive, false},
 	"resources":            {addResource, false},
@@ -246,6 +247,14 @@ func (s *site) change(user path.Path, c *pb.Change) error {
 func addNode(s *site, user path.Path) error {
 	p := s.newName("/data/n")
 	err := s.change(user, &pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: p}}})
+	return s.onUndo(err, func() { s.Remove(path.Path(p)) })
+}
+
+func addPermission(s *site, user path.Path) error {
+	p := s.newName("/data/p")
+	s.Leaf(path.Path(p))
+	grant := &pb.GrantPermissionRequest{Path: p, Operations: []string{"Read", "Write"}, To: []string{"everyone"}}
+	err := s.change(user, &pb.Change{Change: &pb.Change_Grant{Grant: grant}})
 	return s.onUndo(err, func() { s.Remove(path.Path(p)) })
 }
 

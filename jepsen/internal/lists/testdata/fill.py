@@ -46,6 +46,8 @@ def fill_people() -> None:
     in_twos("acl/what-can", principal=ADMIN, operation="View", under="/user/few")
     removal = {"changes": [{"remove": {"path": "/data/" + name}} for name in NAMES]}
     in_twos("acl/simulate", change=removal, principals_under=ADMIN, paths_under="/data", operations=["View"])
+    call("permission/grant", path="/data/" + NAMES[0], operations=["Share"], to=USERS)
+    in_twos("permission/list", path="/data")
     in_twos("identity/principals", "people/search", under="/user/few")
     in_twos("project/members", "history/members", project=LAB)
     requests["history/review"] = {"path": PROJECTS[0], "limit": 4}
