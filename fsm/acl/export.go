@@ -4,6 +4,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -48,8 +50,31 @@ func answerExport(v *command.Reading, req *pb.ExportRequest) (*pb.ExportResponse
 			break
 		}
 		one := &pb.ExportedNode{Node: shown(n), Annotations: who.annotations(n.Path)}
+		one.Denials, one.HasGrants = exportPermissions(&who, n.Path)
+		if identity.IsPrincipal(n) {
+			one.Link = v.ExportLink(n.Path)
+		}
 		bytes += proto.Size(one)
 		res.Nodes = append(res.Nodes, one)
 	}
 	return res, nil
+}
+
+// exportPermissions returns a node's denials and whether it has grants, as a list would show them.
+func exportPermissions(who *subject, p path.Path) (denials []*pb.PermissionEntry, hasGrants bool) {
+	if !permission.IsMarked(who.r, p) {
+		return nil, false
+	}
+	list := permissionList{who: *who, path: p}
+	for rule := range permission.Denials.At(who.r, p) {
+		if list.shows(&rule) {
+			denials = append(denials, who.showEntries(permission.Denials, &rule, ^operationSet(0))...)
+		}
+	}
+	for rule := range permission.Grants.At(who.r, p) {
+		if operationsOf(&rule, who.now) != 0 && list.shows(&rule) {
+			return denials, true
+		}
+	}
+	return denials, false
 }

@@ -48,6 +48,8 @@ type Hooks struct {
 	// MappedBy returns the name of an identity source of a principal that maps a group to a role or a
 	// project, or "".
 	MappedBy func(r kv.Reader, principal, target path.Path) string
+	// ExportLink returns the parts of a principal that identity sources manage, or nil if it has no source.
+	ExportLink func(v *Reading, principal path.Path) *pb.ExportedLink
 	// MembershipEnds lists the projects in which a principal's membership has an end date. One domain has it.
 	MembershipEnds func(r kv.Reader, principal path.Path, add func(project path.Path, end int64))
 	// EndMembership is called from format 6, after a principal has left a project or stopped leading it. It ends the
@@ -107,6 +109,16 @@ func (tx *Tx) GrantedBy(principal, target path.Path) string {
 		}
 	}
 	return ""
+}
+
+// ExportLink calls the hook of that name.
+func (v *Reading) ExportLink(principal path.Path) *pb.ExportedLink {
+	for _, h := range v.Hooks {
+		if h.ExportLink != nil {
+			return h.ExportLink(v, principal)
+		}
+	}
+	return nil
 }
 
 // Trial returns a transaction for trying commands on the view. It is never committed.

@@ -9,5 +9,5 @@
 //   - Logins: login*.go, idle.go
 //   - Synchronizing roles and memberships: reconcile.go, group.go, mapping.go, grants.go, adopt.go
 //   - Behaviour of older formats: format3.go, grants_format3.go, inherited.go
-//   - Auditing, personal data and restores: facts.go, personal.go, restore.go
+//   - Auditing, exports, personal data and restores: facts.go, export.go, personal.go, restore.go
 package source

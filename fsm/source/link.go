@@ -17,7 +17,9 @@ import (
 )
 
 // Hooks delete the links of a removed principal, and tell other domains what a source gave.
-var Hooks = command.Hooks{Remove: dropLinks, GrantedBy: grantedBy, MappedBy: mappedBy, LoginPolicy: loginPolicy, KeepFormat3: keepFormat3}
+var Hooks = command.Hooks{
+	Remove: dropLinks, GrantedBy: grantedBy, MappedBy: mappedBy, ExportLink: exportManaged, LoginPolicy: loginPolicy, KeepFormat3: keepFormat3,
+}
 
 // link ties a principal to an account at a source. It lists what the source gave the principal,
 // because the source takes away nothing else.

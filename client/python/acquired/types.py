@@ -390,12 +390,38 @@ class ExportRequest:
 class ExportResponse:
     nodes: t.List[ExportedNode] = dc.field(default_factory=builtins.list)
     cursor: str = ""
+    format: int = 0
+    """The cluster's format. Nodes of releases before format 7 leave it unset."""
 
 
 @dc.dataclass
 class ExportedNode:
     node: t.Optional[Node] = None
     annotations: t.List[Annotation] = dc.field(default_factory=builtins.list)
+    denials: t.List[PermissionEntry] = dc.field(default_factory=builtins.list)
+    """The node's denials, and whether it has grants, as far as Permission.List shows them to the caller."""
+    has_grants: bool = False
+    link: t.Optional[ExportedLink] = None
+    """Set for a principal that is linked to an identity source."""
+
+
+@dc.dataclass
+class ExportedLink:
+    """ExportedLink says which parts of a principal its identity sources manage."""
+    source: str = ""
+    """The name of its directory, or else of one of its providers."""
+    annotations: t.List[SourcedAnnotation] = dc.field(default_factory=builtins.list)
+    """The annotations that a source wrote, and removes when the account loses them."""
+    withdrawn: t.List[str] = dc.field(default_factory=builtins.list)
+    """The roles that the principal lost by leaving a group of its directory."""
+
+
+@dc.dataclass
+class SourcedAnnotation:
+    """SourcedAnnotation names an annotation of a principal, and the identity source that manages it."""
+    tag: str = ""
+    unique: int = 0
+    source: str = ""
 
 
 @dc.dataclass

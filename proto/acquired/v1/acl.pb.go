@@ -2525,9 +2525,11 @@ func (x *ExportRequest) GetLimit() uint32 {
 }
 
 type ExportResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Nodes         []*ExportedNode        `protobuf:"bytes,1,rep,name=nodes,proto3" json:"nodes,omitempty"`
-	Cursor        string                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Nodes  []*ExportedNode        `protobuf:"bytes,1,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	Cursor string                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// The cluster's format. Nodes of releases before format 7 leave it unset.
+	Format        uint32 `protobuf:"varint,3,opt,name=format,proto3" json:"format,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2576,10 +2578,22 @@ func (x *ExportResponse) GetCursor() string {
 	return ""
 }
 
+func (x *ExportResponse) GetFormat() uint32 {
+	if x != nil {
+		return x.Format
+	}
+	return 0
+}
+
 type ExportedNode struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Node          *Node                  `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	Annotations   []*Annotation          `protobuf:"bytes,2,rep,name=annotations,proto3" json:"annotations,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Node        *Node                  `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Annotations []*Annotation          `protobuf:"bytes,2,rep,name=annotations,proto3" json:"annotations,omitempty"`
+	// The node's denials, and whether it has grants, as far as Permission.List shows them to the caller.
+	Denials   []*PermissionEntry `protobuf:"bytes,3,rep,name=denials,proto3" json:"denials,omitempty"`
+	HasGrants bool               `protobuf:"varint,4,opt,name=has_grants,json=hasGrants,proto3" json:"has_grants,omitempty"`
+	// Set for a principal that is linked to an identity source.
+	Link          *ExportedLink `protobuf:"bytes,5,opt,name=link,proto3" json:"link,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2628,6 +2642,152 @@ func (x *ExportedNode) GetAnnotations() []*Annotation {
 	return nil
 }
 
+func (x *ExportedNode) GetDenials() []*PermissionEntry {
+	if x != nil {
+		return x.Denials
+	}
+	return nil
+}
+
+func (x *ExportedNode) GetHasGrants() bool {
+	if x != nil {
+		return x.HasGrants
+	}
+	return false
+}
+
+func (x *ExportedNode) GetLink() *ExportedLink {
+	if x != nil {
+		return x.Link
+	}
+	return nil
+}
+
+// ExportedLink says which parts of a principal its identity sources manage.
+type ExportedLink struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of its directory, or else of one of its providers.
+	Source string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	// The annotations that a source wrote, and removes when the account loses them.
+	Annotations []*SourcedAnnotation `protobuf:"bytes,2,rep,name=annotations,proto3" json:"annotations,omitempty"`
+	// The roles that the principal lost by leaving a group of its directory.
+	Withdrawn     []string `protobuf:"bytes,3,rep,name=withdrawn,proto3" json:"withdrawn,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportedLink) Reset() {
+	*x = ExportedLink{}
+	mi := &file_acquired_v1_acl_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportedLink) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportedLink) ProtoMessage() {}
+
+func (x *ExportedLink) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_acl_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportedLink.ProtoReflect.Descriptor instead.
+func (*ExportedLink) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_acl_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *ExportedLink) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *ExportedLink) GetAnnotations() []*SourcedAnnotation {
+	if x != nil {
+		return x.Annotations
+	}
+	return nil
+}
+
+func (x *ExportedLink) GetWithdrawn() []string {
+	if x != nil {
+		return x.Withdrawn
+	}
+	return nil
+}
+
+// SourcedAnnotation names an annotation of a principal, and the identity source that manages it.
+type SourcedAnnotation struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Tag           string                 `protobuf:"bytes,1,opt,name=tag,proto3" json:"tag,omitempty"`
+	Unique        uint64                 `protobuf:"varint,2,opt,name=unique,proto3" json:"unique,omitempty"`
+	Source        string                 `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SourcedAnnotation) Reset() {
+	*x = SourcedAnnotation{}
+	mi := &file_acquired_v1_acl_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SourcedAnnotation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SourcedAnnotation) ProtoMessage() {}
+
+func (x *SourcedAnnotation) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_acl_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SourcedAnnotation.ProtoReflect.Descriptor instead.
+func (*SourcedAnnotation) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_acl_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *SourcedAnnotation) GetTag() string {
+	if x != nil {
+		return x.Tag
+	}
+	return ""
+}
+
+func (x *SourcedAnnotation) GetUnique() uint64 {
+	if x != nil {
+		return x.Unique
+	}
+	return 0
+}
+
+func (x *SourcedAnnotation) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
 type WatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Changes after this index are sent.
@@ -2643,7 +2803,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_acquired_v1_acl_proto_msgTypes[38]
+	mi := &file_acquired_v1_acl_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2655,7 +2815,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_acl_proto_msgTypes[38]
+	mi := &file_acquired_v1_acl_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2668,7 +2828,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_acl_proto_rawDescGZIP(), []int{38}
+	return file_acquired_v1_acl_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *WatchRequest) GetAfter() uint64 {
@@ -2707,7 +2867,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_acquired_v1_acl_proto_msgTypes[39]
+	mi := &file_acquired_v1_acl_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2719,7 +2879,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_acl_proto_msgTypes[39]
+	mi := &file_acquired_v1_acl_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2732,7 +2892,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_acl_proto_rawDescGZIP(), []int{39}
+	return file_acquired_v1_acl_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *WatchResponse) GetIndex() uint64 {
@@ -2775,7 +2935,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_acquired_v1_acl_proto_msgTypes[40]
+	mi := &file_acquired_v1_acl_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2787,7 +2947,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_acl_proto_msgTypes[40]
+	mi := &file_acquired_v1_acl_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2800,7 +2960,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_acl_proto_rawDescGZIP(), []int{40}
+	return file_acquired_v1_acl_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -3047,13 +3207,26 @@ const file_acquired_v1_acl_proto_rawDesc = "" +
 	"\rExportRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"Y\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"w\n" +
 	"\x0eExportResponse\x12/\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x19.acquired.v1.ExportedNodeR\x05nodes\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"p\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1c\n" +
+	"\x06format\x18\x03 \x01(\rB\x04\x80\xa6&\x01R\x06format\"\x82\x02\n" +
 	"\fExportedNode\x12%\n" +
 	"\x04node\x18\x01 \x01(\v2\x11.acquired.v1.NodeR\x04node\x129\n" +
-	"\vannotations\x18\x02 \x03(\v2\x17.acquired.v1.AnnotationR\vannotations\"X\n" +
+	"\vannotations\x18\x02 \x03(\v2\x17.acquired.v1.AnnotationR\vannotations\x12<\n" +
+	"\adenials\x18\x03 \x03(\v2\x1c.acquired.v1.PermissionEntryB\x04\x80\xa6&\x01R\adenials\x12#\n" +
+	"\n" +
+	"has_grants\x18\x04 \x01(\bB\x04\x80\xa6&\x01R\thasGrants\x12-\n" +
+	"\x04link\x18\x05 \x01(\v2\x19.acquired.v1.ExportedLinkR\x04link\"\x86\x01\n" +
+	"\fExportedLink\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12@\n" +
+	"\vannotations\x18\x02 \x03(\v2\x1e.acquired.v1.SourcedAnnotationR\vannotations\x12\x1c\n" +
+	"\twithdrawn\x18\x03 \x03(\tR\twithdrawn\"U\n" +
+	"\x11SourcedAnnotation\x12\x10\n" +
+	"\x03tag\x18\x01 \x01(\tR\x03tag\x12\x16\n" +
+	"\x06unique\x18\x02 \x01(\x04R\x06unique\x12\x16\n" +
+	"\x06source\x18\x03 \x01(\tR\x06source\"X\n" +
 	"\fWatchRequest\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x14\n" +
 	"\x05under\x18\x02 \x01(\tR\x05under\x12\x1c\n" +
@@ -3100,7 +3273,7 @@ func file_acquired_v1_acl_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_acl_proto_rawDescData
 }
 
-var file_acquired_v1_acl_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_acquired_v1_acl_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_acquired_v1_acl_proto_goTypes = []any{
 	(*ChangeRequest)(nil),           // 0: acquired.v1.ChangeRequest
 	(*ChangeResponse)(nil),          // 1: acquired.v1.ChangeResponse
@@ -3140,14 +3313,16 @@ var file_acquired_v1_acl_proto_goTypes = []any{
 	(*ExportRequest)(nil),           // 35: acquired.v1.ExportRequest
 	(*ExportResponse)(nil),          // 36: acquired.v1.ExportResponse
 	(*ExportedNode)(nil),            // 37: acquired.v1.ExportedNode
-	(*WatchRequest)(nil),            // 38: acquired.v1.WatchRequest
-	(*WatchResponse)(nil),           // 39: acquired.v1.WatchResponse
-	(*Event)(nil),                   // 40: acquired.v1.Event
-	(*GrantPermissionRequest)(nil),  // 41: acquired.v1.GrantPermissionRequest
-	(*RevokePermissionRequest)(nil), // 42: acquired.v1.RevokePermissionRequest
-	(*DenyPermissionRequest)(nil),   // 43: acquired.v1.DenyPermissionRequest
-	(*RoleName)(nil),                // 44: acquired.v1.RoleName
-	(*PermissionEntry)(nil),         // 45: acquired.v1.PermissionEntry
+	(*ExportedLink)(nil),            // 38: acquired.v1.ExportedLink
+	(*SourcedAnnotation)(nil),       // 39: acquired.v1.SourcedAnnotation
+	(*WatchRequest)(nil),            // 40: acquired.v1.WatchRequest
+	(*WatchResponse)(nil),           // 41: acquired.v1.WatchResponse
+	(*Event)(nil),                   // 42: acquired.v1.Event
+	(*GrantPermissionRequest)(nil),  // 43: acquired.v1.GrantPermissionRequest
+	(*RevokePermissionRequest)(nil), // 44: acquired.v1.RevokePermissionRequest
+	(*DenyPermissionRequest)(nil),   // 45: acquired.v1.DenyPermissionRequest
+	(*RoleName)(nil),                // 46: acquired.v1.RoleName
+	(*PermissionEntry)(nil),         // 47: acquired.v1.PermissionEntry
 }
 var file_acquired_v1_acl_proto_depIdxs = []int32{
 	3,  // 0: acquired.v1.ChangeRequest.changes:type_name -> acquired.v1.Change
@@ -3157,19 +3332,19 @@ var file_acquired_v1_acl_proto_depIdxs = []int32{
 	6,  // 4: acquired.v1.Change.move:type_name -> acquired.v1.MoveNode
 	7,  // 5: acquired.v1.Change.annotate:type_name -> acquired.v1.Annotate
 	8,  // 6: acquired.v1.Change.unannotate:type_name -> acquired.v1.Unannotate
-	41, // 7: acquired.v1.Change.grant:type_name -> acquired.v1.GrantPermissionRequest
-	42, // 8: acquired.v1.Change.revoke:type_name -> acquired.v1.RevokePermissionRequest
-	43, // 9: acquired.v1.Change.deny:type_name -> acquired.v1.DenyPermissionRequest
+	43, // 7: acquired.v1.Change.grant:type_name -> acquired.v1.GrantPermissionRequest
+	44, // 8: acquired.v1.Change.revoke:type_name -> acquired.v1.RevokePermissionRequest
+	45, // 9: acquired.v1.Change.deny:type_name -> acquired.v1.DenyPermissionRequest
 	9,  // 10: acquired.v1.Annotate.annotation:type_name -> acquired.v1.Annotation
 	10, // 11: acquired.v1.Annotation.clause:type_name -> acquired.v1.Clause
-	44, // 12: acquired.v1.Annotation.role:type_name -> acquired.v1.RoleName
+	46, // 12: acquired.v1.Annotation.role:type_name -> acquired.v1.RoleName
 	11, // 13: acquired.v1.Clause.sets:type_name -> acquired.v1.RoleSet
-	44, // 14: acquired.v1.RoleSet.roles:type_name -> acquired.v1.RoleName
+	46, // 14: acquired.v1.RoleSet.roles:type_name -> acquired.v1.RoleName
 	18, // 15: acquired.v1.ExplainResponse.clauses:type_name -> acquired.v1.ExplainedClause
-	45, // 16: acquired.v1.ExplainResponse.permissions:type_name -> acquired.v1.PermissionEntry
+	47, // 16: acquired.v1.ExplainResponse.permissions:type_name -> acquired.v1.PermissionEntry
 	19, // 17: acquired.v1.ExplainedClause.sets:type_name -> acquired.v1.ExplainedSet
-	44, // 18: acquired.v1.ExplainedSet.roles:type_name -> acquired.v1.RoleName
-	44, // 19: acquired.v1.ExplainedSet.held:type_name -> acquired.v1.RoleName
+	46, // 18: acquired.v1.ExplainedSet.roles:type_name -> acquired.v1.RoleName
+	46, // 19: acquired.v1.ExplainedSet.held:type_name -> acquired.v1.RoleName
 	0,  // 20: acquired.v1.SimulateRequest.change:type_name -> acquired.v1.ChangeRequest
 	28, // 21: acquired.v1.SimulateResponse.differences:type_name -> acquired.v1.Difference
 	31, // 22: acquired.v1.ListResponse.nodes:type_name -> acquired.v1.Node
@@ -3180,38 +3355,41 @@ var file_acquired_v1_acl_proto_depIdxs = []int32{
 	37, // 27: acquired.v1.ExportResponse.nodes:type_name -> acquired.v1.ExportedNode
 	31, // 28: acquired.v1.ExportedNode.node:type_name -> acquired.v1.Node
 	9,  // 29: acquired.v1.ExportedNode.annotations:type_name -> acquired.v1.Annotation
-	40, // 30: acquired.v1.WatchResponse.events:type_name -> acquired.v1.Event
-	0,  // 31: acquired.v1.Acl.Change:input_type -> acquired.v1.ChangeRequest
-	12, // 32: acquired.v1.Acl.Check:input_type -> acquired.v1.CheckRequest
-	14, // 33: acquired.v1.Acl.CheckMany:input_type -> acquired.v1.CheckManyRequest
-	14, // 34: acquired.v1.Acl.CheckStream:input_type -> acquired.v1.CheckManyRequest
-	16, // 35: acquired.v1.Acl.Explain:input_type -> acquired.v1.ExplainRequest
-	20, // 36: acquired.v1.Acl.Capabilities:input_type -> acquired.v1.CapabilitiesRequest
-	22, // 37: acquired.v1.Acl.WhoCan:input_type -> acquired.v1.WhoCanRequest
-	24, // 38: acquired.v1.Acl.WhatCan:input_type -> acquired.v1.WhatCanRequest
-	26, // 39: acquired.v1.Acl.Simulate:input_type -> acquired.v1.SimulateRequest
-	29, // 40: acquired.v1.Acl.List:input_type -> acquired.v1.ListRequest
-	32, // 41: acquired.v1.Acl.Describe:input_type -> acquired.v1.DescribeRequest
-	35, // 42: acquired.v1.Acl.Export:input_type -> acquired.v1.ExportRequest
-	38, // 43: acquired.v1.Acl.Watch:input_type -> acquired.v1.WatchRequest
-	1,  // 44: acquired.v1.Acl.Change:output_type -> acquired.v1.ChangeResponse
-	13, // 45: acquired.v1.Acl.Check:output_type -> acquired.v1.CheckResponse
-	15, // 46: acquired.v1.Acl.CheckMany:output_type -> acquired.v1.CheckManyResponse
-	15, // 47: acquired.v1.Acl.CheckStream:output_type -> acquired.v1.CheckManyResponse
-	17, // 48: acquired.v1.Acl.Explain:output_type -> acquired.v1.ExplainResponse
-	21, // 49: acquired.v1.Acl.Capabilities:output_type -> acquired.v1.CapabilitiesResponse
-	23, // 50: acquired.v1.Acl.WhoCan:output_type -> acquired.v1.WhoCanResponse
-	25, // 51: acquired.v1.Acl.WhatCan:output_type -> acquired.v1.WhatCanResponse
-	27, // 52: acquired.v1.Acl.Simulate:output_type -> acquired.v1.SimulateResponse
-	30, // 53: acquired.v1.Acl.List:output_type -> acquired.v1.ListResponse
-	33, // 54: acquired.v1.Acl.Describe:output_type -> acquired.v1.DescribeResponse
-	36, // 55: acquired.v1.Acl.Export:output_type -> acquired.v1.ExportResponse
-	39, // 56: acquired.v1.Acl.Watch:output_type -> acquired.v1.WatchResponse
-	44, // [44:57] is the sub-list for method output_type
-	31, // [31:44] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	47, // 30: acquired.v1.ExportedNode.denials:type_name -> acquired.v1.PermissionEntry
+	38, // 31: acquired.v1.ExportedNode.link:type_name -> acquired.v1.ExportedLink
+	39, // 32: acquired.v1.ExportedLink.annotations:type_name -> acquired.v1.SourcedAnnotation
+	42, // 33: acquired.v1.WatchResponse.events:type_name -> acquired.v1.Event
+	0,  // 34: acquired.v1.Acl.Change:input_type -> acquired.v1.ChangeRequest
+	12, // 35: acquired.v1.Acl.Check:input_type -> acquired.v1.CheckRequest
+	14, // 36: acquired.v1.Acl.CheckMany:input_type -> acquired.v1.CheckManyRequest
+	14, // 37: acquired.v1.Acl.CheckStream:input_type -> acquired.v1.CheckManyRequest
+	16, // 38: acquired.v1.Acl.Explain:input_type -> acquired.v1.ExplainRequest
+	20, // 39: acquired.v1.Acl.Capabilities:input_type -> acquired.v1.CapabilitiesRequest
+	22, // 40: acquired.v1.Acl.WhoCan:input_type -> acquired.v1.WhoCanRequest
+	24, // 41: acquired.v1.Acl.WhatCan:input_type -> acquired.v1.WhatCanRequest
+	26, // 42: acquired.v1.Acl.Simulate:input_type -> acquired.v1.SimulateRequest
+	29, // 43: acquired.v1.Acl.List:input_type -> acquired.v1.ListRequest
+	32, // 44: acquired.v1.Acl.Describe:input_type -> acquired.v1.DescribeRequest
+	35, // 45: acquired.v1.Acl.Export:input_type -> acquired.v1.ExportRequest
+	40, // 46: acquired.v1.Acl.Watch:input_type -> acquired.v1.WatchRequest
+	1,  // 47: acquired.v1.Acl.Change:output_type -> acquired.v1.ChangeResponse
+	13, // 48: acquired.v1.Acl.Check:output_type -> acquired.v1.CheckResponse
+	15, // 49: acquired.v1.Acl.CheckMany:output_type -> acquired.v1.CheckManyResponse
+	15, // 50: acquired.v1.Acl.CheckStream:output_type -> acquired.v1.CheckManyResponse
+	17, // 51: acquired.v1.Acl.Explain:output_type -> acquired.v1.ExplainResponse
+	21, // 52: acquired.v1.Acl.Capabilities:output_type -> acquired.v1.CapabilitiesResponse
+	23, // 53: acquired.v1.Acl.WhoCan:output_type -> acquired.v1.WhoCanResponse
+	25, // 54: acquired.v1.Acl.WhatCan:output_type -> acquired.v1.WhatCanResponse
+	27, // 55: acquired.v1.Acl.Simulate:output_type -> acquired.v1.SimulateResponse
+	30, // 56: acquired.v1.Acl.List:output_type -> acquired.v1.ListResponse
+	33, // 57: acquired.v1.Acl.Describe:output_type -> acquired.v1.DescribeResponse
+	36, // 58: acquired.v1.Acl.Export:output_type -> acquired.v1.ExportResponse
+	41, // 59: acquired.v1.Acl.Watch:output_type -> acquired.v1.WatchResponse
+	47, // [47:60] is the sub-list for method output_type
+	34, // [34:47] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_acl_proto_init() }
@@ -3239,14 +3417,14 @@ func file_acquired_v1_acl_proto_init() {
 		(*Annotation_Text)(nil),
 	}
 	file_acquired_v1_acl_proto_msgTypes[10].OneofWrappers = []any{}
-	file_acquired_v1_acl_proto_msgTypes[39].OneofWrappers = []any{}
+	file_acquired_v1_acl_proto_msgTypes[41].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_acl_proto_rawDesc), len(file_acquired_v1_acl_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   41,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

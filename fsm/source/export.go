@@ -1,0 +1,48 @@
+package source
+
+import (
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+)
+
+// exportManaged returns what sources gave a principal and would take away again, or nil if no source
+// keeps it up to date. Memberships of projects are left out, because an access file never changes them.
+func exportManaged(v *command.Reading, p path.Path) *pb.ExportedLink {
+	var exported *pb.ExportedLink
+	for _, l := range linksOf(v, tree.Find(v, p)) {
+		s := speaksFor(v, l)
+		if s == nil {
+			continue
+		}
+		if exported == nil {
+			exported = &pb.ExportedLink{Source: s.Name}
+		}
+		if s.Kind == LDAP {
+			exported.Source = s.Name
+			exported.Withdrawn = slices.DeleteFunc(s.listWithdrawn(v, l), func(target string) bool { return tree.IsProject(path.Path(target)) })
+		}
+		exported.Annotations = append(exported.Annotations, s.managedAnnotations(v, l, p)...)
+	}
+	return exported
+}
+
+func (s *Source) managedAnnotations(v *command.Reading, l link, p path.Path) (managed []*pb.SourcedAnnotation) {
+	for _, role := range identity.Applied(v, p) {
+		if !role.Ended(v.Time) && lists(l.grants, tree.RefTo(v, role.Role)) {
+			managed = append(managed, &pb.SourcedAnnotation{Tag: tagRole, Unique: role.Unique, Source: s.Name})
+		}
+	}
+	texts := tree.Texts(v, p)
+	for _, given := range l.texts {
+		i := slices.IndexFunc(texts, func(t tree.Text) bool { return given == annotation{t.Tag, t.Text} })
+		if i >= 0 {
+			managed = append(managed, &pb.SourcedAnnotation{Tag: given.tag, Unique: texts[i].Unique, Source: s.Name})
+		}
+	}
+	return managed
+}
