@@ -7,13 +7,17 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// Change returns the request with clauses in place of placeholders, or req itself if it has none.
+// Change returns the request with clauses and denials in place of placeholders, or req itself if it has none.
 // The result depends on the request alone, so a retry is translated in the same way.
 //
 // `acl load --replace` removes every placeholder that its file lacks. That removal is dropped,
 // unless the request also writes a clause of the placeholder's format: its client then knows such
 // clauses, and is replacing them with those of its file.
 func Change(req *pb.ChangeRequest) (*pb.ChangeRequest, error) {
+	req, err := restoreDenials(req)
+	if err != nil {
+		return nil, err
+	}
 	if !slices.ContainsFunc(req.GetChanges(), namesPlaceholder) {
 		return req, nil
 	}

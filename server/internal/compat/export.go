@@ -9,7 +9,7 @@ import (
 // projectFormat is the format that introduced projects and their roles.
 const projectFormat = 2
 
-// Export returns a page of the tree in the terms of a format. Newer clauses become placeholders.
+// Export returns a page of the tree in the terms of a format. Newer clauses, denials and grants become placeholders.
 // Nodes of a newer kind are left out, so that `acl load` makes no plans for them.
 func Export(page *pb.ExportResponse, format uint32) (*pb.ExportResponse, error) {
 	translated := &pb.ExportResponse{Cursor: page.Cursor}
@@ -20,6 +20,9 @@ func Export(page *pb.ExportResponse, format uint32) (*pb.ExportResponse, error) 
 		}
 		annotations, err := knownAnnotations(format, at, exported.Annotations)
 		if err != nil {
+			return nil, err
+		}
+		if annotations, err = appendPermissions(annotations, exported); err != nil {
 			return nil, err
 		}
 		translated.Nodes = append(translated.Nodes, &pb.ExportedNode{Node: exported.Node, Annotations: annotations})

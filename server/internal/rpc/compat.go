@@ -17,20 +17,33 @@ import (
 const compatFormat = 4
 
 // translateRequest returns an older client's request in today's terms, or req itself.
-func (s *Server) translateRequest(req proto.Message) (proto.Message, error) {
+func (s *Server) translateRequest(ctx context.Context, req proto.Message) (proto.Message, error) {
 	switch req := req.(type) {
 	case *pb.ChangeRequest:
 		if s.store.Position().Format >= compatFormat {
-			return compat.Change(req)
+			return s.translateChange(ctx, req)
 		}
 	case *pb.SimulateRequest:
 		if s.store.Position().Format >= compatFormat {
-			change, err := compat.Change(req.Change)
+			change, err := s.translateChange(ctx, req.Change)
 			req.Change = change
 			return req, err
 		}
 	}
 	return req, nil
+}
+
+func (s *Server) translateChange(ctx context.Context, req *pb.ChangeRequest) (*pb.ChangeRequest, error) {
+	req, err := compat.Change(req)
+	if err != nil || s.store.Position().Format < compat.PermissionFormat || !compat.ReplacesClauses(req) {
+		return req, err
+	}
+	view, err := s.store.LatestView(ctx, call.Of(ctx).Caller)
+	if err != nil {
+		return nil, err
+	}
+	defer view.Close()
+	return compat.KeepDefaults(view, req)
 }
 
 // translateResponse returns the response to a query in the terms that its client knows.
@@ -40,14 +53,19 @@ func (s *Server) translateResponse(ctx context.Context, req, res proto.Message) 
 		compat.ExportAudit(ctx, batch)
 	}
 	export, ok := req.(*pb.ExportRequest)
-	if !ok || s.store.Position().Format < compatFormat {
+	if !ok {
+		return res, nil
+	}
+	page := res.(*pb.ExportResponse)
+	page.Format = s.store.Position().Format
+	if page.Format < compatFormat {
 		return res, nil
 	}
 	format, err := compat.ClientFormat(ctx, export)
 	if err != nil || format == system.Format {
 		return res, err
 	}
-	return compat.Export(res.(*pb.ExportResponse), format)
+	return compat.Export(page, format)
 }
 
 // serveUnary is forwardOrServe with the errors that older clients expect. Only the node that a client has
