@@ -33,7 +33,7 @@ func (n *Node) check(parent bool) error {
 	switch {
 	case len(n.Roles) > maxRoles:
 		return fault.Invalid.New("a node has at most %d roles", maxRoles)
-	case len(n.Clauses) > maxAnnotations, len(n.Annotations) > maxAnnotations:
+	case len(n.Clauses) > maxAnnotations, len(n.Annotations)-n.countPlaceholders() > maxAnnotations:
 		return fault.Invalid.New("a node has at most %d clauses and annotations each", maxAnnotations)
 	}
 	if err := n.checkRoles(); err != nil {
@@ -49,6 +49,12 @@ func (n *Node) check(parent bool) error {
 			return fault.Invalid.New("two clauses have the unique %d", c.Unique)
 		}
 		seen[c.Unique] = c.Unique != 0
+	}
+	if err := n.checkPermissions(); err != nil {
+		return err
+	}
+	if n.Source != "" && (n.Kind != Leaf || !mayHoldRoles(n.Path)) {
+		return fault.Invalid.New("only a user or a workload has a source")
 	}
 	return n.checkTexts()
 }
@@ -161,6 +167,10 @@ func (a *Annotation) check() error {
 		return badUnique
 	case len(a.Text) > maxText:
 		return fault.Invalid.New("a text has at most %d bytes, this has %d", maxText, len(a.Text))
+	case a.Tag == tagDenialPlaceholder:
+		if _, err := a.denial(); err != nil {
+			return err
+		}
 	}
 	return a.Period.check()
 }

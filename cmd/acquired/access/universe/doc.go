@@ -9,8 +9,9 @@
 //
 //   - The tree, its validation and the starter tree: universe.go, check.go, starter.go.
 //   - Reading files: parse*.go, blocks.go, json.go.
+//   - Grants and denials: permission.go, placeholder.go.
 //   - Writing a cluster's tree to a file: export.go, encode.go.
-//   - Computing changes: plan.go, planner.go, item.go.
+//   - Computing changes: plan.go, planner.go, item.go, plan_*.go.
 //   - Assertions: assertion.go, evaluate.go.
 //   - Converting the files of Access Manager: accessmanager*.go.
 package universe

@@ -61,6 +61,7 @@ func (n *Node) body(parent bool) *yaml.Node {
 	if n.Kind != Directory && n.Kind != defaultKind(n.Path, parent) {
 		put(b, "kind", scalar(n.Kind.String()))
 	}
+	putSource(b, n.Source)
 	if len(n.Roles) > 0 {
 		put(b, "roles", rolesNode(n.Roles))
 	}
@@ -70,6 +71,12 @@ func (n *Node) body(parent bool) *yaml.Node {
 			list.Content = append(list.Content, n.Clauses[i].node())
 		}
 		put(b, "clauses", list)
+	}
+	if len(n.Grants) > 0 {
+		put(b, "grants", permissionsNode("allow", n.permissions(false)))
+	}
+	if n.Denials != nil {
+		put(b, "denials", permissionsNode("deny", n.permissions(true)))
 	}
 	if len(n.Annotations) > 0 {
 		list := &yaml.Node{Kind: yaml.SequenceNode, Tag: "!!seq"}
@@ -90,10 +97,11 @@ func rolesNode(roles []Role) *yaml.Node {
 	slices.SortStableFunc(roles, func(a, b Role) int { return strings.Compare(string(a.Role), string(b.Role)) })
 	for _, r := range roles {
 		item := scalar(string(r.Role))
-		if r.Period != (Period{}) {
+		if r.Period != (Period{}) || r.Source != "" {
 			item = flow(yaml.MappingNode)
 			put(item, "role", scalar(string(r.Role)))
 			r.Period.put(item)
+			putSource(item, r.Source)
 		}
 		list.Content = append(list.Content, item)
 	}
@@ -106,6 +114,9 @@ func (c *Clause) node() *yaml.Node {
 	put(n, "to", setsNode(c.Sets))
 	if c.Local {
 		put(n, "local", &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!bool", Value: "true"})
+	}
+	if c.Default || c.Strict {
+		put(n, "default", &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!bool", Value: strconv.FormatBool(c.Default)})
 	}
 	putUnique(n, c.Unique)
 	c.Period.put(n)
@@ -153,7 +164,34 @@ func (a *Annotation) node() *yaml.Node {
 	}
 	putUnique(n, a.Unique)
 	a.Period.put(n)
+	putSource(n, a.Source)
 	return n
+}
+
+// permissionsNode writes one item for all operations that have the same subject and end.
+func permissionsNode(key string, all []permission) *yaml.Node {
+	list := &yaml.Node{Kind: yaml.SequenceNode, Tag: "!!seq"}
+	for _, group := range groupPermissions(all) {
+		operations := flow(yaml.SequenceNode)
+		for _, name := range group.operationNames() {
+			operations.Content = append(operations.Content, scalar(name))
+		}
+		if len(operations.Content) == 1 {
+			operations = operations.Content[0]
+		}
+		item := flow(yaml.MappingNode)
+		put(item, key, operations)
+		put(item, "to", scalar(string(group[0].to)))
+		Period{End: group[0].end}.put(item)
+		list.Content = append(list.Content, item)
+	}
+	return list
+}
+
+func putSource(to *yaml.Node, source string) {
+	if source != "" {
+		put(to, "source", scalar(source))
+	}
 }
 
 func (p Period) put(to *yaml.Node) {

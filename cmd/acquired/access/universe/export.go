@@ -10,8 +10,44 @@ import (
 	"acquired/proto/fault"
 )
 
+// Cluster is what a cluster holds, as its caller has read it.
+type Cluster struct {
+	// Nodes are from Acl.Export, and Permissions from Permission.List.
+	Nodes       []*pb.ExportedNode
+	Permissions []*pb.PermissionEntry
+	// Now is the time in nanoseconds since 1970. A plan leaves out the grants that have expired by then.
+	Now int64
+	// Caller is the principal who applies a plan, if known. Its own denials come last.
+	Caller path.Path
+	// IsStarter says that nobody has chosen the default marks, so Replace removes them without a warning.
+	IsStarter bool
+}
+
+// FromCluster is FromExport with grants and denials. It returns fault.Denied if a subject is hidden.
+func FromCluster(c Cluster) (Universe, error) {
+	u, err := FromExport(c.Nodes)
+	if err != nil {
+		return Universe{}, err
+	}
+	byPath, err := permissionsByPath(c.Permissions)
+	if err != nil {
+		return Universe{}, err
+	}
+	for i := range u.Nodes {
+		n := &u.Nodes[i]
+		for _, one := range byPath[n.Path] {
+			if one.isHidden() {
+				return Universe{}, hiddenSubjectError(n.Path)
+			}
+			n.addPermission(one)
+		}
+		n.sortPermissions()
+	}
+	return u, nil
+}
+
 // FromExport gives what a cluster exported. It returns fault.Denied when roles
-// are redacted: the file would not be whole.
+// are redacted: the file would not be whole. For grants and denials, see FromCluster.
 func FromExport(exported []*pb.ExportedNode) (Universe, error) {
 	var u Universe
 	for _, e := range exported {
@@ -33,9 +69,9 @@ func fromExported(e *pb.ExportedNode) (n Node, err error) {
 	if !ok {
 		return n, fault.Invalid.New("%s: a node of the unknown kind %.40q", n.Path, e.GetNode().GetKind())
 	}
-	n.Kind = kind
+	n.Kind, n.Source = kind, e.GetLink().GetSource()
 	for _, a := range e.Annotations {
-		if err := n.hang(a); err != nil {
+		if err := n.hang(a, sourceOf(e, a)); err != nil {
 			return n, err
 		}
 	}
@@ -43,13 +79,23 @@ func fromExported(e *pb.ExportedNode) (n Node, err error) {
 	return n, nil
 }
 
+// sourceOf returns the identity source that manages an annotation of a node, or "".
+func sourceOf(e *pb.ExportedNode, a *pb.Annotation) string {
+	for _, managed := range e.GetLink().GetAnnotations() {
+		if managed.Tag == a.Tag && managed.Unique == a.Unique {
+			return managed.Source
+		}
+	}
+	return ""
+}
+
 // hang adds an exported annotation to the node.
-func (n *Node) hang(a *pb.Annotation) error {
+func (n *Node) hang(a *pb.Annotation, source string) error {
 	period := Period{Start: a.StartUnixNanos, End: a.EndUnixNanos}
 	switch content := a.Content.(type) {
 	case *pb.Annotation_Role:
 		role, err := n.roleName(content.Role)
-		n.Roles = append(n.Roles, Role{Role: role, Period: period})
+		n.Roles = append(n.Roles, Role{Role: role, Period: period, Source: source})
 		return err
 	case *pb.Annotation_Clause:
 		o, err := command.ParseOperation(content.Clause.GetOperation())
@@ -57,6 +103,7 @@ func (n *Node) hang(a *pb.Annotation) error {
 			return err
 		}
 		c := Clause{Unique: a.Unique, Operation: o, Local: content.Clause.Local, EndWidens: content.Clause.EndWidens, Period: period}
+		c.Default = content.Clause.GetIsDefault()
 		for _, exported := range content.Clause.Sets {
 			var set []path.Path
 			for _, name := range exported.GetRoles() {
@@ -71,7 +118,7 @@ func (n *Node) hang(a *pb.Annotation) error {
 		n.Clauses = append(n.Clauses, c)
 		return nil
 	}
-	n.Annotations = append(n.Annotations, Annotation{Tag: a.Tag, Unique: a.Unique, Text: a.GetText(), Period: period})
+	n.Annotations = append(n.Annotations, Annotation{Tag: a.Tag, Unique: a.Unique, Text: a.GetText(), Period: period, Source: source})
 	return nil
 }
 
@@ -91,6 +138,9 @@ func (r *Role) proto() *pb.Annotation {
 
 func (c *Clause) proto() *pb.Annotation {
 	clause := &pb.Clause{Operation: c.Operation.String(), Local: c.Local, EndWidens: c.EndWidens}
+	if c.Default {
+		clause.IsDefault = new(true)
+	}
 	for _, roles := range c.Sets {
 		set := &pb.RoleSet{}
 		for _, role := range roles {

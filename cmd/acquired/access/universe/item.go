@@ -24,6 +24,8 @@ type item struct {
 	// text is the content for people.
 	text string
 	pb   *pb.Annotation
+	// source names the identity source that manages it.
+	source string
 }
 
 // roles gives the roles that the annotation names.
@@ -53,7 +55,9 @@ func (n *Node) items() []item {
 		all = append(all, clauseItem(&n.Clauses[i]))
 	}
 	for i := range n.Annotations {
-		all = append(all, textItem(&n.Annotations[i]))
+		if !n.Annotations[i].isPlaceholder() {
+			all = append(all, textItem(&n.Annotations[i]))
+		}
 	}
 	numbered := func(it item) int {
 		if it.unique == 0 {
@@ -70,7 +74,7 @@ func exportedItems(e *pb.ExportedNode) ([]item, error) {
 	var all []item
 	for _, a := range e.Annotations {
 		n := Node{Path: path.Path(e.Node.GetPath())}
-		if err := n.hang(a); err != nil {
+		if err := n.hang(a, sourceOf(e, a)); err != nil {
 			return nil, err
 		}
 		for _, it := range n.items() { // one or none
@@ -82,7 +86,7 @@ func exportedItems(e *pb.ExportedNode) ([]item, error) {
 }
 
 func roleItem(r *Role) item {
-	return item{tag: tagRole, role: r.Role, text: "role " + string(r.Role) + periodText(r.Period), pb: r.proto()}
+	return item{tag: tagRole, role: r.Role, text: "role " + string(r.Role) + periodText(r.Period), pb: r.proto(), source: r.Source}
 }
 
 func clauseItem(c *Clause) item {
@@ -95,7 +99,7 @@ func textItem(a *Annotation) item {
 	if len(a.Text) > most {
 		text = fmt.Sprintf("%q...", a.Text[:most])
 	}
-	return item{tag: a.Tag, unique: a.Unique, text: "annotation " + a.Tag + " " + text + periodText(a.Period), pb: a.proto()}
+	return item{tag: a.Tag, unique: a.Unique, text: "annotation " + a.Tag + " " + text + periodText(a.Period), pb: a.proto(), source: a.Source}
 }
 
 // text gives the clause as in "clause View to /role/a or /role/b, and /role/c".
@@ -118,7 +122,14 @@ func (c *Clause) text() string {
 	if c.Local {
 		to += ", local"
 	}
-	return "clause " + c.Operation.String() + " to " + to + periodText(c.Period)
+	return "clause " + c.Operation.String() + " to " + to + periodText(c.Period) + defaultText(c.Default)
+}
+
+func defaultText(isDefault bool) string {
+	if isDefault {
+		return ", default"
+	}
+	return ""
 }
 
 func periodText(p Period) (text string) {
@@ -131,11 +142,14 @@ func periodText(p Period) (text string) {
 	return text
 }
 
-// sameContent says whether two items differ at most in their number.
+// sameContent says whether two items differ at most in their number and their default mark.
 func sameContent(a, b *item) bool {
 	bare := func(it *item) *pb.Annotation {
 		c := proto.CloneOf(it.pb)
 		c.Unique = 0
+		if clause := c.GetClause(); clause != nil {
+			clause.IsDefault = nil
+		}
 		return c
 	}
 	return proto.Equal(bare(a), bare(b))

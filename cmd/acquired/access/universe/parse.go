@@ -202,6 +202,15 @@ func (p *parser) time(key string, to *int64) field {
 	}}
 }
 
+func (p *parser) source(to *string) field {
+	return field{"source", func(n *yaml.Node) (err error) {
+		if *to, err = p.text(n, "a source"); err == nil && *to == "" {
+			return p.errorf(n, "source is the name of an identity source")
+		}
+		return err
+	}}
+}
+
 func (p *parser) path(n *yaml.Node) (path.Path, error) {
 	name, err := p.text(n, "a path")
 	if err != nil {

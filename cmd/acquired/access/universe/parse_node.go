@@ -98,6 +98,9 @@ func (p *parser) node(key, body *yaml.Node) (n Node, err error) {
 		field{"annotations", func(v *yaml.Node) error {
 			return p.list(v, "annotations", func(item *yaml.Node) error { return p.annotation(item, &n) })
 		}},
+		field{"grants", func(v *yaml.Node) error { return p.grants(v, &n) }},
+		field{"denials", func(v *yaml.Node) error { return p.denials(v, &n) }},
+		p.source(&n.Source),
 	)
 	return n, err
 }
@@ -131,7 +134,7 @@ func (p *parser) appliedRole(v *yaml.Node, n *Node) (err error) {
 	} else {
 		err = p.mapping(v, "a role",
 			field{"role", func(v *yaml.Node) (err error) { r.Role, err = p.role(v); return err }},
-			p.time("start", &r.Start), p.time("end", &r.End),
+			p.time("start", &r.Start), p.time("end", &r.End), p.source(&r.Source),
 		)
 	}
 	switch {
@@ -153,10 +156,15 @@ func (p *parser) clause(v *yaml.Node, n *Node) error {
 	var operations []command.Operation
 	told := false
 	err := p.mapping(v, "a clause",
-		field{"allow", func(v *yaml.Node) (err error) { operations, err = p.operations(v); return err }},
+		field{"allow", func(v *yaml.Node) (err error) { operations, err = p.operations(v, "allow"); return err }},
 		field{"to", func(v *yaml.Node) (err error) { told = true; c.Sets, err = p.sets(v); return err }},
 		p.flag("local", &c.Local), p.unique(&c.Unique),
 		p.time("start", &c.Start), p.time("end", &c.End), p.flag("end_widens", &c.EndWidens),
+		field{"default", func(v *yaml.Node) error {
+			err := p.flag("default", &c.Default).read(v)
+			c.Strict = !c.Default
+			return err
+		}},
 	)
 	switch {
 	case err != nil:
@@ -177,13 +185,13 @@ func (p *parser) clause(v *yaml.Node, n *Node) error {
 	return nil
 }
 
-func (p *parser) operations(v *yaml.Node) ([]command.Operation, error) {
+func (p *parser) operations(v *yaml.Node, key string) ([]command.Operation, error) {
 	if v.Kind != yaml.SequenceNode {
 		o, err := p.operation(v)
 		return []command.Operation{o}, err
 	}
 	var all []command.Operation
-	err := p.list(v, "allow", func(item *yaml.Node) error {
+	err := p.list(v, key, func(item *yaml.Node) error {
 		o, err := p.operation(item)
 		if err == nil && slices.Contains(all, o) {
 			err = p.errorf(item, "%s is there twice", o)
@@ -246,7 +254,7 @@ func (p *parser) annotation(v *yaml.Node, n *Node) error {
 	err := p.mapping(v, "an annotation",
 		field{"tag", func(v *yaml.Node) (err error) { a.Tag, err = p.text(v, "a tag"); return err }},
 		field{"text", func(v *yaml.Node) (err error) { a.Text, err = p.text(v, "a text"); return err }},
-		p.unique(&a.Unique), p.time("start", &a.Start), p.time("end", &a.End),
+		p.unique(&a.Unique), p.time("start", &a.Start), p.time("end", &a.End), p.source(&a.Source),
 	)
 	if err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 type Mode uint8
 
 // The modes. None of them removes or makes an account, a project, a resource, the root, or
-// what is at the top once it is there.
+// what is at the top once it is there. None changes what an identity source manages.
 const (
 	// Add is for a file of new nodes: none may exist yet.
 	Add Mode = iota
@@ -22,6 +22,9 @@ const (
 	// Replace makes the nodes of the file, and all below them, what the file says:
 	// it removes what the file does not have. Accounts, projects and resources that the
 	// file does not have stay, with what hangs on them.
+	//
+	// A file from before format 7 cannot state defaults or denials. So default marks are only removed if
+	// a clause of the file is Default or Strict, and denials only if that is so or it has Grants or Denials.
 	Replace
 )
 
@@ -38,6 +41,8 @@ type Plan struct {
 	// Force says that the changes name roles that do not exist, which only an
 	// operator may, and only by force.
 	Force bool
+	// Warnings are sentences about access that may end up other than the file's author expects.
+	Warnings []string
 }
 
 // Difference is a node, or an annotation of a node, that is added or removed.
@@ -72,8 +77,14 @@ func (u Universe) Changes() (Plan, error) { return u.Plan(nil, Merge) }
 // under the same number; fault.Denied when the export is redacted; and
 // fault.Invalid when a directory is named as a role.
 func (u Universe) Plan(existing []*pb.ExportedNode, mode Mode) (Plan, error) {
+	return u.PlanFor(Cluster{Nodes: existing}, mode)
+}
+
+// PlanFor is Plan for a cluster that may have grants and denials. It also returns fault.NotFound for a
+// subject that is neither in the file nor in the cluster.
+func (u Universe) PlanFor(c Cluster, mode Mode) (Plan, error) {
 	p := planner{mode: mode}
-	err := p.run(u, existing, func(changes []*pb.Change) error {
+	err := p.run(u, c, func(changes []*pb.Change) error {
 		p.plan.groups = append(p.plan.groups, len(p.plan.Changes))
 		p.plan.Changes = append(p.plan.Changes, changes...)
 		return nil
@@ -91,7 +102,7 @@ func (u Universe) Make(existing []*pb.ExportedNode, do func([]*pb.Change) error)
 	const most = 1000
 	var some []*pb.Change
 	p := planner{mode: Merge, brief: true}
-	err := p.run(u, existing, func(changes []*pb.Change) error {
+	err := p.run(u, Cluster{Nodes: existing}, func(changes []*pb.Change) error {
 		if some = append(some, changes...); len(some) < most {
 			return nil
 		}

@@ -16,6 +16,8 @@ type had struct {
 	path  path.Path
 	kind  Kind
 	items []item
+	// link is nil unless an identity source manages the node.
+	link *pb.ExportedLink
 }
 
 // planner works out one plan.
@@ -35,6 +37,13 @@ type planner struct {
 	// hung is what the changes in hang write.
 	hung []hung
 	plan Plan
+
+	states      statedFields
+	permissions permissionPlan
+	// These count what one warning each reports.
+	keptMarks, removedMarks, unheldRoles examples
+	// skippedForSource and keptForSource count the differences that are an identity source's.
+	skippedForSource, keptForSource examples
 }
 
 type hung struct {
@@ -43,7 +52,7 @@ type hung struct {
 }
 
 // run gives what is changed at once to emit, one after the other.
-func (p *planner) run(u Universe, existing []*pb.ExportedNode, emit func([]*pb.Change) error) error {
+func (p *planner) run(u Universe, c Cluster, emit func([]*pb.Change) error) error {
 	p.have, p.want = map[path.Path]*had{}, map[path.Path]*Node{}
 	p.made, p.closed, p.gone = map[path.Path]bool{}, map[path.Path]bool{}, map[path.Path]bool{}
 	nodes := make([]*Node, len(u.Nodes))
@@ -51,14 +60,22 @@ func (p *planner) run(u Universe, existing []*pb.ExportedNode, emit func([]*pb.C
 		nodes[i] = &u.Nodes[i]
 		p.want[nodes[i].Path] = nodes[i]
 	}
-	if err := p.readExisting(existing); err != nil {
+	if err := p.readExisting(c.Nodes); err != nil {
 		return err
 	}
 	slices.SortFunc(nodes, func(a, b *Node) int {
 		return cmp.Or(cmp.Compare(stage(a.Path), stage(b.Path)), strings.Compare(string(a.Path), string(b.Path)))
 	})
+	p.states = u.statedFields()
+	p.states.defaults = p.states.defaults || c.IsStarter && p.mode == Replace
 	if p.mode == Replace {
 		p.removeOthers()
+	}
+	if err := p.comparePermissions(nodes, c); err != nil {
+		return err
+	}
+	if err := emitEach(emit, p.permissions.denyFirst); err != nil {
+		return err
 	}
 	last := slices.Concat(p.unhang, p.remove)
 	p.unhang = nil
@@ -69,7 +86,7 @@ func (p *planner) run(u Universe, existing []*pb.ExportedNode, emit func([]*pb.C
 			return err
 		}
 		if stage(n.Path) > 0 {
-			onRoles = append(onRoles, slices.Concat(p.create, p.unhang, p.hang))
+			onRoles = append(onRoles, slices.Concat(p.create, p.grantsWith(n.Path), p.unhang, p.hang))
 			if err := emitAll(emit, onRoles); err != nil {
 				return err
 			}
@@ -88,10 +105,19 @@ func (p *planner) run(u Universe, existing []*pb.ExportedNode, emit func([]*pb.C
 	if err := p.checkRoles(); err != nil {
 		return err
 	}
-	for change := range slices.Chunk(append(p.drop, last...), 1) {
-		onRoles = append(onRoles, change)
+	if c.IsStarter {
+		p.removedMarks = examples{}
 	}
-	return emitAll(emit, onRoles)
+	p.summarize()
+	if err := emitAll(emit, onRoles); err != nil {
+		return err
+	}
+	return emitEach(emit, slices.Concat(p.remainingGrants(nodes), p.drop, last, p.permissions.last))
+}
+
+// emitEach emits changes that need not be made at once.
+func emitEach(emit func([]*pb.Change) error, changes []*pb.Change) error {
+	return emitAll(emit, slices.Collect(slices.Chunk(changes, 1)))
 }
 
 func emitAll(emit func([]*pb.Change) error, groups [][]*pb.Change) error {
@@ -143,7 +169,7 @@ func (p *planner) readExisting(existing []*pb.ExportedNode) error {
 		if err != nil {
 			return err
 		}
-		p.have[n.Path] = &had{path: n.Path, kind: n.Kind, items: items}
+		p.have[n.Path] = &had{path: n.Path, kind: n.Kind, items: items, link: e.Link}
 	}
 	return nil
 }
@@ -166,7 +192,10 @@ func (p *planner) node(n *Node) error {
 		if err := p.checkKind(n, have); err != nil {
 			return err
 		}
-		return p.annotations(n, have.items)
+		return p.annotations(n, have)
+	case n.Source != "":
+		p.skippedForSource.add(n.Path, "the user")
+		return nil
 	case n.Kind == Account:
 		p.closed[n.Path] = true
 		p.note(n.Path, "is left out: it is no open account, and the ledger opens accounts")
@@ -180,7 +209,7 @@ func (p *planner) node(n *Node) error {
 	if err := p.createNode(n.Path, n.Kind); err != nil {
 		return err
 	}
-	return p.annotations(n, nil)
+	return p.annotations(n, &had{})
 }
 
 func (p *planner) belowClosed(at path.Path) (path.Path, bool) {
@@ -225,16 +254,20 @@ func (p *planner) createNode(at path.Path, kind Kind) error {
 	}
 	p.made[at] = true
 	p.create = append(p.create, &pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: string(at), Directory: kind == Directory}}})
+	p.create = append(p.create, p.denialsAfterCreating(at)...)
 	p.differ(true, at, "")
 	return nil
 }
 
 // annotations plans what hangs on a node. Clauses that it has of another node are planned there.
-func (p *planner) annotations(n *Node, have []item) error {
-	wanted, left := n.items(), slices.Clone(have)
+func (p *planner) annotations(n *Node, have *had) error {
+	wanted, left := p.withoutSourced(n, have)
 	if tree.HasClausesOf(n.Path) != n.Path {
 		isClause := func(it item) bool { return it.tag == tagClause }
 		wanted, left = slices.DeleteFunc(wanted, isClause), slices.DeleteFunc(left, isClause)
+	}
+	if err := p.inheritMarks(n.Path, wanted, left); err != nil {
+		return err
 	}
 	var open []item
 	for _, want := range wanted {
@@ -249,7 +282,7 @@ func (p *planner) annotations(n *Node, have []item) error {
 		was := left[at]
 		left = slices.Delete(left, at, at+1)
 		if sameContent(&want, &was) {
-			p.keep(n.Path, &was)
+			p.match(n.Path, &want, &was)
 			continue
 		}
 		if p.mode != Replace {
@@ -257,10 +290,18 @@ func (p *planner) annotations(n *Node, have []item) error {
 		}
 		p.overwrite(n.Path, &want, &was)
 	}
+	var unmatched []item
 	for _, want := range open {
-		at := slices.IndexFunc(left, func(h item) bool { return want.unique == 0 && sameContent(&want, &h) })
-		if at >= 0 {
+		if at := indexOfSame(left, &want, true); at >= 0 {
 			p.keep(n.Path, &left[at])
+			left = slices.Delete(left, at, at+1)
+		} else {
+			unmatched = append(unmatched, want)
+		}
+	}
+	for _, want := range unmatched {
+		if at := indexOfSame(left, &want, false); at >= 0 {
+			p.match(n.Path, &want, &left[at])
 			left = slices.Delete(left, at, at+1)
 			continue
 		}
@@ -268,9 +309,16 @@ func (p *planner) annotations(n *Node, have []item) error {
 	}
 	if p.mode == Replace {
 		p.takeOff(n.Path, left)
-		p.dropLater(len(have) + len(open))
+		p.dropLater(len(have.items) + len(open))
 	}
 	return nil
+}
+
+// indexOfSame finds an item with the content of one that leaves its number open, or returns -1.
+func indexOfSame(items []item, want *item, withMark bool) int {
+	return slices.IndexFunc(items, func(h item) bool {
+		return want.unique == 0 && sameContent(want, &h) && (!withMark || want.isDefault() == h.isDefault())
+	})
 }
 
 // keep notes the roles of an annotation that stays whose nodes go.
@@ -291,6 +339,10 @@ func (p *planner) overwrite(at path.Path, want, was *item) {
 
 func (p *planner) write(at path.Path, it *item, ifVersion int64) {
 	p.differ(true, at, it.text)
+	p.stateMark(at, it)
+	if it.tag == tagRole && !mayHoldRoles(at) {
+		p.unheldRoles.add(at, it.text)
+	}
 	p.hang = append(p.hang, &pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: string(at), Annotation: it.pb, IfVersion: ifVersion}}})
 	for _, role := range it.roles() {
 		p.hung = append(p.hung, hung{at, role})
@@ -327,7 +379,7 @@ func (p *planner) dropLater(items int) {
 }
 
 // removeOthers removes what is below nodes of the file and not in it. What a domain keeps
-// stays as it is, and directories above that stay, bare.
+// stays as it is, and directories above that stay, bare. The users of an identity source keep what it gave them.
 func (p *planner) removeOthers() {
 	var others []*had
 	above := map[path.Path]bool{}
@@ -338,6 +390,12 @@ func (p *planner) removeOthers() {
 			for a := range h.path.Parent().Ancestors() {
 				above[a] = true
 			}
+		case h.link != nil:
+			for a := range h.path.Parent().Ancestors() {
+				above[a] = true
+			}
+			p.keptForSource.add(h.path, "the user")
+			others = append(others, h)
 		default:
 			others = append(others, h)
 		}
@@ -355,8 +413,9 @@ func (p *planner) removeOthers() {
 		return 1
 	})
 	for _, h := range others {
-		if fixed(h.path) || above[h.path] {
-			p.takeOff(h.path, h.items)
+		if fixed(h.path) || above[h.path] || h.link != nil {
+			_, own := p.withoutSourced(&Node{Path: h.path}, h)
+			p.takeOff(h.path, own)
 			continue
 		}
 		p.removeNode(h)

@@ -64,6 +64,12 @@ type Node struct {
 	Clauses []Clause
 	// Annotations are the others, in the order of the file.
 	Annotations []Annotation
+	// Grants and Denials are ordered by subject and operation. Denials is empty but not nil
+	// if the file says that there are none: see Replace.
+	Grants  []Grant
+	Denials []Denial
+	// Source names the identity source that manages the principal. A plan does not create such a node.
+	Source string
 }
 
 // Period is when something holds: log times in nanoseconds since 1970. A Start of
@@ -76,6 +82,8 @@ type Period struct {
 type Role struct {
 	Role path.Path
 	Period
+	// Source names the identity source that gave it. A plan does not apply such a role.
+	Source string
 }
 
 // Clause restricts an operation to those who hold a role of each set.
@@ -90,6 +98,9 @@ type Clause struct {
 	// EndWidens must be set for a clause that ends.
 	EndWidens bool
 	Period
+	// Default marks a clause that does not bind those who have a grant. Strict is set if the file
+	// says that it is none: see Replace.
+	Default, Strict bool
 }
 
 // Annotation is a text on a node.
@@ -99,6 +110,8 @@ type Annotation struct {
 	Unique uint64
 	Text   string
 	Period
+	// Source names the identity source that wrote it. A plan does not write such an annotation.
+	Source string
 }
 
 // Note is something about a file that its reader should know and that is no

@@ -122,7 +122,7 @@ offline instead of the cluster.`,
 			}
 			var evaluated []universe.Result
 			if universeFile != "" {
-				evaluated, err = evaluateOnFile(cmd.InOrStdin(), &flags, universeFile, assertions)
+				evaluated, err = evaluateOnFile(cmd.InOrStdin(), cmd.ErrOrStderr(), &flags, universeFile, assertions)
 			} else {
 				evaluated, err = evaluateOnCluster(g, cmd, assertions)
 			}

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/access/universe"
+	"acquired/cmd/acquired/cli"
 	"acquired/fsm"
 	fsmacl "acquired/fsm/acl"
 	"acquired/fsm/command"
@@ -50,11 +51,14 @@ func newTrialMachine(now time.Time) *trialMachine {
 	}
 }
 
+// trialPart is how many grants and denials one command of a trial makes.
+const trialPart = 1000
+
 // trialGCPercent is how much may be left behind, in percent of what is used.
 const trialGCPercent = 40
 
 // evaluateOnFile checks assertions on the file of a universe.
-func evaluateOnFile(in io.Reader, flags *universeFlags, name string, assertions []universe.Assertion) ([]universe.Result, error) {
+func evaluateOnFile(in io.Reader, notes io.Writer, flags *universeFlags, name string, assertions []universe.Assertion) ([]universe.Result, error) {
 	// The tree stays until the end, and to make it leaves much behind: memory that is
 	// collected often grows with the tree and little more.
 	defer debug.SetGCPercent(debug.SetGCPercent(trialGCPercent))
@@ -63,7 +67,12 @@ func evaluateOnFile(in io.Reader, flags *universeFlags, name string, assertions 
 		return nil, err
 	}
 	m := newTrialMachine(time.Now())
+	adoptSourced(u)
+	permissions := u.TakePermissions() // they can name projects, which are created last
 	if err := m.load(u); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	if err := m.loadPermissions(notes, permissions); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return universe.Evaluate(assertions, m.oracle())
@@ -95,6 +104,41 @@ func (m *trialMachine) load(u universe.Universe) error {
 		return err
 	}
 	return kept.load(m)
+}
+
+// adoptSourced removes the marks of identity sources, so that their users and roles are loaded too.
+func adoptSourced(u universe.Universe) {
+	for i := range u.Nodes {
+		n := &u.Nodes[i]
+		n.Source = ""
+		for j := range n.Roles {
+			n.Roles[j].Source = ""
+		}
+	}
+}
+
+// loadPermissions adds grants and denials to a machine that has their nodes.
+func (m *trialMachine) loadPermissions(notes io.Writer, u universe.Universe) error {
+	if len(u.Nodes) == 0 {
+		return nil
+	}
+	existing, err := m.export("/")
+	if err != nil {
+		return err
+	}
+	plan, err := u.PlanFor(universe.Cluster{Nodes: existing, Now: m.now}, universe.Merge)
+	if err != nil {
+		return err
+	}
+	for _, note := range plan.Notes {
+		fmt.Fprintln(notes, "note:", cli.Printable(note.String()))
+	}
+	for _, part := range plan.Parts(trialPart, maxPartBytes) {
+		if err := applyTrial(m, fsmacl.Change, &pb.ChangeRequest{Changes: part, Force: true}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // openAccounts opens the accounts of the universe: no change of a tree does.

@@ -100,24 +100,33 @@ func (f *universeFlags) plan(ctx context.Context, c *client.Client, u universe.U
 	if err != nil {
 		return plan, 0, err
 	}
-	existing, err := exportAll(ctx, c, "/")
+	cluster, format, err := readCluster(ctx, c, "/", mode == universe.Replace || u.HasPermissions())
 	if err != nil {
 		return plan, 0, err
 	}
+	u, warnings, err := fitToFormat(u, format)
+	if err != nil {
+		return plan, 0, err
+	}
+	if cluster.Caller, err = deniedCaller(ctx, c, u); err != nil {
+		return plan, 0, err
+	}
+	existing := cluster.Nodes
 	for _, n := range existing {
 		if n.Node.Kind == "leaf" && identity.IsPrincipalPath(path.Path(n.Node.Path)) && !unused(n) {
 			principals++
 		}
 	}
 	if f.isWhole {
-		plan, err = f.planWholeTree(ctx, c, u, existing, mode)
+		plan, err = f.planWholeTree(ctx, c, u, cluster, mode)
 		return plan, principals, err
 	}
 	var notes []universe.Note
 	if f.format == oldUniverse {
 		notes = markNewPrincipals(u.Nodes, existing)
 	}
-	plan, err = u.Plan(existing, mode)
+	plan, err = u.PlanFor(cluster, mode)
+	plan.Warnings = append(warnings, plan.Warnings...)
 	if mode == universe.Merge {
 		notes = append(notes, keptClauseNotes(plan.Changes, existing)...)
 	}
@@ -157,15 +166,6 @@ func confirmLoad(cmd *cobra.Command, at cli.ContextFile, principals int, plan un
 		return nil
 	}
 	return cli.Confirm(cmd.Context(), cmd.InOrStdin(), notes, "nothing was loaded")
-}
-
-// exportAll gives the nodes at the path and below.
-func exportAll(ctx context.Context, c *client.Client, path string) ([]*pb.ExportedNode, error) {
-	nodes, _, err := pages(&limitFlag{}, func(cursor string, most uint32) ([]*pb.ExportedNode, string, error) {
-		answer, err := c.Acl.Export(ctx, &pb.ExportRequest{Path: path, Cursor: cursor, Limit: most})
-		return answer.GetNodes(), answer.GetCursor(), err
-	})
-	return nodes, err
 }
 
 // loaded is what became of a universe.
@@ -230,8 +230,9 @@ func aclLoadCommand(g *cli.Globals) *cobra.Command {
 		Use:         "load FILE | --sample",
 		Short:       "Load nodes, roles and clauses from a file",
 		Annotations: help.Everyday(),
-		Long: `load creates the nodes, roles, clauses and annotations in a file; see docs/reference/access-file.md. It fails
-if a node already exists, unless you give --merge or --replace. Use --dry-run to preview the changes.
+		Long: `load creates the nodes, roles, clauses, grants, denials and annotations in a file; see
+docs/reference/access-file.md. It fails if a node already exists, unless you give --merge or --replace.
+Use --dry-run to preview the changes. It never changes what an identity source manages.
 
 It also reads Access Manager's files. --sample loads a built-in tree with two companies and an identity
 plugin. Both describe a whole tree, so load them with --replace.
@@ -279,6 +280,7 @@ func (o *loadOptions) load(ctx context.Context, g *cli.Globals, cmd *cobra.Comma
 	if o.flags.replacesStarter {
 		o.force = true // there is nobody to lock out
 	}
+	printPlanWarnings(cmd.ErrOrStderr(), plan.Warnings)
 	if principals > 0 {
 		warnOfLosses(ctx, c, cmd.ErrOrStderr(), plan, o.force)
 	}
@@ -374,41 +376,4 @@ func partial(err error, made, parts int) error {
 		return err
 	}
 	return cli.WithHint(fmt.Errorf("part %d of %d: %w", made+1, parts, err), "load it again, with --merge or --replace, to go on")
-}
-
-func aclDumpCommand(g *cli.Globals) *cobra.Command {
-	return &cobra.Command{
-		Use:   "dump [PATH]",
-		Short: "Export the access tree in the format of acl load",
-		Long: `dump prints the nodes at and below PATH that you may View, as YAML, or as JSON with -o json. It fails
-if it would have to omit a role that is hidden from you.`,
-		Example: "  acquired acl dump /data > data.yaml",
-		Args:    cli.Arguments(0, 1, "at most PATH"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := g.Connect(cmd.Context())
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			nodes, err := exportAll(cmd.Context(), c, argumentOr(args, "/"))
-			if err != nil {
-				return cli.HintRead(cli.HintVisible(err))
-			}
-			if len(nodes) > universe.MaxNodes {
-				fmt.Fprintf(cmd.ErrOrStderr(), "note: these are %d nodes, and acl load takes %d from a file: dump them in parts, by their paths\n", len(nodes), universe.MaxNodes)
-			}
-			u, err := universe.FromExport(nodes)
-			if err != nil {
-				return err
-			}
-			content := []byte(nil)
-			if g.Output == cli.FormatJSON {
-				content = u.EncodeJSON()
-			} else if content, err = u.EncodeYAML(); err != nil {
-				return err
-			}
-			_, err = cmd.OutOrStdout().Write(content)
-			return err
-		},
-	}
 }

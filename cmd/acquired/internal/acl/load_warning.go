@@ -20,6 +20,12 @@ import (
 // simulationTimeout bounds how long a warning delays a load.
 const simulationTimeout = 10 * time.Second
 
+func printPlanWarnings(notes io.Writer, warnings []string) {
+	for _, warning := range warnings {
+		fmt.Fprintln(notes, "warning:", cli.Printable(warning))
+	}
+}
+
 // warnOfLosses says if a plan that changes clauses takes access from somebody. The cluster
 // warns of single changes only, so this simulates the plan.
 func warnOfLosses(ctx context.Context, c *client.Client, notes io.Writer, plan universe.Plan, force bool) {
@@ -43,7 +49,8 @@ func warnOfLosses(ctx context.Context, c *client.Client, notes io.Writer, plan u
 	}
 }
 
-// changesExistingRules reports whether the changes write or remove a clause on a node that they do not create.
+// changesExistingRules reports whether the changes revoke a grant, or write or remove a clause or add a
+// denial on a node that they do not create.
 func changesExistingRules(changes []*pb.Change) bool {
 	isNew := make(map[string]bool)
 	for _, change := range changes {
@@ -53,7 +60,9 @@ func changesExistingRules(changes []*pb.Change) bool {
 			isNew[change.GetCreate().Path] = true
 		case written.GetAnnotation().GetTag() == ClauseTag && !isNew[written.Path]:
 			return true
-		case change.GetUnannotate().GetTag() == ClauseTag:
+		case change.GetUnannotate().GetTag() == ClauseTag, change.GetRevoke() != nil:
+			return true
+		case change.GetDeny() != nil && !change.GetDeny().Remove && !isNew[change.GetDeny().Path]:
 			return true
 		}
 	}
@@ -93,7 +102,7 @@ func keptClauseNotes(changes []*pb.Change, existing []*pb.ExportedNode) []univer
 		written := change.GetAnnotate()
 		added := rule{written.GetPath(), written.GetAnnotation().GetClause().GetOperation()}
 		if hasClause[added] {
-			text := fmt.Sprintf("the existing clause for %s stays, and callers must meet both; to widen it, use acl allow", added.operation)
+			text := fmt.Sprintf("the existing clause for %s stays, and callers must meet both; to give access, use permission grant", added.operation)
 			notes = append(notes, universe.Note{Path: path.Path(added.path), Text: text})
 			delete(hasClause, added) // one note is enough
 		}

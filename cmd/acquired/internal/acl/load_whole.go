@@ -43,30 +43,29 @@ func (f *universeFlags) parseAccessManager(content []byte) (universe.Universe, [
 }
 
 // planWholeTree requires --replace or --merge, because a whole tree changes the clauses at the top.
-func (f *universeFlags) planWholeTree(ctx context.Context, c *client.Client, u universe.Universe, existing []*pb.ExportedNode, mode universe.Mode) (universe.Plan, error) {
+func (f *universeFlags) planWholeTree(ctx context.Context, c *client.Client, u universe.Universe, cluster universe.Cluster, mode universe.Mode) (universe.Plan, error) {
 	if mode == universe.Add {
 		err := fault.Conflict.New("this is a whole access tree, which takes the place of the cluster's")
 		return universe.Plan{}, cli.WithHint(err, "add --replace, which removes all other users, roles and clauses; preview that with --dry-run")
 	}
-	plan, err := u.Plan(existing, mode)
+	isUnchanged := len(cluster.Permissions) == 0 && isStarter(cluster.Nodes)
+	cluster.IsStarter = isUnchanged
+	plan, err := u.PlanFor(cluster, mode)
 	if conflict, ok := errors.AsType[*fault.Fault](err); ok && errors.Is(err, fault.Conflict) {
 		if mode == universe.Merge {
 			return plan, cli.WithHint(err, "use --replace, or --format access-manager if the file was first loaded with that flag")
 		}
 		return plan, cli.WithHint(err, "a load cannot change the kind of a node, so remove it first: acquired acl rm %s", conflict.Details["path"])
 	}
-	if err == nil && mode == universe.Replace {
-		f.replacesStarter, err = mayReplaceStarter(ctx, c, existing)
+	if err == nil && isUnchanged && mode == universe.Replace {
+		f.replacesStarter, err = mayReplaceStarter(ctx, c)
 	}
 	return plan, err
 }
 
-// mayReplaceStarter reports whether replacing the tree needs no --force: it is empty or the unchanged
-// starter tree, its user has no credentials, and the caller is an operator, who needs no rules.
-func mayReplaceStarter(ctx context.Context, c *client.Client, existing []*pb.ExportedNode) (bool, error) {
-	if !isStarter(existing) {
-		return false, nil
-	}
+// mayReplaceStarter reports whether replacing an empty tree or the unchanged starter tree needs no
+// --force: its user has no credentials, and the caller is an operator, who needs no rules.
+func mayReplaceStarter(ctx context.Context, c *client.Client) (bool, error) {
 	me, err := c.Identity.Whoami(ctx, &pb.WhoamiRequest{})
 	if err != nil || !me.Operator {
 		return false, err
@@ -89,6 +88,6 @@ func isStarter(existing []*pb.ExportedNode) bool {
 	if slices.ContainsFunc(existing, belongsToDomain) {
 		return false
 	}
-	plan, err := universe.Starter().Plan(existing, universe.Replace)
+	plan, err := withoutDefaults(universe.Starter()).Plan(existing, universe.Replace)
 	return err == nil && !slices.ContainsFunc(plan.Differences, func(d universe.Difference) bool { return !d.Added })
 }

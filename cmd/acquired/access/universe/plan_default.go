@@ -1,0 +1,106 @@
+package universe
+
+import (
+	"slices"
+
+	"acquired/fsm/path"
+	"acquired/proto/fault"
+)
+
+// statedFields says what a file's author could see. A file from before format 7 states neither, and then
+// it means nothing that the file lacks a default mark or a denial.
+type statedFields struct{ defaults, denials bool }
+
+func (u Universe) statedFields() (s statedFields) {
+	for i := range u.Nodes {
+		n := &u.Nodes[i]
+		s.defaults = s.defaults || slices.ContainsFunc(n.Clauses, func(c Clause) bool { return c.Default || c.Strict })
+		s.denials = s.denials || s.defaults || n.Denials != nil || len(n.Grants) > 0
+	}
+	return s
+}
+
+func (it *item) isDefault() bool { return it.pb.GetClause().GetIsDefault() }
+
+func (it *item) operation() string { return it.pb.GetClause().GetOperation() }
+
+// inheritMarks gives the clauses of a file that states no defaults the marks of the clauses that they
+// repeat or replace. A clause replaces those of its operation that the file does not repeat.
+func (p *planner) inheritMarks(at path.Path, wanted, have []item) error {
+	if p.mode != Replace || p.states.defaults || !slices.ContainsFunc(have, func(h item) bool { return h.isDefault() }) {
+		return nil
+	}
+	replaced := slices.Clone(have)
+	var edited []*item
+	for i := range wanted {
+		want := &wanted[i]
+		same := slices.IndexFunc(replaced, func(h item) bool { return samePlace(want, &h) && want.operation() == h.operation() })
+		if same < 0 {
+			same = slices.IndexFunc(replaced, func(h item) bool { return sameContent(want, &h) })
+		}
+		if same >= 0 {
+			p.inheritMark(at, want, replaced[same].isDefault())
+			replaced = slices.Delete(replaced, same, same+1)
+		} else if want.tag == tagClause {
+			edited = append(edited, want)
+		}
+	}
+	for _, want := range edited {
+		replaces := func(isDefault bool) bool {
+			return slices.ContainsFunc(replaced, func(h item) bool { return h.operation() == want.operation() && h.isDefault() == isDefault })
+		}
+		if replaces(true) && replaces(false) {
+			const format = "%s: the file replaces both a default and a strict clause for %s: say which clauses are defaults, with default: true"
+			return fault.Conflict.New(format, at, want.operation()).With("path", string(at))
+		}
+		p.inheritMark(at, want, replaces(true))
+	}
+	return nil
+}
+
+func (p *planner) inheritMark(at path.Path, want *item, isDefault bool) {
+	if isDefault {
+		p.keptMarks.add(at, want.text)
+		want.pb.GetClause().IsDefault = new(true)
+		want.text += defaultText(true)
+	}
+}
+
+// match plans an annotation that the cluster has already, though perhaps with another default mark.
+func (p *planner) match(at path.Path, want, was *item) {
+	differs := want.isDefault() != was.isDefault()
+	if differs && p.mode == Replace {
+		p.overwrite(at, want, was)
+		return
+	}
+	if differs && p.states.defaults {
+		p.note(at, "the file has "+want.text+", and the cluster "+was.text+": only --replace changes a default mark")
+	}
+	p.keep(at, was)
+}
+
+// stateMark makes a strict clause say so if its node has a default clause, whose mark the cluster would
+// otherwise carry over. Elsewhere the field stays unset, because older clusters refuse it.
+func (p *planner) stateMark(at path.Path, it *item) {
+	have := p.have[at]
+	if it.tag != tagClause || it.isDefault() || have == nil {
+		return
+	}
+	removesMark := false
+	for _, h := range have.items {
+		if !h.isDefault() {
+			continue
+		}
+		it.pb.GetClause().IsDefault = new(false)
+		removesMark = removesMark || p.mode == Replace && h.operation() == it.operation() && !p.wantsDefault(at, h.operation())
+	}
+	if removesMark {
+		p.removedMarks.add(at, it.text)
+	}
+}
+
+// wantsDefault reports whether a node keeps a default clause for an operation.
+func (p *planner) wantsDefault(at path.Path, operation string) bool {
+	isIt := func(c Clause) bool { return c.Default && c.Operation.String() == operation }
+	return !p.states.defaults || slices.ContainsFunc(p.want[at].Clauses, isIt)
+}

@@ -1,0 +1,51 @@
+package universe
+
+import (
+	"fmt"
+
+	"acquired/fsm/path"
+)
+
+// examples counts things of one kind, and keeps the first for a message.
+type examples struct {
+	count int
+	at    path.Path
+	what  string
+}
+
+func (e *examples) add(at path.Path, what string) {
+	if e.count == 0 {
+		e.at, e.what = at, what
+	}
+	e.count++
+}
+
+// more returns "" for one example, and otherwise how many others there are.
+func (e *examples) more() string {
+	if e.count == 1 {
+		return ""
+	}
+	return fmt.Sprintf(", and %d more", e.count-1)
+}
+
+// summarize adds one warning or note for each kind of thing that a large file can have thousands of.
+func (p *planner) summarize() {
+	warn := func(e examples, format string) {
+		if e.count > 0 {
+			p.plan.Warnings = append(p.plan.Warnings, fmt.Sprintf(format, string(e.at)+" "+e.what+e.more()))
+		}
+	}
+	warn(p.keptMarks, `default marks are kept (%s), because the file has no "default" field`)
+	warn(p.removedMarks, "this removes default marks, so grants no longer pass these clauses (%s)")
+	warn(p.permissions.keptDenials, `denials are kept (%s), because the file may be older than they are: to remove them, add "denials: []" to a node`)
+	warn(p.permissions.liftedDenials, "this removes denials that the file lacks (%s)")
+	warn(p.permissions.revokedGrants, "this revokes grants that the file lacks (%s)")
+	warn(p.unheldRoles, "a role has no effect outside /user and /workload (%s): give access with acquired permission grant")
+
+	if e := p.skippedForSource; e.count > 0 {
+		p.note(e.at, "left out, because an identity source manages it: "+e.what+e.more())
+	}
+	if e := p.keptForSource; e.count > 0 {
+		p.note(e.at, "kept, because an identity source manages it: "+e.what+e.more())
+	}
+}

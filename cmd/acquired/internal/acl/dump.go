@@ -1,0 +1,88 @@
+package acl
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"acquired/client"
+	"acquired/cmd/acquired/access/universe"
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+)
+
+func aclDumpCommand(g *cli.Globals) *cobra.Command {
+	return &cobra.Command{
+		Use:   "dump [PATH]",
+		Short: "Export the access tree in the format of acl load",
+		Long: `dump prints the nodes at and below PATH that you may View, with their rules, as YAML, or as JSON with
+-o json. It fails if it would have to omit a role or a subject that is hidden from you. Users, roles and
+keys that an identity source manages are marked with "source", and acl load leaves them alone.`,
+		Example: "  acquired acl dump /data > data.yaml",
+		Args:    cli.Arguments(0, 1, "at most PATH"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, err := g.Connect(cmd.Context())
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			u, err := dumpTree(cmd.Context(), c, cmd.ErrOrStderr(), argumentOr(args, "/"))
+			if err != nil {
+				return err
+			}
+			content := []byte(nil)
+			if g.Output == cli.FormatJSON {
+				content = u.EncodeJSON()
+			} else if content, err = u.EncodeYAML(); err != nil {
+				return err
+			}
+			_, err = cmd.OutOrStdout().Write(content)
+			return err
+		},
+	}
+}
+
+func dumpTree(ctx context.Context, c *client.Client, notes io.Writer, under string) (universe.Universe, error) {
+	cluster, format, err := readCluster(ctx, c, under, true)
+	if err != nil {
+		return universe.Universe{}, cli.HintRead(cli.HintVisible(err))
+	}
+	if count := len(cluster.Nodes); count > universe.MaxNodes {
+		fmt.Fprintf(notes, "note: these are %d nodes, and acl load takes %d from a file: dump them in parts, by their paths\n", count, universe.MaxNodes)
+	}
+	u, err := universe.FromCluster(cluster)
+	if err != nil || format < grantsFileFormat {
+		return u, err
+	}
+	foreign, err := firstForeignNode(ctx, c, u.Nodes)
+	if foreign != "" {
+		fmt.Fprintf(notes, "note: where you have neither Admin nor Audit, as on %s, the file may lack the grants and denials of other users\n", foreign)
+	}
+	return u, err
+}
+
+// firstForeignNode returns a node on which the caller is not shown all grants and denials, or "".
+func firstForeignNode(ctx context.Context, c *client.Client, nodes []universe.Node) (string, error) {
+	me, err := c.Identity.Whoami(ctx, &pb.WhoamiRequest{})
+	if err != nil || me.Operator {
+		return "", err
+	}
+	operations := []string{"Admin", "Audit"}
+	for part := range slices.Chunk(nodes, universe.MaxChecks/len(operations)) {
+		req := &pb.CheckManyRequest{Operations: operations}
+		for i := range part {
+			req.Paths = append(req.Paths, string(part[i].Path))
+		}
+		answer, err := c.Acl.CheckMany(ctx, req)
+		if err != nil {
+			return "", err
+		}
+		if i := slices.Index(answer.Allowed, 0); i >= 0 {
+			return req.Paths[i], nil
+		}
+	}
+	return "", nil
+}

@@ -1,0 +1,84 @@
+package acl
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"acquired/client"
+	"acquired/cmd/acquired/access/universe"
+	"acquired/cmd/acquired/cli"
+	"acquired/fsm/path"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+const (
+	// grantsFileFormat is the first cluster format with grants, denials and default clauses.
+	grantsFileFormat = 7
+	// foundingFormat is that of a new cluster, until its first leader has raised it. Writes wait for that.
+	foundingFormat = 1
+)
+
+// readCluster returns the tree at and below a path, and the cluster's format, which is 0 from an older release.
+func readCluster(ctx context.Context, c *client.Client, under string, withPermissions bool) (cluster universe.Cluster, format uint32, err error) {
+	cluster.Now = time.Now().UnixNano()
+	cluster.Nodes, _, err = pages(&limitFlag{}, func(cursor string, most uint32) ([]*pb.ExportedNode, string, error) {
+		answer, err := c.Acl.Export(ctx, &pb.ExportRequest{Path: under, Cursor: cursor, Limit: most})
+		format = answer.GetFormat()
+		return answer.GetNodes(), answer.GetCursor(), err
+	})
+	if err != nil || !withPermissions || format < grantsFileFormat {
+		return cluster, format, err
+	}
+	cluster.Permissions, _, err = pages(&limitFlag{}, func(cursor string, most uint32) ([]*pb.PermissionEntry, string, error) {
+		answer, err := c.Permission.List(ctx, &pb.ListPermissionsRequest{Path: under, Cursor: cursor, Limit: most})
+		return answer.GetPermissions(), answer.GetCursor(), err
+	})
+	return cluster, format, err
+}
+
+// fitToFormat returns the universe that a cluster of a format can hold. Without grants, default marks change
+// no answer, so an older cluster gets the clauses without them.
+func fitToFormat(u universe.Universe, format uint32) (_ universe.Universe, warnings []string, err error) {
+	switch {
+	case format >= grantsFileFormat || format == foundingFormat:
+		return u, nil, nil
+	case u.HasPermissions():
+		err := fault.Conflict.New("the file has grants or denials, which need format %d", grantsFileFormat)
+		return u, nil, cli.WithHint(err, "upgrade every node, then run: acquired cluster upgrade")
+	case !slices.ContainsFunc(u.Nodes, hasDefaultClause):
+		return u, nil, nil
+	}
+	const warning = "default marks need format 7, so the clauses are loaded without them: after acquired cluster upgrade, mark them with acl clause --default"
+	return withoutDefaults(u), []string{warning}, nil
+}
+
+func hasDefaultClause(n universe.Node) bool {
+	return slices.ContainsFunc(n.Clauses, func(c universe.Clause) bool { return c.Default })
+}
+
+// withoutDefaults returns a copy that does not say which clauses are defaults.
+func withoutDefaults(u universe.Universe) universe.Universe {
+	nodes := slices.Clone(u.Nodes)
+	for i := range nodes {
+		clauses := slices.Clone(nodes[i].Clauses)
+		for j := range clauses {
+			clauses[j].Default, clauses[j].Strict = false, false
+		}
+		nodes[i].Clauses = clauses
+	}
+	return universe.Universe{Nodes: nodes}
+}
+
+// deniedCaller returns the caller if the file could deny it something, and otherwise "".
+func deniedCaller(ctx context.Context, c *client.Client, u universe.Universe) (path.Path, error) {
+	if !u.HasPermissions() {
+		return "", nil
+	}
+	me, err := c.Identity.Whoami(ctx, &pb.WhoamiRequest{})
+	if err != nil || me.Operator {
+		return "", err
+	}
+	return path.Path(me.Principal), nil
+}
