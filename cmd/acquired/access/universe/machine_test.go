@@ -36,6 +36,25 @@ func export(t fsmtest.T, m *fsmtest.Machine) []*pb.ExportedNode {
 	}
 }
 
+// clusterOf is export with grants and denials.
+func clusterOf(t fsmtest.T, m *fsmtest.Machine) universe.Cluster {
+	t.Helper()
+	res, err := fsmtest.Ask(m.Operator, acl.Permissions, &pb.ListPermissionsRequest{Limit: acl.MaxPage})
+	if err != nil {
+		t.Fatalf("list permissions: %v", err)
+	}
+	return universe.Cluster{Nodes: export(t, m), Permissions: res.Permissions, Now: m.Position().Time}
+}
+
+func mustPlanFor(t fsmtest.T, u universe.Universe, c universe.Cluster, mode universe.Mode) universe.Plan {
+	t.Helper()
+	plan, err := u.PlanFor(c, mode)
+	if err != nil {
+		t.Fatalf("plan: %v", err)
+	}
+	return plan
+}
+
 func mustPlan(t fsmtest.T, u universe.Universe, existing []*pb.ExportedNode, mode universe.Mode) universe.Plan {
 	t.Helper()
 	plan, err := u.Plan(existing, mode)

@@ -76,6 +76,7 @@ func drawUniverse(t *rapid.T, accounts bool) universe.Universe {
 		parent := slices.ContainsFunc(chosen, func(o path.Path) bool { return o != p && p.Covers(o) })
 		u.Nodes = append(u.Nodes, drawNode(t, p, parent))
 	}
+	drawPermissions(t, u, command.Operations())
 	return u
 }
 
@@ -99,7 +100,7 @@ func drawNode(t *rapid.T, p path.Path, parent bool) universe.Node {
 			Unique: drawUnique(t, seen), Operation: rapid.SampledFrom(command.Operations()).Draw(t, "operation"),
 			Sets: drawSets(t), Local: rapid.Bool().Draw(t, "local"), Period: drawPeriod(t),
 		}
-		c.EndWidens = c.End != 0
+		c.EndWidens, c.Default = c.End != 0, rapid.Bool().Draw(t, "default")
 		n.Clauses = append(n.Clauses, c)
 	}
 	seen = map[uint64]bool{}

@@ -24,21 +24,28 @@ func TestWhatIsLoadedIsThere(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		u := drawUniverse(t, false)
 		m := machineOf(t, u)
-		there := export(t, m)
+		there := clusterOf(t, m)
 		for _, mode := range []universe.Mode{universe.Merge, universe.Replace} {
-			if again := mustPlan(t, u, there, mode); len(again.Changes) > 0 {
+			if again := mustPlanFor(t, u, there, mode); len(again.Changes) > 0 {
 				t.Fatalf("mode %d, planned again: %q, want nothing", mode, lines(again.Differences))
 			}
 		}
-		dumped, err := universe.FromExport(there)
+		dumped, err := universe.FromCluster(there)
 		if err != nil {
 			t.Fatal(err)
 		}
 		elsewhere := machineOf(t, dumped)
-		if diff := cmp.Diff(bare(there), bare(export(t, elsewhere)), protocmp.Transform()); diff != "" {
+		if diff := cmp.Diff(contentOf(t, m), contentOf(t, elsewhere), protocmp.Transform()); diff != "" {
 			t.Fatalf("-dumped +loaded elsewhere\n%s", diff)
 		}
 	})
+}
+
+// contentOf returns what must be equal in two clusters that hold the same.
+func contentOf(t fsmtest.T, m *fsmtest.Machine) universe.Cluster {
+	c := clusterOf(t, m)
+	sorted := slices.SortedFunc(slices.Values(c.Permissions), func(a, b *pb.PermissionEntry) int { return strings.Compare(a.String(), b.String()) })
+	return universe.Cluster{Nodes: bare(c.Nodes), Permissions: sorted}
 }
 
 // bare leaves out what tells clusters apart that hold the same: when a node was
@@ -47,7 +54,7 @@ func bare(nodes []*pb.ExportedNode) []*pb.ExportedNode {
 	var all []*pb.ExportedNode
 	for _, n := range nodes {
 		n = proto.CloneOf(n)
-		n.Node.Created = 0
+		n.Node.Created, n.Denials = 0, nil
 		for _, a := range n.Annotations {
 			a.Version = 0
 			if a.GetRole() != nil {
@@ -72,7 +79,7 @@ func TestReplaceLeavesWhatTheFileSays(t *testing.T) {
 		if len(u.Nodes) == 0 || u.Nodes[0].Path != "/" {
 			u.Nodes = append([]universe.Node{{Path: "/"}}, u.Nodes...)
 		}
-		plan, err := u.Plan(export(t, m), universe.Replace)
+		plan, err := u.PlanFor(clusterOf(t, m), universe.Replace)
 		if fault.KindOf(err) == fault.Conflict {
 			t.Skip("a leaf is a directory in the other, which nothing replaces")
 		}
@@ -81,7 +88,7 @@ func TestReplaceLeavesWhatTheFileSays(t *testing.T) {
 		}
 		plan.Force = true
 		load(t, m, plan)
-		if again := mustPlan(t, u, export(t, m), universe.Replace); len(again.Changes) > 0 {
+		if again := mustPlanFor(t, u, clusterOf(t, m), universe.Replace); len(again.Changes) > 0 {
 			t.Fatalf("planned again: %q, want nothing", lines(again.Differences))
 		}
 		want := map[string]bool{}
@@ -301,12 +308,12 @@ func TestPartsAreTheWhole(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m, inParts := machineOf(t, drawUniverse(t, false)), (*fsmtest.Machine)(nil)
 		u := drawUniverse(t, false)
-		before, err := universe.FromExport(export(t, m))
+		before, err := universe.FromCluster(clusterOf(t, m))
 		if err != nil {
 			t.Fatal(err)
 		}
 		inParts = machineOf(t, before)
-		plan, err := u.Plan(export(t, m), universe.Replace)
+		plan, err := u.PlanFor(clusterOf(t, m), universe.Replace)
 		if fault.KindOf(err) == fault.Conflict {
 			t.Skip("a leaf is a directory in the other, which nothing replaces")
 		}
@@ -315,7 +322,7 @@ func TestPartsAreTheWhole(t *testing.T) {
 		}
 		plan.Force = true
 		load(t, m, plan)
-		plan, err = u.Plan(export(t, inParts), universe.Replace)
+		plan, err = u.PlanFor(clusterOf(t, inParts), universe.Replace)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -327,7 +334,7 @@ func TestPartsAreTheWhole(t *testing.T) {
 		if changes != len(plan.Changes) {
 			t.Errorf("the parts have %d changes, the plan %d", changes, len(plan.Changes))
 		}
-		if diff := cmp.Diff(bare(export(t, m)), bare(export(t, inParts)), protocmp.Transform()); diff != "" {
+		if diff := cmp.Diff(contentOf(t, m), contentOf(t, inParts), protocmp.Transform()); diff != "" {
 			t.Fatalf("-at once +in parts\n%s", diff)
 		}
 	})

@@ -36,6 +36,8 @@ func TestReferencePage(t *testing.T) {
 		"nodes: {/user/a: {roles: [{x: 1}]}}",
 		"nodes: {/user/a: {clauses: [{x: 1}]}}",
 		"nodes: {/user/a: {annotations: [{x: 1}]}}",
+		"nodes: {/user/a: {grants: [{x: 1}]}}",
+		"nodes: {/user/a: {denials: [{x: 1}]}}",
 	} {
 		_, err := universe.Parse([]byte(file), "test")
 		if err == nil {

@@ -50,7 +50,7 @@ func fitToFormat(u universe.Universe, format uint32) (_ universe.Universe, warni
 	case !slices.ContainsFunc(u.Nodes, hasDefaultClause):
 		return u, nil, nil
 	}
-	const warning = "default marks need format 7, so the clauses are loaded without them: after acquired cluster upgrade, mark them with acl clause --default"
+	const warning = "default marks need format 7, so the clauses are loaded without them: after acquired cluster upgrade, mark them with acl mark-default"
 	return withoutDefaults(u), []string{warning}, nil
 }
 
