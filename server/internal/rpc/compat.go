@@ -29,8 +29,27 @@ func (s *Server) translateRequest(ctx context.Context, req proto.Message) (proto
 			req.Change = change
 			return req, err
 		}
+	case *pb.MakeRequestRequest:
+		if s.store.Position().Format >= compat.PermissionFormat {
+			return s.translateApproval(ctx, req)
+		}
 	}
 	return req, nil
+}
+
+// translateApproval translates a change of the tree that a request asks somebody to approve.
+func (s *Server) translateApproval(ctx context.Context, req *pb.MakeRequestRequest) (*pb.MakeRequestRequest, error) {
+	change := new(pb.ChangeRequest)
+	if req.Command == nil || req.Command.UnmarshalTo(change) != nil {
+		return req, nil // another command, or one that the state machine refuses
+	}
+	translated, err := s.translateChange(ctx, change)
+	if err != nil || translated == change {
+		return req, err
+	}
+	req = proto.CloneOf(req)
+	req.Command.Value, err = proto.MarshalOptions{Deterministic: true}.Marshal(translated)
+	return req, err
 }
 
 func (s *Server) translateChange(ctx context.Context, req *pb.ChangeRequest) (*pb.ChangeRequest, error) {
