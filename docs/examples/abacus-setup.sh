@@ -9,8 +9,8 @@ set -e
 	acquired role create /role/provider
 	for resource in object-storage linux-container service; do
 		acquired resource create $resource
-		acquired acl allow /resource/$resource --op Meter --to /role/provider
-		acquired acl allow /resource/$resource --op Read --to /role/provider,/role/admin
+		acquired permission grant /resource/$resource --op Meter --to /role/provider
+		acquired permission grant /resource/$resource --op Read --to /role/provider --to /role/admin
 	done
 	acquired price put docs/examples/abacus.yaml
 	acquired identity create /workload/provider --role /role/provider

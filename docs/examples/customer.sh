@@ -3,7 +3,7 @@
 set -e
 {
 	sh "$(dirname "$0")/jobs.sh"
-	acquired acl allow /queue/short --op Submit --to /role/member
+	acquired permission grant /queue/short --op Submit --to /role/member
 	acquired project create lab --manager /user/admin
 	acquired drive create /drive/lab/data
 	acquired user add zoe --role member
