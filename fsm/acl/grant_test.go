@@ -398,6 +398,7 @@ func TestPreviewCountsThoseItDoesNotName(t *testing.T) {
 	if err != nil || res.Gaining != 1 || res.Others != 1 || len(res.Effects) > 0 {
 		t.Errorf("a grant to everyone is previewed as %v, %v; want ann counted and not named, and sam left out", res, err)
 	}
+	wantPreview(t, m.Operator, preview(move("/user/ann", "anna")))
 	// Writing a path does not reveal who else has access to it.
 	wantPreview(t, head, preview(leafAt("/data/new")), "/user/head +View +Write")
 }

@@ -52,9 +52,13 @@ func (c *changer) subjectFor(to permission.Node) subject {
 	return who
 }
 
+// subjectName names the members of a project by the project, as requests do.
 func subjectName(to permission.Node) string {
-	if to == permission.Everyone {
+	switch {
+	case to == permission.Everyone:
 		return everyone
+	case tree.ProjectRoles.Covers(to.Path) && to.Path.Base() == tree.MemberRole:
+		return string(tree.ProjectOf(to.Path))
 	}
 	return string(to.Path)
 }

@@ -66,8 +66,11 @@ func tryChange(v *command.Reading, tx *command.Tx, req *pb.ChangeRequest, res *p
 		return t, err
 	}
 	if len(req.Changes) == 1 && req.Changes[0].GetMove() != nil {
-		if move := req.Changes[0].GetMove(); tree.Data.Covers(parsed(move.Path)) {
+		switch move := req.Changes[0].GetMove(); {
+		case tree.Data.Covers(parsed(move.Path)):
 			return touchedByMove(move), nil
+		case !req.Force: // a rename takes all rules along, unless it is forced on a role in use
+			return touched{}, nil
 		}
 	}
 	return touchedBy(v, tx, req.Changes), nil

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/job"
 	"acquired/fsm/notify"
 	"acquired/fsm/notify/notifytest"
@@ -251,6 +252,11 @@ func addNode(s *site, user path.Path) error {
 }
 
 func addPermission(s *site, user path.Path) error {
+	var format uint32
+	s.View(func(v *command.Reading) { format = system.CurrentFormat(v) })
+	if format < permission.Format { // there are none to count from before the upgrade
+		return nil
+	}
 	p := s.newName("/data/p")
 	s.Leaf(path.Path(p))
 	grant := &pb.GrantPermissionRequest{Path: p, Operations: []string{"Read", "Write"}, To: []string{"everyone"}}
