@@ -112,6 +112,9 @@ func TestGrantsSayWhatBlocksThem(t *testing.T) {
 	wantWarning(t, admin, "the grant to /user/ann does not give Write: a denial of Write on /data/trial blocks it", granting("/data/trial/set", "/user/ann", 0, "Write"))
 	wantWarning(t, admin, "/user/ann is still denied Write by a denial on /data", denying("/data/trial", "/user/ann", true, "Write"))
 
+	m.LocalClause("/", command.Spend, "/role/admin")
+	wantWarning(t, admin, "the grant gives Spend to /user/ann on the paths below /, but a local clause blocks it on / itself", granting("/", "/user/ann", 0, "Spend"))
+
 	m.Leaf("/data/hidden")
 	m.Annotate("/data/hidden", hung(note{tag: "clause", operation: "View", isDefault: true, sets: [][]string{{"/role/admin"}}}))
 	wantWarning(t, admin, "the grant to /user/ann does not give access by itself, which also requires View: grant that too", granting("/data/hidden", "/user/ann", 0, "Read"))

@@ -65,6 +65,10 @@ func subjectName(to permission.Node) string {
 
 // obstacleToGrant says what else a subject needs before its grant has an effect.
 func (c *changer) obstacleToGrant(who *subject, name string, o command.Operation, p path.Path) string {
+	// A local clause blocks the grant on its directory alone, and must not make it look harmless below.
+	if tree.Find(c.tx, p).Kind != tree.Leaf && who.wouldAllow(o, anyChild(p)) && !who.wouldAllow(o, p) {
+		return fmt.Sprintf("the grant gives %s to %s on the paths below %s, but a local clause blocks it on %s itself", o, name, p, p)
+	}
 	// What blocks View blocks every operation, so its warnings name none and are given once.
 	for _, needed := range []command.Operation{command.View, o} {
 		blocked := o.String()
