@@ -78,7 +78,7 @@ func reasonToSkip(n *Node, want *item, have *had, managed []item) string {
 	case n.Source != "":
 		return ""
 	case want.tag == tagRole && slices.Contains(have.link.Withdrawn, string(want.role)):
-		return source + " has withdrawn it; to give it anyway, use acl role grant"
+		return source + " has withdrawn it; to give it anyway, use role grant"
 	case want.unique != 0 && isSourceTag(want.tag):
 		return source + " may have removed it since the dump; to add it anyway, remove its unique from the file"
 	}

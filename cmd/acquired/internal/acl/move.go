@@ -29,10 +29,8 @@ func aclMoveCommand(g *cli.Globals) *cobra.Command {
 move with it. In another directory it inherits other rules, so try --dry-run first.
 
 Only paths below /data can change their directory. That requires Write on both directories and Admin
-on the node. It also requires Admin wherever a denial, or a rule that is not a default, would stop
-applying. A node cannot leave a two-person rule or a required security level.
-
-For a rename outside /data, --dry-run lists access to the old name as lost, and to the new one as gained.`,
+on the node. Wherever a denial, or a rule that is not a default, would stop applying, you must also be
+allowed to remove it. A node cannot leave a two-person rule or a required security level.`,
 		Example: `  acquired acl mv /data/physics/lhc atlas
   acquired acl mv /data/chem/set /data/physics/set --dry-run`,
 		Args: cli.Arguments(2, 2, "PATH TO"),
@@ -49,8 +47,8 @@ For a rename outside /data, --dry-run lists access to the old name as lost, and 
 					}
 					return moveOutcome(move, answer)
 				})
-				if !strings.HasPrefix(args[0], "/data/") && !strings.HasPrefix(args[0], "am://data/") {
-					plan = plan.WithoutCounts() // elsewhere, the old and the new name would count as a loss and a gain
+				if move.Parent == "" {
+					plan = plan.WithoutCounts() // a rename changes nobody's access
 				}
 				return plan.WithHint(func(err error) error { return hintMove(move, err) }), nil
 			})
