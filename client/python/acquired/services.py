@@ -5679,6 +5679,7 @@ class PermissionService(Service):
         change: t.Optional[m.ChangeRequest] = None,
         project: t.Optional[m.ChangeProjectRequest] = None,
         limit: int = 0,
+        quick: bool = False,
         timeout: t.Optional[float] = None,
     ) -> m.PreviewPermissionsResponse:
         """Preview summarizes who would gain or lose access through a change, without applying it. It is refused
@@ -5690,11 +5691,15 @@ class PermissionService(Service):
         project: A change of a project's manager.
 
         limit: How many principals are named. At most 10,000; 0 means 1,000.
+
+        quick: Gives up as "exhausted" after about as much work as a large change, for a caller that would
+        rather do without the preview than wait.
         """
         return self._call(m.PreviewPermissionsResponse, "permission/preview", {
             "change": change,
             "project": project,
             "limit": limit or None,
+            "quick": quick or None,
         }, timeout)
 
 

@@ -91,9 +91,10 @@ class MoveNode:
     name: str = ""
     parent: str = ""
     """Moves a node below /data into this directory, with its own rules and those of its descendants. That
-    also requires Write on the directory and Admin on the node. Wherever a denial, a security level or a
-    clause that is not a default would stop applying, it requires what removing that would. It is refused
-    if the node would leave a two-person rule, require lower levels or get another credential provider.
+    also requires Write on the directory, Admin on the node, and Admin on the directory if there are such
+    rules. Wherever a denial, a security level or a clause that is not a default would stop applying, it
+    requires what removing that would. It is refused if the node would leave a two-person rule, require
+    lower levels or get another credential provider.
     """
 
 
@@ -102,7 +103,8 @@ class Annotate:
     """Annotate writes an annotation. Requires Admin on the node. Applying a role also requires ApplyRole on
     it, and project roles cannot be applied this way. For a role, a grant of ApplyRole on the user or
     workload can take the place of Admin. A clause requires UseRole on every role in it and in the clause
-    that it replaces; for a project role, Admin on the project instead.
+    that it replaces; for a project role, Admin on the project instead. Admin that comes only from a
+    grant does not allow adding or narrowing a clause for View or Admin.
     """
     path: str = ""
     annotation: t.Optional[Annotation] = None
@@ -159,8 +161,9 @@ class Clause:
     end_widens: bool = False
     """Must be set for a clause that expires, to acknowledge that its expiry may widen access."""
     is_default: t.Optional[bool] = None
-    """A default clause does not bind principals that have a grant. When a clause is replaced, leaving this
-    unset keeps its mark. Answers only set it if it is true.
+    """A default clause does not bind principals that have a grant. Left unset, it keeps the mark of the
+    clause that it overwrites, or of the clause for its operation that the same request removes. Answers
+    only set it if it is true.
     """
 
 
@@ -6219,6 +6222,10 @@ class PreviewPermissionsRequest:
     """A change of a project's manager."""
     limit: int = 0
     """How many principals are named. At most 10,000; 0 means 1,000."""
+    quick: bool = False
+    """Gives up as "exhausted" after about as much work as a large change, for a caller that would rather do
+    without the preview than wait.
+    """
 
 
 @dc.dataclass

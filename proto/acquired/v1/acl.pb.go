@@ -527,9 +527,10 @@ type MoveNode struct {
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// Moves a node below /data into this directory, with its own rules and those of its descendants. That
-	// also requires Write on the directory and Admin on the node. Wherever a denial, a security level or a
-	// clause that is not a default would stop applying, it requires what removing that would. It is refused
-	// if the node would leave a two-person rule, require lower levels or get another credential provider.
+	// also requires Write on the directory, Admin on the node, and Admin on the directory if there are such
+	// rules. Wherever a denial, a security level or a clause that is not a default would stop applying, it
+	// requires what removing that would. It is refused if the node would leave a two-person rule, require
+	// lower levels or get another credential provider.
 	Parent        string `protobuf:"bytes,3,opt,name=parent,proto3" json:"parent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -589,7 +590,8 @@ func (x *MoveNode) GetParent() string {
 // Annotate writes an annotation. Requires Admin on the node. Applying a role also requires
 // ApplyRole on it, and project roles cannot be applied this way. For a role, a grant of ApplyRole on
 // the user or workload can take the place of Admin. A clause requires UseRole on every role in it and
-// in the clause that it replaces; for a project role, Admin on the project instead.
+// in the clause that it replaces; for a project role, Admin on the project instead. Admin that comes
+// only from a grant does not allow adding or narrowing a clause for View or Admin.
 type Annotate struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Path       string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -881,8 +883,9 @@ type Clause struct {
 	Sets  []*RoleSet `protobuf:"bytes,3,rep,name=sets,proto3" json:"sets,omitempty"`
 	// Must be set for a clause that expires, to acknowledge that its expiry may widen access.
 	EndWidens bool `protobuf:"varint,4,opt,name=end_widens,json=endWidens,proto3" json:"end_widens,omitempty"`
-	// A default clause does not bind principals that have a grant. When a clause is replaced, leaving this
-	// unset keeps its mark. Answers only set it if it is true.
+	// A default clause does not bind principals that have a grant. Left unset, it keeps the mark of the
+	// clause that it overwrites, or of the clause for its operation that the same request removes. Answers
+	// only set it if it is true.
 	IsDefault     *bool `protobuf:"varint,5,opt,name=is_default,json=isDefault,proto3,oneof" json:"is_default,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -491,7 +491,10 @@ type PreviewPermissionsRequest struct {
 	//	*PreviewPermissionsRequest_Project
 	Proposal isPreviewPermissionsRequest_Proposal `protobuf_oneof:"proposal"`
 	// How many principals are named. At most 10,000; 0 means 1,000.
-	Limit         uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Gives up as "exhausted" after about as much work as a large change, for a caller that would rather do
+	// without the preview than wait.
+	Quick         bool `protobuf:"varint,4,opt,name=quick,proto3" json:"quick,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -556,6 +559,13 @@ func (x *PreviewPermissionsRequest) GetLimit() uint32 {
 		return x.Limit
 	}
 	return 0
+}
+
+func (x *PreviewPermissionsRequest) GetQuick() bool {
+	if x != nil {
+		return x.Quick
+	}
+	return false
 }
 
 type isPreviewPermissionsRequest_Proposal interface {
@@ -778,11 +788,12 @@ const file_acquired_v1_permission_proto_rawDesc = "" +
 	"\bdisabled\x18\x02 \x01(\bB\x04\x80\xa6&\x01R\bdisabled\x12\x1b\n" +
 	"\tby_clause\x18\x03 \x01(\bR\bbyClause\x12\x14\n" +
 	"\x05roles\x18\x04 \x03(\tR\x05roles\x124\n" +
-	"\x06grants\x18\x05 \x03(\v2\x1c.acquired.v1.PermissionEntryR\x06grants\"\xb2\x01\n" +
+	"\x06grants\x18\x05 \x03(\v2\x1c.acquired.v1.PermissionEntryR\x06grants\"\xc8\x01\n" +
 	"\x19PreviewPermissionsRequest\x124\n" +
 	"\x06change\x18\x01 \x01(\v2\x1a.acquired.v1.ChangeRequestH\x00R\x06change\x12=\n" +
 	"\aproject\x18\x02 \x01(\v2!.acquired.v1.ChangeProjectRequestH\x00R\aproject\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limitB\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x14\n" +
+	"\x05quick\x18\x04 \x01(\bR\x05quickB\n" +
 	"\n" +
 	"\bproposal\"\xdb\x01\n" +
 	"\x1aPreviewPermissionsResponse\x12\x18\n" +

@@ -65,7 +65,7 @@ func (s *batchService) prepareCall(ctx context.Context, c *pb.BatchCall) (*state
 	if err != nil {
 		return nil, err
 	}
-	translated, err := s.server.translateRequest(ctx, req)
+	translated, err := s.server.translateRequest(req)
 	if err != nil {
 		return nil, err
 	}

@@ -17,52 +17,20 @@ import (
 const compatFormat = 4
 
 // translateRequest returns an older client's request in today's terms, or req itself.
-func (s *Server) translateRequest(ctx context.Context, req proto.Message) (proto.Message, error) {
+func (s *Server) translateRequest(req proto.Message) (proto.Message, error) {
 	switch req := req.(type) {
 	case *pb.ChangeRequest:
 		if s.store.Position().Format >= compatFormat {
-			return s.translateChange(ctx, req)
+			return compat.Change(req)
 		}
 	case *pb.SimulateRequest:
 		if s.store.Position().Format >= compatFormat {
-			change, err := s.translateChange(ctx, req.Change)
+			change, err := compat.Change(req.Change)
 			req.Change = change
 			return req, err
 		}
-	case *pb.MakeRequestRequest:
-		if s.store.Position().Format >= compat.PermissionFormat {
-			return s.translateApproval(ctx, req)
-		}
 	}
 	return req, nil
-}
-
-// translateApproval translates a change of the tree that a request asks somebody to approve.
-func (s *Server) translateApproval(ctx context.Context, req *pb.MakeRequestRequest) (*pb.MakeRequestRequest, error) {
-	change := new(pb.ChangeRequest)
-	if req.Command == nil || req.Command.UnmarshalTo(change) != nil {
-		return req, nil // another command, or one that the state machine refuses
-	}
-	translated, err := s.translateChange(ctx, change)
-	if err != nil || translated == change {
-		return req, err
-	}
-	req = proto.CloneOf(req)
-	req.Command.Value, err = proto.MarshalOptions{Deterministic: true}.Marshal(translated)
-	return req, err
-}
-
-func (s *Server) translateChange(ctx context.Context, req *pb.ChangeRequest) (*pb.ChangeRequest, error) {
-	req, err := compat.Change(req)
-	if err != nil || s.store.Position().Format < compat.PermissionFormat || !compat.ReplacesClauses(req) {
-		return req, err
-	}
-	view, err := s.store.LatestView(ctx, call.Of(ctx).Caller)
-	if err != nil {
-		return nil, err
-	}
-	defer view.Close()
-	return compat.KeepDefaults(view, req)
 }
 
 // translateResponse returns the response to a query in the terms that its client knows.
@@ -72,19 +40,14 @@ func (s *Server) translateResponse(ctx context.Context, req, res proto.Message) 
 		compat.ExportAudit(ctx, batch)
 	}
 	export, ok := req.(*pb.ExportRequest)
-	if !ok {
-		return res, nil
-	}
-	page := res.(*pb.ExportResponse)
-	page.Format = s.store.Position().Format
-	if page.Format < compatFormat {
+	if !ok || s.store.Position().Format < compatFormat {
 		return res, nil
 	}
 	format, err := compat.ClientFormat(ctx, export)
 	if err != nil || format == system.Format {
 		return res, err
 	}
-	return compat.Export(page, format)
+	return compat.Export(res.(*pb.ExportResponse), format)
 }
 
 // serveUnary is forwardOrServe with the errors that older clients expect. Only the node that a client has

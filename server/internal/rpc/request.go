@@ -35,7 +35,7 @@ func (s *Server) serveQuery(ctx context.Context, d *command.Definition, req prot
 	if err := s.WaitFresh(ctx); err != nil {
 		return nil, err
 	}
-	req, err := s.translateRequest(ctx, req)
+	req, err := s.translateRequest(req)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func (s *Server) Submit(ctx context.Context, d *command.Definition, req proto.Me
 
 // encodeCommand translates the request of an older client, encodes it, and calls prepareCommand.
 func (s *Server) encodeCommand(ctx context.Context, d *command.Definition, req proto.Message) (*statev1.Command, error) {
-	req, err := s.translateRequest(ctx, req)
+	req, err := s.translateRequest(req)
 	if err != nil {
 		return nil, err
 	}

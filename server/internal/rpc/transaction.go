@@ -20,7 +20,7 @@ func (s *batchService) Transact(ctx context.Context, req *pb.TransactRequest) (*
 		return nil, err
 	}
 	for i, step := range req.Steps {
-		if err := s.server.prepareStep(ctx, step); err != nil {
+		if err := s.server.prepareStep(step); err != nil {
 			return nil, fsm.StepFault(i, step, err)
 		}
 	}
@@ -29,7 +29,7 @@ func (s *batchService) Transact(ctx context.Context, req *pb.TransactRequest) (*
 
 // prepareStep checks and translates a step like a single command. It runs before anything is proposed,
 // so a step with a secret never reaches the log.
-func (s *Server) prepareStep(ctx context.Context, step *anypb.Any) error {
+func (s *Server) prepareStep(step *anypb.Any) error {
 	d, err := fsm.CommandOfStep(step)
 	if err != nil {
 		return err
@@ -42,7 +42,7 @@ func (s *Server) prepareStep(ctx context.Context, step *anypb.Any) error {
 	if err != nil {
 		return err
 	}
-	req, err = s.translateRequest(ctx, req)
+	req, err = s.translateRequest(req)
 	if err != nil {
 		return err
 	}
