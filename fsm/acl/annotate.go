@@ -99,7 +99,7 @@ func (c *changer) putClause(p path.Path, header tree.Header, in *pb.Clause, ifVe
 	if err := CheckGrantEnd(c.tx, command.Admin, p, header.End); err != nil {
 		return header, err
 	}
-	if before, ok := c.findClause(p, header.Unique); ok {
+	if before, ok := findClause(c.tx, p, header.Unique); ok {
 		if err := c.mayAlterClause(before); err != nil {
 			return header, err
 		}
@@ -107,21 +107,32 @@ func (c *changer) putClause(p path.Path, header tree.Header, in *pb.Clause, ifVe
 		if err := CheckGrantEnd(c.tx, command.Admin, p, before.End); err != nil {
 			return header, err
 		}
-		if in.IsDefault == nil { // a program that does not know the mark must not remove it
+		if in.IsDefault == nil {
 			clause.Default = before.Default
+		}
+		if err := c.checkNotByGrantAlone(p, &before, &clause); err != nil {
+			return header, err
 		}
 		c.lost.rewritten(c.tx.Time, p, &before, &clause)
 	} else {
+		if in.IsDefault == nil {
+			if clause.Default, err = c.inheritsMark(p, clause.Operation); err != nil {
+				return header, err
+			}
+		}
+		if err := c.checkNotByGrantAlone(p, nil, &clause); err != nil {
+			return header, err
+		}
 		c.lost.clause(p, clause.Operation)
 	}
 	return tree.PutClause(c.tx, p, clause, ifVersion)
 }
 
 // findClause gives a clause on the path that has not ended.
-func (c *changer) findClause(p path.Path, unique uint64) (tree.Clause, bool) {
-	for _, clause := range tree.Clauses(c.tx, p) {
+func findClause(tx *command.Tx, p path.Path, unique uint64) (tree.Clause, bool) {
+	for _, clause := range tree.Clauses(tx, p) {
 		if clause.Unique == unique {
-			return clause, !clause.Ended(c.tx.Time)
+			return clause, !clause.Ended(tx.Time)
 		}
 	}
 	return tree.Clause{}, false
@@ -278,7 +289,7 @@ func (c *changer) unannotate(req *pb.Unannotate) error {
 func (c *changer) takeOff(p path.Path, req *pb.Unannotate) error {
 	switch req.Tag {
 	case tagClause:
-		clause, ok := c.findClause(p, req.Unique)
+		clause, ok := findClause(c.tx, p, req.Unique)
 		if !ok {
 			return fault.NotFound.New("no clause %d on %s", req.Unique, p)
 		}

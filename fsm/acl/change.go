@@ -61,6 +61,7 @@ func changeWithWarnings(tx *command.Tx, req *pb.ChangeRequest) (res *pb.ChangeRe
 func (c *changer) makeAll(req *pb.ChangeRequest) (*pb.ChangeResponse, error) {
 	res := &pb.ChangeResponse{Index: c.tx.Index, Changed: make([]*pb.Changed, len(req.Changes))}
 	c.warns = c.tx.Format >= allowFormat && len(req.Changes) == 1
+	c.replacements = findReplacements(c.tx, req.Changes)
 	for i, one := range req.Changes {
 		c.grantedBy, c.warnings, c.permissions = "", nil, 0
 		header, err := c.make(one)
@@ -95,6 +96,8 @@ type changer struct {
 	lost *losses
 	// grantedBy is the identity source that gave the role which the current change revokes.
 	grantedBy string
+	// replacements are those of the whole request.
+	replacements map[clauseKind]replacement
 	// permissions counts the grants and denials that the current change has changed.
 	permissions uint32
 	// warnings are about the current change. warns is false if other changes could make one about a rule untrue.

@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/budget"
 	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
@@ -27,7 +28,12 @@ type comparison struct {
 	groups        []*group
 	own           ownParts
 	known         map[closures][]groupDifference
+	// meter, if not nil, is also charged for comparing, which reads nothing.
+	meter *budget.Meter
 }
+
+// costOfComparing is for one principal's operations in one part.
+const costOfComparing = 16
 
 // closures is what a principal holds before and after; nil when it is not there.
 type closures struct{ before, after *policy.Closure }
@@ -179,6 +185,7 @@ func (c *comparison) differences(principal place, wanted extent) (found []differ
 			if isOwn[p] {
 				continue
 			}
+			c.meter.Charge(1)
 			found = append(found, difference{of: p, gained: d.gained, lost: d.lost})
 			if wanted == firstOfEachGroup {
 				break
@@ -240,6 +247,7 @@ func (c *comparison) subjectsOf(principal path.Path, held closures) (before, aft
 }
 
 func (c *comparison) changeAt(p *part, before, after *subject) (gained, lost operationSet) {
+	c.meter.Charge(costOfComparing)
 	then, now := allowedAt(before, p.before)&c.operations, allowedAt(after, p.after)&c.operations
 	return now &^ then, then &^ now
 }

@@ -66,7 +66,20 @@ func TestExportIsWhatListAndDescribeSay(t *testing.T) {
 					}
 					var want []*pb.ExportedNode
 					for _, n := range slices.Concat([]*pb.Node{s.w.node(top)}, s.w.list(who, top, true, now)) {
-						want = append(want, &pb.ExportedNode{Node: n, Annotations: s.w.describe(who, n.Path, now).Annotations})
+						one := &pb.ExportedNode{Node: n, Annotations: s.w.describe(who, n.Path, now).Annotations}
+						for _, g := range s.w[n.Path].permits {
+							switch {
+							case g.ended(now) || !s.w.listsPermit(who, g, n.Path, now):
+							case g.denied:
+								one.Denials = sortedEntries(append(one.Denials, s.w.showPermit(who, n.Path, g, now)))
+							default:
+								one.HasGrants = true
+							}
+						}
+						want = append(want, one)
+					}
+					for _, one := range got {
+						sortedEntries(one.Denials)
 					}
 					if diff := cmp.Diff(want, got, protocmp.Transform()); diff != "" {
 						t.Errorf("%v exports %s, %d nodes a page (-want +got): %s", who, top, limit, diff)

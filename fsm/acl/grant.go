@@ -156,6 +156,7 @@ func (c *changer) grant(req *pb.GrantPermissionRequest) error {
 	if err := c.mayGrantTo(change.subjects, p, end); err != nil {
 		return err
 	}
+	c.warnOfEach(&change, c.replacedEnd(end))
 	if err := c.add(permission.Grants, &change, end); err != nil {
 		return err
 	}

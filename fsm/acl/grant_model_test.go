@@ -46,7 +46,7 @@ func (at *moment) comparePermissions(s *workshop, who somebody, of string) {
 			if !isListed || g.ended(now) || req.To != "" && g.to != req.To || !w.sees(who, judged, now) {
 				continue
 			}
-			if !w.principal(g.to) || g.to == who.path || w.may(who, "Admin", judged, now) || w.may(who, "Read", g.to, now) {
+			if w.listsPermit(who, g, judged, now) {
 				want = append(want, w.showPermit(who, p, g, now))
 			}
 		}
@@ -286,7 +286,7 @@ func TestDefaultsChangeNothingWithoutGrants(t *testing.T) {
 }
 
 // TestAUnitsAdministratorStaysInside lets somebody who administers one directory try random changes. Nobody's
-// access may change outside it, and nobody may pass the clause or the denial above it.
+// access may change outside it, nobody may pass the clause or the denial above it, and the site keeps Admin.
 func TestAUnitsAdministratorStaysInside(t *testing.T) {
 	t.Parallel()
 	const unit, head = "/data/faculty/unit", "/user/head"
@@ -328,6 +328,11 @@ func TestAUnitsAdministratorStaysInside(t *testing.T) {
 			for f := range after {
 				if f.operation == "Read" && within(unit, f.path) && (f.principal == "/user/untrained" || f.principal == "/user/banned") {
 					t.Fatalf("seed %d: %v gives %v", seed, change, f)
+				}
+			}
+			for _, p := range s.listed().paths() {
+				if within(unit, p) && !after[fact{"/user/admin", "Admin", p}] {
+					t.Fatalf("seed %d: after %v, the site's administrator cannot administer %s", seed, change, p)
 				}
 			}
 			if after = outside(after); !maps.Equal(before, after) {

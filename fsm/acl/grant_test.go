@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
@@ -102,7 +103,7 @@ func TestGrantsSayWhatBlocksThem(t *testing.T) {
 	m.Principal("/user/ann", "/role/lab")
 	m.Leaf("/data/trial/set")
 	m.Clause("/data/trial", command.Read, "/role/trained")
-	wantWarning(t, admin, "the grant to /role/lab does not give Read by itself, which also requires meeting clause 1 for Read on /data/trial (/role/trained)",
+	wantWarning(t, admin, "the grant to /role/lab does not give Read by itself, which also requires meeting clause 1 for Read on /data/trial (/role/trained): grants only pass clauses that are marked as defaults",
 		granting("/data/trial/set", "/role/lab", 0, "Read"))
 	wantMay(t, m, false, "/user/ann", "Read", "/data/trial/set")
 	m.Annotate("/user/ann", fsmtest.AppliedRole("/role/trained"))
@@ -113,7 +114,7 @@ func TestGrantsSayWhatBlocksThem(t *testing.T) {
 	wantWarning(t, admin, "/user/ann is still denied Write by a denial on /data", denying("/data/trial", "/user/ann", true, "Write"))
 
 	m.LocalClause("/", command.Spend, "/role/admin")
-	wantWarning(t, admin, "the grant gives Spend to /user/ann on the paths below /, but a local clause blocks it on / itself", granting("/", "/user/ann", 0, "Spend"))
+	wantWarning(t, m.Operator, "the grant gives Spend to /user/ann on the paths below /, but a local clause blocks it on / itself", granting("/", "/user/ann", 0, "Spend"))
 
 	m.Leaf("/data/hidden")
 	m.Annotate("/data/hidden", hung(note{tag: "clause", operation: "View", isDefault: true, sets: [][]string{{"/role/admin"}}}))
@@ -167,6 +168,8 @@ func TestAGrantStaysRevocable(t *testing.T) {
 		granting("/data/unit", "/user/ann", 0, "Read"), granting("/data/unit", "/user/secret/sam", 0, "Read"))
 	for _, o := range []string{"View", "Admin"} {
 		wantRefusal(t, m, head, fault.Denied, "/user/admin administers /data", denying("/data/unit/set", "/user/admin", false, o))
+		later := note{tag: "clause", operation: o, isDefault: true, sets: [][]string{{}}, start: m.Position().Time + 100*second}
+		wantRefusal(t, m, head, fault.Denied, "only through a grant", annotated("/data/unit/set", hung(later)))
 	}
 	must(t, head, denying("/data/unit/set", "/user/admin", false, "Read"), denying("/data/unit/set", "/user/ann", false, "View"))
 
@@ -242,6 +245,9 @@ func TestGrantsExpire(t *testing.T) {
 		wantRefusal(t, m, temp, fault.Conflict, "cannot grant access that lasts longer", change)
 	}
 	must(t, temp, granting("/data/unit/set", "/user/ann", end, "Read"))
+	wantWarning(t, m.Operator, "/user/ann still has grants of Read below /data, such as on /data/unit/set", revoking("/data", "/user/ann", "Read"))
+	must(t, m.Operator, granting("/data/own", "/role/member", end, "Share"))
+	wantWarning(t, m.Operator, "the grant of Share to /role/member was to expire at "+calendar.Format(end)+", and now has no end", granting("/data/own", "/role/member", 0, "Share"))
 	m.View(func(v *command.Reading) {
 		ann := somebody{path: "/user/ann"}.caller()
 		if got := acl.AllowedUntil(v, &ann, "/data/unit/set", []command.Operation{command.Read}, v.Time, 2*end); got != end {
@@ -300,7 +306,9 @@ func TestWhatMovesRequire(t *testing.T) {
 	}{
 		{"Write where it is", revoking("/data/chem/in", "/user/head", "Write"), fault.Denied, "may not Write /data/chem/in"},
 		{"Write where it goes", revoking("/data/physics", "/user/head", "Write"), fault.Denied, "may not Write /data/physics"},
-		{"Admin on it", revoking("/data/chem/in/set", "/user/head", "Admin"), fault.Denied, "may not Admin /data/chem/in/set"},
+		{"a grant of its own", granting("/data/chem/in/set", "/user/head", 0, "Admin"), fault.Denied, "requires Admin on /data/physics,"},
+		{"a clause of its own", annotated("/data/chem/in/set", clauseNote("Read", 0)), fault.Denied, "requires Admin on /data/physics,"},
+		{"Admin on it", revoking("/data/chem/in", "/user/head", "Admin"), fault.Denied, "may not Admin /data/chem/in/set"},
 		{"a strict clause", annotated("/data/chem", clauseNote("Read", 0, []string{"/role/member"})), fault.Denied, "requires Admin on /data/chem,"},
 		{"a denial", denying("/data/chem", "/user/admin", false, "Read"), fault.Denied, "requires Admin on /data/chem,"},
 		{"two people", annotated("/data/chem", hung(note{tag: tree.TagTwoPeople, start: 1 << 62})), fault.Conflict, "cannot leave the two-person rule"},
@@ -312,7 +320,7 @@ func TestWhatMovesRequire(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			m := starterLike(t)
 			head := m.Principal("/user/head")
-			must(t, m.Operator, leafAt("/data/chem/in/set"), directoryAt("/data/physics"), granting("/data/chem/in/set", "/user/head", 0, "Admin"),
+			must(t, m.Operator, leafAt("/data/chem/in/set"), directoryAt("/data/physics"), granting("/data/chem/in", "/user/head", 0, "Admin"),
 				granting("/data/chem/in", "/user/head", 0, "Write"), granting("/data/physics", "/user/head", 0, "Write"), c.prepare)
 			change := moving("/data/chem/in/set", "/data/physics/set")
 			if c.kind != "" {
@@ -320,7 +328,8 @@ func TestWhatMovesRequire(t *testing.T) {
 				return
 			}
 			must(t, head, change)
-			wantMay(t, m, true, "/user/head", "Admin", "/data/physics/set")
+			wantMay(t, m, true, "/user/head", "Write", "/data/physics/set")
+			wantMay(t, m, false, "/user/head", "Admin", "/data/physics/set")
 		})
 	}
 }
@@ -471,6 +480,68 @@ func TestAllowTakesNothingFromAGrant(t *testing.T) {
 	allow.Tag = "allow"
 	must(t, m.Operator, annotated("/data/a", allow))
 	wantMay(t, m, true, "/user/ann", "Share", "/data/a/set")
+}
+
+func TestAReplacedClauseKeepsItsMark(t *testing.T) {
+	t.Parallel()
+	write := func(operation string, isDefault *bool) *pb.Change {
+		a := clauseNote(operation, 0)
+		a.GetClause().IsDefault = isDefault
+		return annotated("/data/x", a)
+	}
+	remove := func(unique uint64) *pb.Change { return unannotate("/data/x", "clause", unique) }
+	for _, c := range []struct {
+		name                 string
+		changes              []*pb.Change
+		isDefault, isUnclear bool
+	}{
+		{"the default", []*pb.Change{remove(1), write("Read", nil)}, true, false},
+		{"written first", []*pb.Change{write("Read", nil), remove(1)}, true, false},
+		{"the strict clause", []*pb.Change{remove(2), write("Read", nil)}, false, false},
+		{"another operation", []*pb.Change{remove(1), write("Share", nil)}, false, false},
+		{"stated", []*pb.Change{remove(1), write("Read", new(false))}, false, false},
+		{"one for both", []*pb.Change{remove(1), remove(2), write("Read", nil)}, false, true},
+		{"two for one", []*pb.Change{remove(1), write("Read", nil), write("Read", nil)}, false, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			m := starterLike(t)
+			must(t, m.Operator, leafAt("/data/x"), write("Read", new(true)), write("Read", nil), granting("/data", "everyone", 0, "Read"))
+			if c.isUnclear {
+				refused(t, m, m.Operator, fault.Conflict, all(c.changes...))
+				must(t, m.Operator, revoking("/data", "everyone", "Read"))
+			}
+			res := must(t, m.Operator, c.changes...)
+			for _, a := range described(t, m.Operator, "/data/x").Annotations {
+				i := slices.IndexFunc(res.Changed, func(one *pb.Changed) bool { return one.Unique == a.Unique })
+				if i >= 0 && (a.GetClause().GetIsDefault() != c.isDefault || (res.Changed[i].Warning != "") != c.isUnclear) {
+					t.Errorf("%v is written with the answer %v, want a default: %t, and a warning: %t", a, res.Changed[i], c.isDefault, c.isUnclear)
+				}
+			}
+		})
+	}
+}
+
+func TestAQuickPreviewGivesUp(t *testing.T) {
+	t.Parallel()
+	m := starterLike(t)
+	var changes []*pb.Change
+	for i := range 700 {
+		role, user, p := fmt.Sprint("/role/r", i), fmt.Sprint("/user/u", i), fmt.Sprint("/data/d", i)
+		changes = append(changes, leafAt(role), leafAt(user), leafAt(p), annotated(user, roleNote(role, 0)), annotated(p, clauseNote("Share", 0, []string{role})))
+	}
+	must(t, m.Operator, changes...)
+	req := &pb.PreviewPermissionsRequest{Proposal: &pb.PreviewPermissionsRequest_Change{Change: changed(granting("/data", "everyone", 0, "Read"))}}
+	m.View(func(v *command.Reading) {
+		counted := *v
+		counted.View, req.Quick = v.CountingWork(), true
+		if _, err := ask(&counted, somebody{operator: true}, acl.Preview, req); fault.KindOf(err) != fault.Exhausted {
+			t.Errorf("a quick preview answers %v, want exhausted", err)
+		}
+		req.Quick = false
+		if res, err := ask(&counted, somebody{operator: true}, acl.Preview, req); err != nil || res.Gaining != 700 {
+			t.Errorf("a full preview counts %d, %v; want 700", res.GetGaining(), err)
+		}
+	})
 }
 
 func TestAGrantToVouchEndsLoginsByName(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/internal/permission"
@@ -30,8 +31,8 @@ func (c *changer) warnOfEach(change *permissionChange, warn warner) {
 			if warning == "" || slices.Contains(c.warnings, warning) {
 				continue
 			}
-			if len(c.warnings) == maxWarnings {
-				c.warnings = append(c.warnings, "further warnings are left out")
+			if len(c.warnings) >= maxWarnings {
+				c.warnings = append(c.warnings[:maxWarnings], "further warnings are left out")
 				return
 			}
 			c.warnings = append(c.warnings, warning)
@@ -50,6 +51,12 @@ func (c *changer) subjectFor(to permission.Node) subject {
 		who.principal, who.closure = to.Path, identity.Held(c.tx, tree.Find(c.tx, to.Path), c.tx.Time)
 	}
 	return who
+}
+
+// named returns what subjectFor was given.
+func (s *subject) named() permission.Node {
+	subjects := s.grantSubjects()
+	return subjects[len(subjects)-1]
 }
 
 // subjectName names the members of a project by the project, as requests do.
@@ -80,7 +87,8 @@ func (c *changer) obstacleToGrant(who *subject, name string, o command.Operation
 		}
 		for at, clause := range governing(c.tx, c.tx.Time, needed, p) {
 			if !clause.Default && !who.meetsSets(clause.Sets) {
-				return fmt.Sprintf("the grant to %s does not give %s by itself, which also requires %s", name, blocked, c.describeRule(rule{at, *clause}))
+				return fmt.Sprintf("the grant to %s does not give %s by itself, which also requires %s: grants only pass clauses that are marked as defaults",
+					name, blocked, c.describeRule(rule{at, *clause}))
 			}
 		}
 	}
@@ -130,7 +138,7 @@ func (s *subject) mayApplyRolesSomewhere() bool {
 // remainingAccess says how a subject keeps an operation whose grant was revoked.
 func (c *changer) remainingAccess(who *subject, name string, o command.Operation, p path.Path) string {
 	if allowed, _ := who.check(o, p); !allowed {
-		return ""
+		return c.remainingBelow(who, name, o, p)
 	}
 	caller, through := c.caller(), "the clauses"
 	who.eachRule(permission.Grants, p, func(grant *permission.Rule) {
@@ -144,6 +152,35 @@ func (c *changer) remainingAccess(who *subject, name string, o command.Operation
 		}
 	})
 	return fmt.Sprintf("%s keeps %s on %s through %s", name, o, p, through)
+}
+
+// remainingBelow names the first grant to the same subject further down, which a revocation leaves alone.
+func (c *changer) remainingBelow(who *subject, name string, o command.Operation, p path.Path) string {
+	start, end := permission.RangeBelow(p)
+	caller := c.caller()
+	for grant := range permission.Grants.NamingFrom(c.tx, who.named().Born, permission.Key(start)) {
+		if grant.At.Path >= end {
+			break
+		}
+		if grant.Has(c.tx.Time, o) && caller.wouldAllow(command.Admin, grant.At.Path) {
+			return fmt.Sprintf("%s still has grants of %s below %s, such as on %s", name, o, p, grant.At.Path)
+		}
+	}
+	return ""
+}
+
+// replacedEnd warns of a grant that is about to lose its end, or to get one.
+func (c *changer) replacedEnd(end int64) warner {
+	return func(who *subject, name string, o command.Operation, p path.Path) string {
+		before, exists := permission.Grants.Find(c.tx, p, who.named()).Entry(o, c.tx.Time)
+		switch {
+		case !exists || (before.End == 0) == (end == 0):
+			return ""
+		case end == 0:
+			return fmt.Sprintf("the grant of %s to %s was to expire at %s, and now has no end", o, name, calendar.Format(before.End))
+		}
+		return fmt.Sprintf("the grant of %s to %s had no end, and now expires", o, name)
+	}
 }
 
 // remainingDenial names a denial further up, after one was removed.

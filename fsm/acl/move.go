@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"iter"
 	"slices"
 
 	"acquired/fsm/command"
@@ -113,6 +114,11 @@ func (c *changer) mayMove(p, directory path.Path) error {
 	if err := c.requireLastingAdmin(p); err != nil {
 		return err
 	}
+	if c.hasOwnRules(p) { // bringing them there is like writing them there
+		if err := c.mayBringRules(p, directory); err != nil {
+			return err
+		}
+	}
 	for left := range p.Parent().Ancestors() {
 		if left.Covers(directory) {
 			continue
@@ -122,6 +128,27 @@ func (c *changer) mayMove(p, directory path.Path) error {
 		}
 	}
 	return c.checkKeepsProvider(p, directory)
+}
+
+// hasOwnRules reports whether a subtree has a clause, a grant or a denial.
+func (c *changer) hasOwnRules(p path.Path) bool {
+	if len(tree.Clauses(c.tx, p)) > 0 || permission.IsMarked(c.tx, p) {
+		return true
+	}
+	for _, below := range []iter.Seq[path.Path]{tree.ClausesBelow(c.tx, p), permission.Grants.PathsBelow(c.tx, p), permission.Denials.PathsBelow(c.tx, p)} {
+		for range below {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *changer) mayBringRules(p, directory path.Path) error {
+	if allowed, _ := c.caller().check(command.Admin, directory); !allowed {
+		return fault.Denied.New("moving %s requires Admin on %s, because it would bring clauses, grants or denials of its own there", p, directory).
+			With("operation", command.Admin.String()).With("path", string(directory))
+	}
+	return c.requireLastingAdmin(directory)
 }
 
 // requireLastingAdmin refuses a temporary administrator too, because a move lasts.

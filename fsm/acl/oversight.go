@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/permission"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/proto/fault"
@@ -91,6 +92,23 @@ func (c *changer) checkNotSuperiors(change *permissionChange) error {
 		}
 	}
 	return nil
+}
+
+// checkNotByGrantAlone is checkNotSuperiors for clauses. Somebody who has Admin only through a grant may not
+// add or narrow one for View or Admin. before is the clause that is replaced, or nil.
+func (c *changer) checkNotByGrantAlone(p path.Path, before, after *tree.Clause) error {
+	if after.Operation != command.View && after.Operation != command.Admin || permission.Grants.Empty(c.tx) {
+		return nil
+	}
+	who := c.caller()
+	if who.operator || who.supposing != nil || who.closure.May(command.Admin, rightsAt(c.tx, p, c.tx.Time)) {
+		return nil
+	}
+	if before != nil && widens(c.tx.Time, before, after) {
+		return nil
+	}
+	return fault.Denied.New("you administer %s only through a grant, so you cannot restrict %s there, which could shut out those who gave it: "+
+		"restrict Read or Write instead, or ask them", p, after.Operation).With("path", string(p))
 }
 
 // History decides who may read records about nodes that may have been removed since. A node that

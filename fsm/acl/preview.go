@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/budget"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/system"
@@ -33,7 +34,20 @@ func mayPreview(r kv.Reader, req *pb.PreviewPermissionsRequest) ([]command.Need,
 	return nil, fault.Invalid.New("there is no change to preview")
 }
 
-func answerPreview(v *command.Reading, req *pb.PreviewPermissionsRequest) (*pb.PreviewPermissionsResponse, error) {
+// quickPreviewWork is the budget of a quick preview.
+const quickPreviewWork = 2 * budget.Command
+
+func answerPreview(v *command.Reading, req *pb.PreviewPermissionsRequest) (res *pb.PreviewPermissionsResponse, err error) {
+	if !req.Quick {
+		return preview(v, req)
+	}
+	if !kv.MeterOf(v).Within(quickPreviewWork, func() { res, err = preview(v, req) }) {
+		return nil, fault.Exhausted.New("the change concerns too many principals and paths for a quick preview")
+	}
+	return res, err
+}
+
+func preview(v *command.Reading, req *pb.PreviewPermissionsRequest) (*pb.PreviewPermissionsResponse, error) {
 	limit, err := pageLimit(req.Limit)
 	if err != nil {
 		return nil, err
@@ -53,6 +67,9 @@ func answerPreview(v *command.Reading, req *pb.PreviewPermissionsRequest) (*pb.P
 	c, err := compare(v, tx, t, everything)
 	if err != nil {
 		return nil, err
+	}
+	if req.Quick {
+		c.meter = kv.MeterOf(v)
 	}
 	for _, principal := range c.principals {
 		c.summarize(principal, limit, res)

@@ -80,6 +80,11 @@ func (w world) showPermit(who somebody, at string, g permit, now int64) *pb.Perm
 	return &pb.PermissionEntry{Path: at, Operation: g.operation, To: to, Denied: g.denied, EndUnixNanos: g.end}
 }
 
+// listsPermit says whether somebody who sees a path is shown a grant or denial there.
+func (w world) listsPermit(who somebody, g permit, p string, now int64) bool {
+	return !w.principal(g.to) || g.to == who.path || w.may(who, "Admin", p, now) || w.may(who, "Read", g.to, now)
+}
+
 // explainPermits gives those of an operation and of View that apply to somebody.
 func (w world) explainPermits(asker, about somebody, operation, p string, now int64) (all []*pb.PermissionEntry) {
 	for _, step := range way(p) {

@@ -252,6 +252,9 @@ func (s *workshop) write(p string, n note) {
 		}
 		at.notes[i] = n
 	} else {
+		if n.tag == "clause" && s.hasGrants { // or it would take the mark of one that the command removes
+			asked.GetClause().IsDefault = new(n.isDefault)
+		}
 		at.notes = append(at.notes, n)
 	}
 	s.add(&pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: p, Annotation: asked, IfVersion: -1}}},

@@ -79,7 +79,7 @@ func (r *review) describeGrant(row *pb.AccessReviewRow, why reason, at kv.Moment
 		row.Grant = &pb.RoleGrant{EndUnixNanos: why.grantEnd, Granted: origin}
 		r.limitToAccount(row.Grant, path.Path(row.Principal), at)
 	}
-	if !origin.BeforeHistory {
-		row.SinceUnixNanos = max(row.SinceUnixNanos, origin.UnixNanos)
+	if !origin.BeforeHistory && origin.UnixNanos >= row.SinceUnixNanos { // the later of the two gave the access
+		row.SinceUnixNanos, row.Grant.Granted = origin.UnixNanos, origin
 	}
 }

@@ -22,6 +22,11 @@ func Export(page *pb.ExportResponse, format uint32) (*pb.ExportResponse, error) 
 		if err != nil {
 			return nil, err
 		}
+		if format >= PermissionFormat {
+			exported.Annotations = annotations
+			translated.Format, translated.Nodes = page.Format, append(translated.Nodes, exported)
+			continue
+		}
 		if annotations, err = appendPermissions(annotations, exported); err != nil {
 			return nil, err
 		}

@@ -7,11 +7,8 @@ import (
 	"google.golang.org/protobuf/testing/protocmp"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 )
 
 func TestOlderClientRestoresDenialsAndRemovesNone(t *testing.T) {
@@ -46,58 +43,5 @@ func TestOlderClientRestoresDenialsAndRemovesNone(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, got.GetPermissions(), protocmp.Transform()); err != nil || diff != "" {
 		t.Errorf("error %v, -want +got\n%s", err, diff)
-	}
-}
-
-func TestReplacedClauseKeepsItsMark(t *testing.T) {
-	write := func(operation string, isDefault *bool, sets ...*pb.RoleSet) *pb.Change {
-		content := &pb.Annotation_Clause{Clause: &pb.Clause{Operation: operation, IsDefault: isDefault, Sets: sets}}
-		return annotate("/data/x", &pb.Annotation{Tag: clauseTag, Content: content}, 0)
-	}
-	remove := func(unique uint64) *pb.Change { return unannotate("/data/x", clauseTag, unique, 0) }
-	nobody := &pb.RoleSet{}
-	for name, test := range map[string]struct {
-		changes                 []*pb.Change
-		wantDefault, wantRefuse bool
-	}{
-		"the default":       {changes: []*pb.Change{remove(1), write("Read", nil, nobody)}, wantDefault: true},
-		"the strict clause": {changes: []*pb.Change{remove(2), write("Read", nil, nobody)}},
-		"another operation": {changes: []*pb.Change{remove(1), write("Write", nil, nobody)}},
-		"stated":            {changes: []*pb.Change{remove(1), write("Read", new(false), nobody)}},
-		"both":              {changes: []*pb.Change{remove(1), remove(2), write("Read", nil, nobody)}, wantRefuse: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			m := fsmtest.New(t)
-			m.Upgrade()
-			m.Leaf("/data/x")
-			m.Change(write("Read", new(true)))
-			m.Change(write("Read", nil))
-			translate := func() (req *pb.ChangeRequest, err error) {
-				m.View(func(v *command.Reading) {
-					v.Caller = command.Caller{Operator: true}
-					req, err = KeepDefaults(v, &pb.ChangeRequest{Changes: test.changes})
-				})
-				return req, err
-			}
-			req, err := translate()
-			if err != nil || test.wantRefuse {
-				if !test.wantRefuse || fault.KindOf(err) != fault.Conflict {
-					t.Fatalf("got %v, want a conflict: %t", err, test.wantRefuse)
-				}
-				return
-			}
-			unique := fsmtest.Must(m.Operator, acl.Change, req).Changed[1].Unique
-			m.View(func(v *command.Reading) {
-				for _, c := range tree.Clauses(v, "/data/x") {
-					if c.Unique == unique && c.Default != test.wantDefault {
-						t.Errorf("the new clause is a default: got %t, want %t", c.Default, test.wantDefault)
-					}
-				}
-			})
-			retry, err := translate()
-			if diff := cmp.Diff(req, retry, protocmp.Transform()); err != nil || diff != "" {
-				t.Errorf("error %v, -first +retry\n%s", err, diff)
-			}
-		})
 	}
 }

@@ -40,14 +40,19 @@ func (s *Server) translateResponse(ctx context.Context, req, res proto.Message) 
 		compat.ExportAudit(ctx, batch)
 	}
 	export, ok := req.(*pb.ExportRequest)
-	if !ok || s.store.Position().Format < compatFormat {
+	if !ok {
+		return res, nil
+	}
+	page := res.(*pb.ExportResponse)
+	page.Format = s.store.Position().Format
+	if page.Format < compatFormat {
 		return res, nil
 	}
 	format, err := compat.ClientFormat(ctx, export)
 	if err != nil || format == system.Format {
 		return res, err
 	}
-	return compat.Export(res.(*pb.ExportResponse), format)
+	return compat.Export(page, format)
 }
 
 // serveUnary is forwardOrServe with the errors that older clients expect. Only the node that a client has
