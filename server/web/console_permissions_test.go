@@ -94,6 +94,9 @@ func TestADrivesPageNamesItsReaders(t *testing.T) {
 		ann.followLink(ann.get("/files/?path=/drive/p/d/"), "Who has access").says(t, "can be incomplete", "Request access", "!Grant access", "!Deny access", "!everyone")
 		sam.get(drivePermissions).want(t, http.StatusNotFound, "There is nothing here")
 
+		check(t)(cluster.As("/user/mia").Drive.Create(t.Context(), &pb.CreateDriveRequest{Path: "/drive/p/d/inner"}))
+		mia.get("/files/?path=/drive/p/d/inner/").want(t, http.StatusOK, `href="/tree/drive/p/d/inner"`, "Shares and links")
+
 		share, err := cluster.As("/user/mia").Drive.Share(t.Context(), &pb.CreateShareRequest{Path: "/drive/p/d/raw/", With: []string{"/user/sam"}})
 		check(t)(share, err)
 		sam.get("/files/?path=share:"+share.Id+"/").says(t, "New folder", "!Who has access")

@@ -15,7 +15,7 @@ import (
 // previewInput is the name of the Preview button.
 const previewInput = "preview"
 
-// CanPreview reports whether the form corrects charges, and its user may do so.
+// CanPreview reports whether the form corrects charges or changes access, and its user may do so.
 func (f *form) CanPreview() bool {
 	return !f.Request && (correction.NewResponse(f.call) != nil || f.changesAccess())
 }

@@ -164,11 +164,11 @@ func (p *folderPage) describeDrive(v *visit) (err error) {
 	return err
 }
 
-// driveOf returns the drive that has a folder, or nil if the user may not see it. Projects can be
-// nested, so the path alone does not say where the drive's name ends.
+// driveOf returns the drive that has a folder, or nil if the user may not see it. Projects and
+// drives can be nested, so it is the deepest drive on the path.
 func (v *visit) driveOf(folder string) (*pb.DriveInfo, error) {
 	names := strings.Split(folder, "/")
-	for end := 3; end <= len(names); end++ { // from /drive/NAME
+	for end := len(names); end >= 3; end-- { // up to /drive/NAME
 		drive, err := v.drive.Describe(v.Context(), &pb.DrivePathRequest{Path: strings.Join(names[:end], "/")})
 		if !isHidden(err) && !isInvalid(err) {
 			return drive, err
