@@ -56,6 +56,8 @@ type upgraded struct {
 	Steps []string `json:"steps,omitempty"`
 	// AuditorSteps are those that add the auditor role.
 	AuditorSteps []string `json:"auditor_steps,omitempty"`
+	// DefaultsStep is the one that lets grants pass the clauses at the top of the tree.
+	DefaultsStep string `json:"defaults_step,omitempty"`
 
 	terms *pb.UsageTermsResponse
 }
@@ -71,6 +73,9 @@ func (u upgraded) Table(w io.Writer) {
 	}
 	if len(u.AuditorSteps) > 0 {
 		fmt.Fprintf(w, "\nTo add a role for auditors, run as an operator:\n\n  %s\n", strings.Join(u.AuditorSteps, "\n  "))
+	}
+	if u.DefaultsStep != "" {
+		fmt.Fprintf(w, "\nGrants only pass clauses that are marked as defaults. Unless one of these must bind everybody, run:\n\n  %s\n", u.DefaultsStep)
 	}
 }
 
@@ -89,6 +94,9 @@ func upgrade(ctx context.Context, c *client.Client) (upgraded, error) {
 	done := upgraded{Format: res.Format}
 	if done.Steps, err = projectSteps(ctx, c); err == nil {
 		done.AuditorSteps, err = auditorSteps(ctx, c)
+	}
+	if err == nil {
+		done.DefaultsStep, err = defaultsStep(ctx, c)
 	}
 	if err != nil {
 		return upgraded{}, fault.In(fmt.Sprintf("the cluster is at format %d, but its access tree could not be checked", res.Format), err)

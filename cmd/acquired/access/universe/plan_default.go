@@ -53,6 +53,14 @@ func (p *planner) inheritMarks(at path.Path, wanted, have []item) error {
 			const format = "%s: the file replaces both a default and a strict clause for %s: say which clauses are defaults, with default: true"
 			return fault.Conflict.New(format, at, want.operation()).With("path", string(at))
 		}
+		// With more new clauses than defaults, one of them is a further limit, which must not become a default.
+		isOfKind := func(it *item) bool { return it.operation() == want.operation() }
+		defaults := slices.DeleteFunc(slices.Clone(replaced), func(h item) bool { return !isOfKind(&h) })
+		written := slices.DeleteFunc(slices.Clone(edited), func(it *item) bool { return !isOfKind(it) })
+		if replaces(true) && len(written) > len(defaults) {
+			p.removedMarks.add(at, want.text)
+			continue
+		}
 		p.inheritMark(at, want, replaces(true))
 	}
 	return nil

@@ -26,7 +26,7 @@ type permissionPlan struct {
 	limitedLater map[path.Path]bool
 	last         []*pb.Change
 
-	keptDenials, liftedDenials, revokedGrants examples
+	keptDenials, skippedDenials, liftedDenials, revokedGrants examples
 }
 
 // comparePermissions plans all grants and denials. nodes are in the order in which they are planned.
@@ -110,6 +110,9 @@ func (p *planner) comparePermissionsAt(n *Node, have []permission, now int64) (m
 			continue
 		case want.to != Everyone && p.isLeftOut(want.to):
 			p.note(n.Path, "the "+want.text()+" is left out: load the file again with --merge once its subject exists")
+			if want.denied {
+				p.permissions.skippedDenials.add(n.Path, want.text())
+			}
 			continue
 		case exists && p.mode != Replace:
 			return nil, nil, fault.Conflict.New("%s: the file has the %s, and the cluster the %s", n.Path, want.text(), was.text()).With("path", string(n.Path))

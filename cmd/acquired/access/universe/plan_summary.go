@@ -38,6 +38,7 @@ func (p *planner) summarize() {
 	warn(p.keptMarks, `default marks are kept (%s), because the file has no "default" field`)
 	warn(p.removedMarks, "this removes default marks, so grants no longer pass these clauses (%s)")
 	warn(p.permissions.keptDenials, `denials are kept (%s), because the file may be older than they are: to remove them, add "denials: []" to a node`)
+	warn(p.permissions.skippedDenials, "denials are left out, because their subjects do not exist yet (%s): load the file again with --merge once they do")
 	warn(p.permissions.liftedDenials, "this removes denials that the file lacks (%s)")
 	warn(p.permissions.revokedGrants, "this revokes grants that the file lacks (%s)")
 	warn(p.unheldRoles, "a role has no effect outside /user and /workload (%s): give access with acquired permission grant")

@@ -189,7 +189,7 @@ func (w *clauseWriter) put(g *cli.Globals, cmd *cobra.Command, path string, writ
 		clause := written.GetClause()
 		if same := findSameClause(there, written); same != nil {
 			if clause.IsDefault == nil && same.GetClause().GetIsDefault() {
-				cli.Warn(cmd, fmt.Sprintf("clause %d is a default, which grants pass: to make it bind everybody, add --default=false", same.Unique))
+				warnOfKeptMark(cmd, same.Unique)
 			}
 			if clause.IsDefault == nil || clause.GetIsDefault() == same.GetClause().GetIsDefault() {
 				existing := annotated{cli.Written{Index: c.Index()}, same.Unique, same.Version}
@@ -198,6 +198,7 @@ func (w *clauseWriter) put(g *cli.Globals, cmd *cobra.Command, path string, writ
 			written.Unique = same.Unique // only its mark changes
 		}
 		replaced := findClause(there, written.Unique)
+		keepsMark := clause.IsDefault == nil && replaced.GetClause().GetIsDefault()
 		if !clause.GetIsDefault() && !replaced.GetClause().GetIsDefault() {
 			clause.IsDefault = nil // a cluster of an earlier format refuses the field
 		}
@@ -212,9 +213,16 @@ func (w *clauseWriter) put(g *cli.Globals, cmd *cobra.Command, path string, writ
 			if clause.GetIsDefault() {
 				sentence += " as a default"
 			}
+			if keepsMark {
+				warnOfKeptMark(cmd, saved.Unique)
+			}
 			return preview.Outcome{Data: saved, Sentence: sentence}
 		}), nil
 	})
+}
+
+func warnOfKeptMark(cmd *cobra.Command, unique uint64) {
+	cli.Warn(cmd, fmt.Sprintf("clause %d is a default, which grants pass: to make it bind everybody, add --default=false", unique))
 }
 
 // ownClauses returns the clauses that are attached to a described path.

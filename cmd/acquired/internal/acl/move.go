@@ -29,8 +29,9 @@ func aclMoveCommand(g *cli.Globals) *cobra.Command {
 move with it. In another directory it inherits other rules, so try --dry-run first.
 
 Only paths below /data can change their directory. That requires Write on both directories and Admin
-on the node. Wherever a denial, or a rule that is not a default, would stop applying, you must also be
-allowed to remove it. A node cannot leave a two-person rule or a required security level.`,
+on the node. If it brings rules along, you need Admin on the new directory too. Wherever a denial, or a
+rule that is not a default, would stop applying, you must be allowed to remove it. A node cannot leave a
+two-person rule or a required security level.`,
 		Example: `  acquired acl mv /data/physics/lhc atlas
   acquired acl mv /data/chem/set /data/physics/set --dry-run`,
 		Args: cli.Arguments(2, 2, "PATH TO"),

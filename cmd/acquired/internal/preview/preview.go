@@ -18,7 +18,7 @@ import (
 const (
 	// maxNamed is how many principals a dry run names.
 	maxNamed = 1000
-	// countTimeout bounds how long counting can delay a change.
+	// countTimeout bounds how long a busy node can delay a change. The node itself bounds the work of counting.
 	countTimeout = 5 * time.Second
 )
 
@@ -27,7 +27,7 @@ type Plan struct {
 	// Change or Project is what Apply sends.
 	Change  *pb.ChangeRequest
 	Project *pb.ChangeProjectRequest
-	// Check refuses the change because of its preview. It may be nil, and is skipped without a preview.
+	// Check refuses the change because of its preview. It may be nil. Otherwise the change requires a preview.
 	Check func(*pb.PreviewPermissionsResponse) error
 	// Apply sends the change.
 	Apply func() (Outcome, error)
@@ -124,8 +124,8 @@ func (f *Flag) Run(g *cli.Globals, cmd *cobra.Command, makePlan func(context.Con
 	return nil
 }
 
-func (p Plan) preview(ctx context.Context, c *client.Client, named uint32) (*pb.PreviewPermissionsResponse, error) {
-	req := &pb.PreviewPermissionsRequest{Limit: named, Proposal: &pb.PreviewPermissionsRequest_Change{Change: p.Change}}
+func (p Plan) preview(ctx context.Context, c *client.Client, named uint32, quick bool) (*pb.PreviewPermissionsResponse, error) {
+	req := &pb.PreviewPermissionsRequest{Limit: named, Quick: quick, Proposal: &pb.PreviewPermissionsRequest_Change{Change: p.Change}}
 	if p.Project != nil {
 		req.Proposal = &pb.PreviewPermissionsRequest_Project{Project: p.Project}
 	}
@@ -133,7 +133,7 @@ func (p Plan) preview(ctx context.Context, c *client.Client, named uint32) (*pb.
 }
 
 func (p Plan) check(previewed *pb.PreviewPermissionsResponse) error {
-	if p.Check == nil || previewed == nil {
+	if p.Check == nil {
 		return nil
 	}
 	return p.Check(previewed)
@@ -144,7 +144,7 @@ func (p Plan) try(ctx context.Context, c *client.Client, cmd *cobra.Command) (cl
 	if p.done != nil {
 		return cli.Say(newReport(&pb.PreviewPermissionsResponse{}), "%s\n%s", p.done.Sentence, dryRunNotice), nil
 	}
-	previewed, err := p.preview(ctx, c, maxNamed)
+	previewed, err := p.preview(ctx, c, maxNamed, false)
 	if fault.IsUnsupported(err) {
 		return nil, cli.WithHint(err, "nothing was changed. --dry-run requires cluster format 7: see acquired cluster upgrade")
 	}
@@ -157,19 +157,30 @@ func (p Plan) try(ctx context.Context, c *client.Client, cmd *cobra.Command) (cl
 	return newReport(previewed), p.check(previewed)
 }
 
-// apply counts and then sends the change. A failed count never stops it: the cluster may be older, and a
+// count previews the change, quickly unless Check depends on it.
+func (p Plan) count(ctx context.Context, c *client.Client) (*pb.PreviewPermissionsResponse, error) {
+	if p.Check != nil {
+		return p.preview(ctx, c, 1, false)
+	}
+	counting, cancel := context.WithTimeout(ctx, countTimeout)
+	defer cancel()
+	return p.preview(counting, c, 1, true)
+}
+
+// apply counts and then sends the change. A failed count only stops one with a Check: the cluster may be older, and a
 // retry of a change that has been applied may be refused as a new one would be.
 func (p Plan) apply(ctx context.Context, c *client.Client) (result, error) {
 	if p.done != nil {
 		return newResult(*p.done, &pb.PreviewPermissionsResponse{}), nil
 	}
-	if p.uncounted || cli.IsAsking(ctx) {
+	if p.Check == nil && (p.uncounted || cli.IsAsking(ctx)) {
 		outcome, err := p.Apply()
 		return newResult(outcome, nil), err
 	}
-	counting, cancel := context.WithTimeout(ctx, countTimeout)
-	previewed, countErr := p.preview(counting, c, 1)
-	cancel()
+	previewed, countErr := p.count(ctx, c)
+	if p.Check != nil && countErr != nil {
+		return result{}, cli.WithHint(countErr, "nothing was changed, because it could not be checked that nobody gains access")
+	}
 	if err := p.check(previewed); err != nil {
 		return result{}, err
 	}
@@ -183,6 +194,8 @@ func (p Plan) apply(ctx context.Context, c *client.Client) (result, error) {
 	case fault.IsUnsupported(countErr): // an older cluster never counts, so a note would only be noise
 	case outcome.Index <= countedAt:
 		applied.notCounted = "the change was applied earlier, under the same request id"
+	case fault.KindOf(countErr) == fault.Exhausted:
+		applied.notCounted = "that would take long; a change with --dry-run is counted in full"
 	case countErr != nil:
 		applied.notCounted = countErr.Error()
 	default:
