@@ -31,6 +31,9 @@ func (c *changer) allow(p path.Path, a *pb.Annotation) (written tree.Header, err
 	if err := CheckGrantEnd(c.tx, command.Admin, p, 0); err != nil {
 		return written, err
 	}
+	if err := c.checkNotByGrantAlone(p, wanted.Operation); err != nil {
+		return written, err
+	}
 	rules := rulesAt(c.tx, p, tree.Clauses(c.tx, p))
 	if err := c.checkAllowable(p, &wanted, rules); err != nil {
 		return written, err

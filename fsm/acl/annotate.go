@@ -99,6 +99,9 @@ func (c *changer) putClause(p path.Path, header tree.Header, in *pb.Clause, ifVe
 	if err := CheckGrantEnd(c.tx, command.Admin, p, header.End); err != nil {
 		return header, err
 	}
+	if err := c.checkNotByGrantAlone(p, clause.Operation); err != nil {
+		return header, err
+	}
 	if before, ok := findClause(c.tx, p, header.Unique); ok {
 		if err := c.mayAlterClause(before); err != nil {
 			return header, err
@@ -110,7 +113,7 @@ func (c *changer) putClause(p path.Path, header tree.Header, in *pb.Clause, ifVe
 		if in.IsDefault == nil {
 			clause.Default = before.Default
 		}
-		if err := c.checkNotByGrantAlone(p, &before, &clause); err != nil {
+		if err := c.checkNotByGrantAlone(p, before.Operation); err != nil {
 			return header, err
 		}
 		c.lost.rewritten(c.tx.Time, p, &before, &clause)
@@ -119,9 +122,6 @@ func (c *changer) putClause(p path.Path, header tree.Header, in *pb.Clause, ifVe
 			if clause.Default, err = c.inheritsMark(p, clause.Operation); err != nil {
 				return header, err
 			}
-		}
-		if err := c.checkNotByGrantAlone(p, nil, &clause); err != nil {
-			return header, err
 		}
 		c.lost.clause(p, clause.Operation)
 	}
@@ -297,6 +297,9 @@ func (c *changer) takeOff(p path.Path, req *pb.Unannotate) error {
 			return err
 		}
 		if err := CheckGrantEnd(c.tx, command.Admin, p, clause.End); err != nil {
+			return err
+		}
+		if err := c.checkNotByGrantAlone(p, clause.Operation); err != nil {
 			return err
 		}
 		c.lost.clause(p, clause.Operation)

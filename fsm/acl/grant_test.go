@@ -180,6 +180,16 @@ func TestAGrantStaysRevocable(t *testing.T) {
 	// She may not ask which roles Ann holds.
 	wantWarning(t, head, "/user/ann keeps Write on /data/unit through a grant on /data", revoking("/data/unit", "/user/ann", "Write"))
 
+	// She cannot bring in a denial that she could not write there.
+	m.Principal("/user/pat")
+	must(t, admin, directoryAt("/data/chem/guest"), granting("/data/chem", "/user/pat", 0, "Admin"), granting("/data/chem/guest", "/user/head", 0, "Write", "Admin"))
+	must(t, head, directoryAt("/data/unit/box"), denying("/data/unit/box", "/user/pat", false, "View"))
+	wantRefusal(t, m, head, fault.Denied, "/user/pat administers /data/chem", moving("/data/unit/box", "/data/chem/guest/box"))
+
+	// Nor can she remove the clause through which the site administers it.
+	must(t, admin, granting("/data", "/user/pat", 0, "Admin"), granting("/role", "/user/pat", 0, "UseRole"))
+	wantRefusal(t, m, as(m, "/user/pat"), fault.Denied, "only through a grant", unannotate("/data", "clause", 3))
+
 	// Nor can she move data out of a clause that she could not remove.
 	must(t, admin, leafAt("/data/unit/closed/set"), annotated("/data/unit/closed", clauseNote("Read", 0, []string{"/role/study"})))
 	wantRefusal(t, m, head, fault.Denied, "may not UseRole /role/study", moving("/data/unit/closed/set", "/data/unit/open"))

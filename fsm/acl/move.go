@@ -1,7 +1,6 @@
 package acl
 
 import (
-	"iter"
 	"slices"
 
 	"acquired/fsm/command"
@@ -44,6 +43,12 @@ func (c *changer) move(req *pb.MoveNode) error {
 	newPath := func(moved *tree.Node) path.Path { return to + moved.Path[len(n.Path):] }
 	for _, moved := range subtree {
 		if err := c.checkMove(moved, newPath(moved)); err != nil {
+			return err
+		}
+		if isRename {
+			continue
+		}
+		if err := c.mayBringRules(moved.Path, to.Parent()); err != nil {
 			return err
 		}
 	}
@@ -114,11 +119,6 @@ func (c *changer) mayMove(p, directory path.Path) error {
 	if err := c.requireLastingAdmin(p); err != nil {
 		return err
 	}
-	if c.hasOwnRules(p) { // bringing them there is like writing them there
-		if err := c.mayBringRules(p, directory); err != nil {
-			return err
-		}
-	}
 	for left := range p.Parent().Ancestors() {
 		if left.Covers(directory) {
 			continue
@@ -130,23 +130,29 @@ func (c *changer) mayMove(p, directory path.Path) error {
 	return c.checkKeepsProvider(p, directory)
 }
 
-// hasOwnRules reports whether a subtree has a clause, a grant or a denial.
-func (c *changer) hasOwnRules(p path.Path) bool {
-	if len(tree.Clauses(c.tx, p)) > 0 || permission.IsMarked(c.tx, p) {
-		return true
+// mayBringRules requires for the rules of a moved node what writing them in its new directory would.
+func (c *changer) mayBringRules(p, directory path.Path) error {
+	clauses := rulesOn(c.tx, p, tree.Clauses(c.tx, p))
+	if len(clauses) == 0 && !permission.IsMarked(c.tx, p) && !c.hasText(p, tree.TagTwoPeople) {
+		return nil
 	}
-	for _, below := range []iter.Seq[path.Path]{tree.ClausesBelow(c.tx, p), permission.Grants.PathsBelow(c.tx, p), permission.Denials.PathsBelow(c.tx, p)} {
-		for range below {
-			return true
+	if allowed, _ := c.caller().check(command.Admin, directory); !allowed {
+		return fault.Denied.New("moving %s requires Admin on %s, because it would bring rules of its own there", p, directory).
+			With("operation", command.Admin.String()).With("path", string(directory))
+	}
+	for _, clause := range clauses {
+		if err := c.checkNotByGrantAlone(directory, clause.Operation); err != nil {
+			return err
 		}
 	}
-	return false
-}
-
-func (c *changer) mayBringRules(p, directory path.Path) error {
-	if allowed, _ := c.caller().check(command.Admin, directory); !allowed {
-		return fault.Denied.New("moving %s requires Admin on %s, because it would bring clauses, grants or denials of its own there", p, directory).
-			With("operation", command.Admin.String()).With("path", string(directory))
+	brought := permissionChange{at: permission.Node{Path: directory}, operations: []command.Operation{command.View, command.Admin}}
+	for denial := range permission.Denials.At(c.tx, p) {
+		if n := tree.Ref(denial.Subject).Find(c.tx); n != nil && denial.Has(c.tx.Time, brought.operations...) {
+			brought.subjects = append(brought.subjects, permission.Node{Path: n.Path, Born: n.Born})
+		}
+	}
+	if err := c.checkNotSuperiors(&brought); err != nil {
+		return err
 	}
 	return c.requireLastingAdmin(directory)
 }

@@ -95,20 +95,17 @@ func (c *changer) checkNotSuperiors(change *permissionChange) error {
 }
 
 // checkNotByGrantAlone is checkNotSuperiors for clauses. Somebody who has Admin only through a grant may not
-// add or narrow one for View or Admin. before is the clause that is replaced, or nil.
-func (c *changer) checkNotByGrantAlone(p path.Path, before, after *tree.Clause) error {
-	if after.Operation != command.View && after.Operation != command.Admin || permission.Grants.Empty(c.tx) {
+// add, change or remove one for View or Admin.
+func (c *changer) checkNotByGrantAlone(p path.Path, o command.Operation) error {
+	if o != command.View && o != command.Admin || permission.Grants.Empty(c.tx) {
 		return nil
 	}
 	who := c.caller()
 	if who.operator || who.supposing != nil || who.closure.May(command.Admin, rightsAt(c.tx, p, c.tx.Time)) {
 		return nil
 	}
-	if before != nil && widens(c.tx.Time, before, after) {
-		return nil
-	}
-	return fault.Denied.New("you administer %s only through a grant, so you cannot restrict %s there, which could shut out those who gave it: "+
-		"restrict Read or Write instead, or ask them", p, after.Operation).With("path", string(p))
+	return fault.Denied.New("you administer %s only through a grant, so you cannot change its clauses for %s, which could shut out those who gave it: "+
+		"use a grant, restrict Read or Write, or ask them", p, o).With("path", string(p))
 }
 
 // History decides who may read records about nodes that may have been removed since. A node that
