@@ -65,6 +65,9 @@ func (n *Node) body(parent bool) *yaml.Node {
 	if len(n.Roles) > 0 {
 		put(b, "roles", rolesNode(n.Roles))
 	}
+	if managed := n.sourceRoles(); len(managed) > 0 {
+		put(b, "source_roles", setNode(managed))
+	}
 	if len(n.Clauses) > 0 {
 		list := &yaml.Node{Kind: yaml.SequenceNode, Tag: "!!seq"}
 		for i := range n.Clauses {
@@ -91,17 +94,27 @@ func (n *Node) body(parent bool) *yaml.Node {
 	return b
 }
 
+// sourceRoles returns the roles that an identity source gave. A file lists them apart, because programs
+// that read a dump expect a role without dates to be a string.
+func (n *Node) sourceRoles() (managed []path.Path) {
+	for _, r := range n.Roles {
+		if r.Source != "" {
+			managed = append(managed, r.Role)
+		}
+	}
+	return managed
+}
+
 func rolesNode(roles []Role) *yaml.Node {
 	list := flow(yaml.SequenceNode)
 	roles = slices.Clone(roles)
 	slices.SortStableFunc(roles, func(a, b Role) int { return strings.Compare(string(a.Role), string(b.Role)) })
 	for _, r := range roles {
 		item := scalar(string(r.Role))
-		if r.Period != (Period{}) || r.Source != "" {
+		if r.Period != (Period{}) {
 			item = flow(yaml.MappingNode)
 			put(item, "role", scalar(string(r.Role)))
 			r.Period.put(item)
-			putSource(item, r.Source)
 		}
 		list.Content = append(list.Content, item)
 	}

@@ -89,6 +89,7 @@ func (p *parser) node(key, body *yaml.Node) (n Node, err error) {
 	if body.Kind == yaml.ScalarNode && body.ShortTag() == "!!null" {
 		return n, nil
 	}
+	var sourceRoles *yaml.Node
 	err = p.mapping(body, "a node",
 		field{"kind", func(v *yaml.Node) error { return p.kind(v, &n) }},
 		field{"roles", func(v *yaml.Node) error { return p.roles(v, &n) }},
@@ -101,8 +102,29 @@ func (p *parser) node(key, body *yaml.Node) (n Node, err error) {
 		field{"grants", func(v *yaml.Node) error { return p.grants(v, &n) }},
 		field{"denials", func(v *yaml.Node) error { return p.denials(v, &n) }},
 		p.source(&n.Source),
+		field{"source_roles", func(v *yaml.Node) error { sourceRoles = v; return nil }},
 	)
+	if err != nil || sourceRoles == nil {
+		return n, err
+	}
+	err = p.markSourceRoles(sourceRoles, &n)
 	return n, err
+}
+
+// markSourceRoles reads the list that says which of a node's roles its source gave.
+func (p *parser) markSourceRoles(v *yaml.Node, n *Node) error {
+	if n.Source == "" {
+		return p.errorf(v, "source_roles requires source")
+	}
+	return p.list(v, "source_roles", func(item *yaml.Node) error {
+		role, err := p.role(item)
+		for i := range n.Roles {
+			if n.Roles[i].Role == role {
+				n.Roles[i].Source = n.Source
+			}
+		}
+		return err
+	})
 }
 
 func (p *parser) kind(v *yaml.Node, n *Node) error {
@@ -134,7 +156,7 @@ func (p *parser) appliedRole(v *yaml.Node, n *Node) (err error) {
 	} else {
 		err = p.mapping(v, "a role",
 			field{"role", func(v *yaml.Node) (err error) { r.Role, err = p.role(v); return err }},
-			p.time("start", &r.Start), p.time("end", &r.End), p.source(&r.Source),
+			p.time("start", &r.Start), p.time("end", &r.End),
 		)
 	}
 	switch {

@@ -71,7 +71,7 @@ func TestLoadLeavesAloneWhatASourceManages(t *testing.T) {
 	d.wantPlan("nodes:\n  /user/uni/ida: {roles: /role/manual, annotations: [{tag: ssh-pubkey, text: own}]}", universe.Merge, "",
 		"+ /user/uni/ida role /role/manual", `+ /user/uni/ida annotation ssh-pubkey "own"`)
 	dump := d.dump()
-	olderDump := strings.NewReplacer(", source: uni", "", "    source: uni\n", "").Replace(dump)
+	olderDump := strings.NewReplacer(", source: uni", "", "    source_roles: [/role/mapped]\n", "", "    source: uni\n", "").Replace(dump)
 	d.wantPlan(dump, universe.Replace, "")
 	d.wantPlan(olderDump, universe.Replace, "")
 
