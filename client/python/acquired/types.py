@@ -104,7 +104,7 @@ class Annotate:
     it, and project roles cannot be applied this way. For a role, a grant of ApplyRole on the user or
     workload can take the place of Admin. A clause requires UseRole on every role in it and in the clause
     that it replaces; for a project role, Admin on the project instead. Admin that comes only from a
-    grant does not allow adding or narrowing a clause for View or Admin.
+    grant does not cover clauses for View or Admin.
     """
     path: str = ""
     annotation: t.Optional[Annotation] = None

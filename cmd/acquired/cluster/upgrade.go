@@ -96,7 +96,7 @@ func upgrade(ctx context.Context, c *client.Client) (upgraded, error) {
 		done.AuditorSteps, err = auditorSteps(ctx, c)
 	}
 	if err == nil {
-		done.DefaultsStep, err = defaultsStep(ctx, c)
+		done.DefaultsStep, err = defaultsStep(ctx, c, len(done.Steps) > 0)
 	}
 	if err != nil {
 		return upgraded{}, fault.In(fmt.Sprintf("the cluster is at format %d, but its access tree could not be checked", res.Format), err)

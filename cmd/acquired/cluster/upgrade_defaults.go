@@ -14,8 +14,8 @@ import (
 var defaultPaths = []string{"/data", "/user", "/workload", "/role", "/account", "/queue", "/resource"}
 
 // defaultsStep returns the command that lets grants pass the starter tree's clauses, or "" if somebody
-// has marked one of them already.
-func defaultsStep(ctx context.Context, c *client.Client) (string, error) {
+// has marked one of them already. afterProjectSteps is set if those steps come first, which put clauses on all the paths.
+func defaultsStep(ctx context.Context, c *client.Client, afterProjectSteps bool) (string, error) {
 	var paths []string
 	for _, path := range defaultPaths {
 		node, err := c.Acl.Describe(ctx, &pb.DescribeRequest{Path: path})
@@ -29,7 +29,7 @@ func defaultsStep(ctx context.Context, c *client.Client) (string, error) {
 			}
 			hasClauses = hasClauses || a.GetClause() != nil
 		}
-		if hasClauses {
+		if hasClauses || afterProjectSteps {
 			paths = append(paths, path)
 		}
 	}

@@ -135,7 +135,10 @@ roles to restore. Commas separate the roles of a set, and colons separate the se
 				}
 				change.Force = force
 				plan := planChange(ctx, c, cmd, &request, change, reporting("Restored the access rules of %s", args[0]))
-				plan.Check = func(previewed *pb.PreviewPermissionsResponse) error { return refuseGains(args[0], previewed) }
+				// Restoring a rule's earlier roles only narrows it, but removing one can open something.
+				if slices.ContainsFunc(change.Changes, func(one *pb.Change) bool { return one.GetUnannotate() != nil }) {
+					plan.Check = func(previewed *pb.PreviewPermissionsResponse) error { return refuseGains(args[0], previewed) }
+				}
 				return plan, nil
 			})
 		},

@@ -179,7 +179,7 @@ func (p Plan) apply(ctx context.Context, c *client.Client) (result, error) {
 	}
 	previewed, countErr := p.count(ctx, c)
 	if p.Check != nil && countErr != nil {
-		return result{}, cli.WithHint(countErr, "nothing was changed, because it could not be checked that nobody gains access")
+		return result{}, cli.WithHint(countErr, "nothing was changed, because it could not be checked that nobody gains access; to remove a rule regardless, use acquired acl clause --remove")
 	}
 	if err := p.check(previewed); err != nil {
 		return result{}, err
