@@ -84,7 +84,7 @@ func (at *moment) compareHolders(s *workshop, who somebody, p string) {
 		case got.Everyone && !may:
 			s.t.Errorf("everyone is said to have %s on %s, and %s has not", o, p, principal)
 		case got.Everyone || !may:
-		case principal == who.path || w.may(who, "Read", principal, now) || isCounted && w.namesItself(principal, p):
+		case principal == who.path || w.may(who, "Read", principal, now) || isCounted && w.namesItself(principal, p, now):
 			wantNamed = append(wantNamed, principal)
 		case isCounted:
 			others++
@@ -95,9 +95,9 @@ func (at *moment) compareHolders(s *workshop, who somebody, p string) {
 	}
 }
 
-func (w world) namesItself(principal, p string) bool {
+func (w world) namesItself(principal, p string, now int64) bool {
 	return slices.ContainsFunc(way(p), func(step string) bool {
-		return slices.ContainsFunc(w.permitsAt(step), func(g permit) bool { return g.to == principal })
+		return slices.ContainsFunc(w.permitsAt(step), func(g permit) bool { return g.to == principal && !g.ended(now) })
 	})
 }
 

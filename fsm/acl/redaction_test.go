@@ -226,6 +226,15 @@ func (p *pair) knows(w world) (known knowledge) {
 		for _, entry := range w.explainPermits(p.who, p.who, "Read", n.Path, p.now) {
 			known.shown = append(known.shown, entry)
 		}
+		var listed []*pb.PermissionEntry
+		for _, g := range w.permitsAt(n.Path) {
+			if !g.ended(p.now) && w.listsPermit(p.who, g, n.Path, p.now) {
+				listed = append(listed, w.showPermit(p.who, n.Path, g, p.now))
+			}
+		}
+		for _, entry := range sortedEntries(listed) {
+			known.shown = append(known.shown, entry)
+		}
 		for _, o := range operations {
 			rules := w.ruling(o, n.Path, p.now)
 			for _, other := range askable {
