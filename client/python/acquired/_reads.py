@@ -66,6 +66,7 @@ READS = {
     "identity/principals",
     "identity/show-principal",
     "identity/access-keys",
+    "identity/expiring-access-keys",
     "identity/signature-versions",
     "identity/key-pairs",
     "identity/issuers",

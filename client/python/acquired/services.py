@@ -2936,12 +2936,14 @@ class IdentityService(Service):
         expires_unix_nanos: int = 0,
         project: str = "",
         resource: str = "",
+        read_only: bool = False,
+        under: t.Sequence[str] = (),
         timeout: t.Optional[float] = None,
         idempotency_key: str = "",
     ) -> m.CreateAccessKeyResponse:
         """CreateAccessKey creates an access key. Its secret appears only in this response. Requires Admin on
         the principal, unless it is the caller. A key for one service also requires View on its resource and
-        project.
+        project, and a limited key requires View on its paths.
 
         expires_unix_nanos: When it expires; 0 means never.
 
@@ -2949,12 +2951,21 @@ class IdentityService(Service):
 
         resource: Limits the key to one service: only Authenticate and Usage.Reserve accept it, and only for
         this resource. With a project, it can spend only the funds of that project.
+
+        read_only: The key can only read. Requires format 7.
+
+        under: Limits the key to at most 64 paths and what is below them, for the calls about files,
+        datasets, jobs, usage, transfers and checks. It is refused all other calls. A project includes its
+        drives, jobs and funds. The limits follow renames, and do not cover a new node at the path of a
+        removed one. Requires format 7.
         """
         return self._call(m.CreateAccessKeyResponse, "identity/create-access-key", {
             "principal": principal or None,
             "expires_unix_nanos": expires_unix_nanos or None,
             "project": project or None,
             "resource": resource or None,
+            "read_only": read_only or None,
+            "under": under,
         }, timeout, idempotency_key)
 
     def access_keys(
@@ -2966,6 +2977,41 @@ class IdentityService(Service):
         """AccessKeys lists a principal's access keys. Permissions are as for CreateAccessKey."""
         return self._call(m.AccessKeysResponse, "identity/access-keys", {
             "principal": principal or None,
+        }, timeout)
+
+    def expiring_access_keys(
+        self,
+        *,
+        before_unix_nanos: int = 0,
+        limit: int = 0,
+        cursor: str = "",
+        timeout: t.Optional[float] = None,
+    ) -> m.ExpiringAccessKeysResponse:
+        """ExpiringAccessKeys lists the keys that expire soon: the caller's own, and those of the principals on
+        which it has Admin.
+
+        before_unix_nanos: 0 means 30 days from now.
+        """
+        return self._call(m.ExpiringAccessKeysResponse, "identity/expiring-access-keys", {
+            "before_unix_nanos": before_unix_nanos or None,
+            "limit": limit or None,
+            "cursor": cursor or None,
+        }, timeout)
+
+    def iter_expiring_access_keys(
+        self,
+        *,
+        before_unix_nanos: int = 0,
+        limit: int = 0,
+        timeout: t.Optional[float] = None,
+    ) -> t.Iterator[m.AccessKey]:
+        """Yields the keys of all pages of expiring_access_keys().
+
+        before_unix_nanos: 0 means 30 days from now.
+        """
+        return self._pages(m.AccessKey, "keys", "identity/expiring-access-keys", {
+            "before_unix_nanos": before_unix_nanos or None,
+            "limit": limit or None,
         }, timeout)
 
     def remove_access_key(

@@ -2839,6 +2839,9 @@ class WhoamiResponse:
     actors: t.List[str] = dc.field(default_factory=builtins.list)
     """The principals acting on its behalf, newest first."""
     issuer: str = ""
+    read_only: bool = False
+    """The limits of the caller's access key, as in AccessKey. A key that is limited to paths gets no roles."""
+    under: t.List[str] = dc.field(default_factory=builtins.list)
 
 
 @dc.dataclass
@@ -3157,6 +3160,11 @@ class AccessKey:
     """The default project of requests signed with the key."""
     resource: str = ""
     """The only service for which the key works, if it is limited to one."""
+    read_only: bool = False
+    under: t.List[str] = dc.field(default_factory=builtins.list)
+    """The current paths to which the key is limited. One that no longer exists ends with " (removed)"."""
+    principal: str = ""
+    """The owner. Only ExpiringAccessKeys sets it."""
 
 
 @dc.dataclass
@@ -3169,6 +3177,14 @@ class CreateAccessKeyRequest:
     resource: str = ""
     """Limits the key to one service: only Authenticate and Usage.Reserve accept it, and only for this
     resource. With a project, it can spend only the funds of that project.
+    """
+    read_only: bool = False
+    """The key can only read. Requires format 7."""
+    under: t.List[str] = dc.field(default_factory=builtins.list)
+    """Limits the key to at most 64 paths and what is below them, for the calls about files, datasets, jobs,
+    usage, transfers and checks. It is refused all other calls. A project includes its drives, jobs and
+    funds. The limits follow renames, and do not cover a new node at the path of a removed one. Requires
+    format 7.
     """
 
 
@@ -3188,6 +3204,22 @@ class AccessKeysRequest:
 @dc.dataclass
 class AccessKeysResponse:
     keys: t.List[AccessKey] = dc.field(default_factory=builtins.list)
+
+
+@dc.dataclass
+class ExpiringAccessKeysRequest:
+    before_unix_nanos: int = 0
+    """0 means 30 days from now."""
+    limit: int = 0
+    cursor: str = ""
+
+
+@dc.dataclass
+class ExpiringAccessKeysResponse:
+    keys: t.List[AccessKey] = dc.field(default_factory=builtins.list)
+    """The key that expires first comes first."""
+    cursor: str = ""
+    """Empty on the last page."""
 
 
 @dc.dataclass

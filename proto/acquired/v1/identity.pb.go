@@ -229,8 +229,11 @@ type WhoamiResponse struct {
 	// The roles held, its own and inherited ones.
 	Roles []*RoleName `protobuf:"bytes,6,rep,name=roles,proto3" json:"roles,omitempty"`
 	// The principals acting on its behalf, newest first.
-	Actors        []string `protobuf:"bytes,7,rep,name=actors,proto3" json:"actors,omitempty"`
-	Issuer        string   `protobuf:"bytes,8,opt,name=issuer,proto3" json:"issuer,omitempty"`
+	Actors []string `protobuf:"bytes,7,rep,name=actors,proto3" json:"actors,omitempty"`
+	Issuer string   `protobuf:"bytes,8,opt,name=issuer,proto3" json:"issuer,omitempty"`
+	// The limits of the caller's access key, as in AccessKey. A key that is limited to paths gets no roles.
+	ReadOnly      bool     `protobuf:"varint,9,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	Under         []string `protobuf:"bytes,10,rep,name=under,proto3" json:"under,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -319,6 +322,20 @@ func (x *WhoamiResponse) GetIssuer() string {
 		return x.Issuer
 	}
 	return ""
+}
+
+func (x *WhoamiResponse) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
+	}
+	return false
+}
+
+func (x *WhoamiResponse) GetUnder() []string {
+	if x != nil {
+		return x.Under
+	}
+	return nil
 }
 
 type LoginRequest struct {
@@ -2461,7 +2478,7 @@ const file_acquired_v1_identity_proto_rawDesc = "" +
 	"\x04path\x18\x01 \x01(\tB\x04\x80\xa6&\x01R\x04path\x12 \n" +
 	"\bredacted\x18\x02 \x01(\bB\x04\x80\xa6&\x01R\bredacted\x12 \n" +
 	"\bdangling\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\bdangling\"\x0f\n" +
-	"\rWhoamiRequest\"\xfc\x01\n" +
+	"\rWhoamiRequest\"\xbb\x02\n" +
 	"\x0eWhoamiResponse\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x1a\n" +
@@ -2470,7 +2487,10 @@ const file_acquired_v1_identity_proto_rawDesc = "" +
 	"\fexpires_unix\x18\x05 \x01(\x03R\vexpiresUnix\x12+\n" +
 	"\x05roles\x18\x06 \x03(\v2\x15.acquired.v1.RoleNameR\x05roles\x12\x16\n" +
 	"\x06actors\x18\a \x03(\tR\x06actors\x12\x16\n" +
-	"\x06issuer\x18\b \x01(\tR\x06issuer\"\xbe\x01\n" +
+	"\x06issuer\x18\b \x01(\tR\x06issuer\x12!\n" +
+	"\tread_only\x18\t \x01(\bB\x04\x80\xa6&\x01R\breadOnly\x12\x1a\n" +
+	"\x05under\x18\n" +
+	" \x03(\tB\x04\x80\xa6&\x01R\x05under\"\xbe\x01\n" +
 	"\fLoginRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x12\n" +
 	"\x04unix\x18\x02 \x01(\x03R\x04unix\x12\x14\n" +
@@ -2612,7 +2632,7 @@ const file_acquired_v1_identity_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
 	"\x05clear\x18\x03 \x01(\bR\x05clear\"+\n" +
 	"\x13SetUnixNameResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index2\x97\x19\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index2\x83\x1a\n" +
 	"\bIdentity\x12F\n" +
 	"\x06Whoami\x12\x1a.acquired.v1.WhoamiRequest\x1a\x1b.acquired.v1.WhoamiResponse\"\x03\x90\x02\x01\x12H\n" +
 	"\x05Login\x12\x19.acquired.v1.LoginRequest\x1a\x17.acquired.v1.Credential\"\v\xfa\xa5&\x04\b\x01 \x01\x90\x02\x01\x12F\n" +
@@ -2631,7 +2651,8 @@ const file_acquired_v1_identity_proto_rawDesc = "" +
 	"\vSetUnixName\x12\x1f.acquired.v1.SetUnixNameRequest\x1a .acquired.v1.SetUnixNameResponse\x12d\n" +
 	"\x0fCreateAccessKey\x12#.acquired.v1.CreateAccessKeyRequest\x1a$.acquired.v1.CreateAccessKeyResponse\"\x06\xfa\xa5&\x02\b\x01\x12R\n" +
 	"\n" +
-	"AccessKeys\x12\x1e.acquired.v1.AccessKeysRequest\x1a\x1f.acquired.v1.AccessKeysResponse\"\x03\x90\x02\x01\x12\\\n" +
+	"AccessKeys\x12\x1e.acquired.v1.AccessKeysRequest\x1a\x1f.acquired.v1.AccessKeysResponse\"\x03\x90\x02\x01\x12j\n" +
+	"\x12ExpiringAccessKeys\x12&.acquired.v1.ExpiringAccessKeysRequest\x1a'.acquired.v1.ExpiringAccessKeysResponse\"\x03\x90\x02\x01\x12\\\n" +
 	"\x0fRemoveAccessKey\x12#.acquired.v1.RemoveAccessKeyRequest\x1a$.acquired.v1.RemoveAccessKeyResponse\x12k\n" +
 	"\x14SetSignatureVersions\x12(.acquired.v1.SetSignatureVersionsRequest\x1a).acquired.v1.SetSignatureVersionsResponse\x12g\n" +
 	"\x11SignatureVersions\x12%.acquired.v1.SignatureVersionsRequest\x1a&.acquired.v1.SignatureVersionsResponse\"\x03\x90\x02\x01\x12M\n" +
@@ -2715,37 +2736,39 @@ var file_acquired_v1_identity_proto_goTypes = []any{
 	(*SignedRequest)(nil),                // 42: acquired.v1.SignedRequest
 	(*CreateAccessKeyRequest)(nil),       // 43: acquired.v1.CreateAccessKeyRequest
 	(*AccessKeysRequest)(nil),            // 44: acquired.v1.AccessKeysRequest
-	(*RemoveAccessKeyRequest)(nil),       // 45: acquired.v1.RemoveAccessKeyRequest
-	(*SetSignatureVersionsRequest)(nil),  // 46: acquired.v1.SetSignatureVersionsRequest
-	(*SignatureVersionsRequest)(nil),     // 47: acquired.v1.SignatureVersionsRequest
-	(*AddKeyPairRequest)(nil),            // 48: acquired.v1.AddKeyPairRequest
-	(*KeyPairsRequest)(nil),              // 49: acquired.v1.KeyPairsRequest
-	(*RemoveKeyPairRequest)(nil),         // 50: acquired.v1.RemoveKeyPairRequest
-	(*SetPasswordRequest)(nil),           // 51: acquired.v1.SetPasswordRequest
-	(*RemovePasswordRequest)(nil),        // 52: acquired.v1.RemovePasswordRequest
-	(*PasswordRequest)(nil),              // 53: acquired.v1.PasswordRequest
-	(*NewCodesRequest)(nil),              // 54: acquired.v1.NewCodesRequest
-	(*SetCodesRequest)(nil),              // 55: acquired.v1.SetCodesRequest
-	(*LoginPasswordRequest)(nil),         // 56: acquired.v1.LoginPasswordRequest
-	(*AskLoginRequest)(nil),              // 57: acquired.v1.AskLoginRequest
-	(*AskedLoginRequest)(nil),            // 58: acquired.v1.AskedLoginRequest
-	(*AnswerLoginRequest)(nil),           // 59: acquired.v1.AnswerLoginRequest
-	(*TakeLoginRequest)(nil),             // 60: acquired.v1.TakeLoginRequest
-	(*CreateAccessKeyResponse)(nil),      // 61: acquired.v1.CreateAccessKeyResponse
-	(*AccessKeysResponse)(nil),           // 62: acquired.v1.AccessKeysResponse
-	(*RemoveAccessKeyResponse)(nil),      // 63: acquired.v1.RemoveAccessKeyResponse
-	(*SetSignatureVersionsResponse)(nil), // 64: acquired.v1.SetSignatureVersionsResponse
-	(*SignatureVersionsResponse)(nil),    // 65: acquired.v1.SignatureVersionsResponse
-	(*AddKeyPairResponse)(nil),           // 66: acquired.v1.AddKeyPairResponse
-	(*KeyPairsResponse)(nil),             // 67: acquired.v1.KeyPairsResponse
-	(*RemoveKeyPairResponse)(nil),        // 68: acquired.v1.RemoveKeyPairResponse
-	(*SetPasswordResponse)(nil),          // 69: acquired.v1.SetPasswordResponse
-	(*RemovePasswordResponse)(nil),       // 70: acquired.v1.RemovePasswordResponse
-	(*PasswordResponse)(nil),             // 71: acquired.v1.PasswordResponse
-	(*SetCodesResponse)(nil),             // 72: acquired.v1.SetCodesResponse
-	(*AskLoginResponse)(nil),             // 73: acquired.v1.AskLoginResponse
-	(*AskedLoginResponse)(nil),           // 74: acquired.v1.AskedLoginResponse
-	(*AnswerLoginResponse)(nil),          // 75: acquired.v1.AnswerLoginResponse
+	(*ExpiringAccessKeysRequest)(nil),    // 45: acquired.v1.ExpiringAccessKeysRequest
+	(*RemoveAccessKeyRequest)(nil),       // 46: acquired.v1.RemoveAccessKeyRequest
+	(*SetSignatureVersionsRequest)(nil),  // 47: acquired.v1.SetSignatureVersionsRequest
+	(*SignatureVersionsRequest)(nil),     // 48: acquired.v1.SignatureVersionsRequest
+	(*AddKeyPairRequest)(nil),            // 49: acquired.v1.AddKeyPairRequest
+	(*KeyPairsRequest)(nil),              // 50: acquired.v1.KeyPairsRequest
+	(*RemoveKeyPairRequest)(nil),         // 51: acquired.v1.RemoveKeyPairRequest
+	(*SetPasswordRequest)(nil),           // 52: acquired.v1.SetPasswordRequest
+	(*RemovePasswordRequest)(nil),        // 53: acquired.v1.RemovePasswordRequest
+	(*PasswordRequest)(nil),              // 54: acquired.v1.PasswordRequest
+	(*NewCodesRequest)(nil),              // 55: acquired.v1.NewCodesRequest
+	(*SetCodesRequest)(nil),              // 56: acquired.v1.SetCodesRequest
+	(*LoginPasswordRequest)(nil),         // 57: acquired.v1.LoginPasswordRequest
+	(*AskLoginRequest)(nil),              // 58: acquired.v1.AskLoginRequest
+	(*AskedLoginRequest)(nil),            // 59: acquired.v1.AskedLoginRequest
+	(*AnswerLoginRequest)(nil),           // 60: acquired.v1.AnswerLoginRequest
+	(*TakeLoginRequest)(nil),             // 61: acquired.v1.TakeLoginRequest
+	(*CreateAccessKeyResponse)(nil),      // 62: acquired.v1.CreateAccessKeyResponse
+	(*AccessKeysResponse)(nil),           // 63: acquired.v1.AccessKeysResponse
+	(*ExpiringAccessKeysResponse)(nil),   // 64: acquired.v1.ExpiringAccessKeysResponse
+	(*RemoveAccessKeyResponse)(nil),      // 65: acquired.v1.RemoveAccessKeyResponse
+	(*SetSignatureVersionsResponse)(nil), // 66: acquired.v1.SetSignatureVersionsResponse
+	(*SignatureVersionsResponse)(nil),    // 67: acquired.v1.SignatureVersionsResponse
+	(*AddKeyPairResponse)(nil),           // 68: acquired.v1.AddKeyPairResponse
+	(*KeyPairsResponse)(nil),             // 69: acquired.v1.KeyPairsResponse
+	(*RemoveKeyPairResponse)(nil),        // 70: acquired.v1.RemoveKeyPairResponse
+	(*SetPasswordResponse)(nil),          // 71: acquired.v1.SetPasswordResponse
+	(*RemovePasswordResponse)(nil),       // 72: acquired.v1.RemovePasswordResponse
+	(*PasswordResponse)(nil),             // 73: acquired.v1.PasswordResponse
+	(*SetCodesResponse)(nil),             // 74: acquired.v1.SetCodesResponse
+	(*AskLoginResponse)(nil),             // 75: acquired.v1.AskLoginResponse
+	(*AskedLoginResponse)(nil),           // 76: acquired.v1.AskedLoginResponse
+	(*AnswerLoginResponse)(nil),          // 77: acquired.v1.AnswerLoginResponse
 }
 var file_acquired_v1_identity_proto_depIdxs = []int32{
 	41, // 0: acquired.v1.Credential.new_codes:type_name -> acquired.v1.NewCodesResponse
@@ -2773,66 +2796,68 @@ var file_acquired_v1_identity_proto_depIdxs = []int32{
 	39, // 22: acquired.v1.Identity.SetUnixName:input_type -> acquired.v1.SetUnixNameRequest
 	43, // 23: acquired.v1.Identity.CreateAccessKey:input_type -> acquired.v1.CreateAccessKeyRequest
 	44, // 24: acquired.v1.Identity.AccessKeys:input_type -> acquired.v1.AccessKeysRequest
-	45, // 25: acquired.v1.Identity.RemoveAccessKey:input_type -> acquired.v1.RemoveAccessKeyRequest
-	46, // 26: acquired.v1.Identity.SetSignatureVersions:input_type -> acquired.v1.SetSignatureVersionsRequest
-	47, // 27: acquired.v1.Identity.SignatureVersions:input_type -> acquired.v1.SignatureVersionsRequest
-	48, // 28: acquired.v1.Identity.AddKeyPair:input_type -> acquired.v1.AddKeyPairRequest
-	49, // 29: acquired.v1.Identity.KeyPairs:input_type -> acquired.v1.KeyPairsRequest
-	50, // 30: acquired.v1.Identity.RemoveKeyPair:input_type -> acquired.v1.RemoveKeyPairRequest
-	18, // 31: acquired.v1.Identity.PutIssuer:input_type -> acquired.v1.PutIssuerRequest
-	22, // 32: acquired.v1.Identity.RemoveIssuer:input_type -> acquired.v1.RemoveIssuerRequest
-	24, // 33: acquired.v1.Identity.Issuers:input_type -> acquired.v1.IssuersRequest
-	26, // 34: acquired.v1.Identity.SigningKeys:input_type -> acquired.v1.SigningKeysRequest
-	29, // 35: acquired.v1.Identity.RevokeSigningKey:input_type -> acquired.v1.RevokeSigningKeyRequest
-	51, // 36: acquired.v1.Identity.SetPassword:input_type -> acquired.v1.SetPasswordRequest
-	52, // 37: acquired.v1.Identity.RemovePassword:input_type -> acquired.v1.RemovePasswordRequest
-	53, // 38: acquired.v1.Identity.Password:input_type -> acquired.v1.PasswordRequest
-	54, // 39: acquired.v1.Identity.NewCodes:input_type -> acquired.v1.NewCodesRequest
-	55, // 40: acquired.v1.Identity.SetCodes:input_type -> acquired.v1.SetCodesRequest
-	56, // 41: acquired.v1.Identity.LoginPassword:input_type -> acquired.v1.LoginPasswordRequest
-	57, // 42: acquired.v1.Identity.AskLogin:input_type -> acquired.v1.AskLoginRequest
-	58, // 43: acquired.v1.Identity.AskedLogin:input_type -> acquired.v1.AskedLoginRequest
-	59, // 44: acquired.v1.Identity.AnswerLogin:input_type -> acquired.v1.AnswerLoginRequest
-	60, // 45: acquired.v1.Identity.TakeLogin:input_type -> acquired.v1.TakeLoginRequest
-	3,  // 46: acquired.v1.Identity.Whoami:output_type -> acquired.v1.WhoamiResponse
-	0,  // 47: acquired.v1.Identity.Login:output_type -> acquired.v1.Credential
-	0,  // 48: acquired.v1.Identity.Vouch:output_type -> acquired.v1.Credential
-	7,  // 49: acquired.v1.Identity.LoginSigned:output_type -> acquired.v1.LoginSignedResponse
-	9,  // 50: acquired.v1.Identity.Delegate:output_type -> acquired.v1.DelegateResponse
-	11, // 51: acquired.v1.Identity.Inspect:output_type -> acquired.v1.InspectResponse
-	13, // 52: acquired.v1.Identity.Authenticate:output_type -> acquired.v1.AuthenticateResponse
-	15, // 53: acquired.v1.Identity.RenewCertificate:output_type -> acquired.v1.RenewCertificateResponse
-	17, // 54: acquired.v1.Identity.Revoke:output_type -> acquired.v1.RevokeResponse
-	32, // 55: acquired.v1.Identity.Disable:output_type -> acquired.v1.DisableResponse
-	34, // 56: acquired.v1.Identity.Enable:output_type -> acquired.v1.EnableResponse
-	36, // 57: acquired.v1.Identity.Principals:output_type -> acquired.v1.PrincipalsResponse
-	37, // 58: acquired.v1.Identity.ShowPrincipal:output_type -> acquired.v1.Principal
-	40, // 59: acquired.v1.Identity.SetUnixName:output_type -> acquired.v1.SetUnixNameResponse
-	61, // 60: acquired.v1.Identity.CreateAccessKey:output_type -> acquired.v1.CreateAccessKeyResponse
-	62, // 61: acquired.v1.Identity.AccessKeys:output_type -> acquired.v1.AccessKeysResponse
-	63, // 62: acquired.v1.Identity.RemoveAccessKey:output_type -> acquired.v1.RemoveAccessKeyResponse
-	64, // 63: acquired.v1.Identity.SetSignatureVersions:output_type -> acquired.v1.SetSignatureVersionsResponse
-	65, // 64: acquired.v1.Identity.SignatureVersions:output_type -> acquired.v1.SignatureVersionsResponse
-	66, // 65: acquired.v1.Identity.AddKeyPair:output_type -> acquired.v1.AddKeyPairResponse
-	67, // 66: acquired.v1.Identity.KeyPairs:output_type -> acquired.v1.KeyPairsResponse
-	68, // 67: acquired.v1.Identity.RemoveKeyPair:output_type -> acquired.v1.RemoveKeyPairResponse
-	21, // 68: acquired.v1.Identity.PutIssuer:output_type -> acquired.v1.PutIssuerResponse
-	23, // 69: acquired.v1.Identity.RemoveIssuer:output_type -> acquired.v1.RemoveIssuerResponse
-	25, // 70: acquired.v1.Identity.Issuers:output_type -> acquired.v1.IssuersResponse
-	27, // 71: acquired.v1.Identity.SigningKeys:output_type -> acquired.v1.SigningKeysResponse
-	30, // 72: acquired.v1.Identity.RevokeSigningKey:output_type -> acquired.v1.RevokeSigningKeyResponse
-	69, // 73: acquired.v1.Identity.SetPassword:output_type -> acquired.v1.SetPasswordResponse
-	70, // 74: acquired.v1.Identity.RemovePassword:output_type -> acquired.v1.RemovePasswordResponse
-	71, // 75: acquired.v1.Identity.Password:output_type -> acquired.v1.PasswordResponse
-	41, // 76: acquired.v1.Identity.NewCodes:output_type -> acquired.v1.NewCodesResponse
-	72, // 77: acquired.v1.Identity.SetCodes:output_type -> acquired.v1.SetCodesResponse
-	0,  // 78: acquired.v1.Identity.LoginPassword:output_type -> acquired.v1.Credential
-	73, // 79: acquired.v1.Identity.AskLogin:output_type -> acquired.v1.AskLoginResponse
-	74, // 80: acquired.v1.Identity.AskedLogin:output_type -> acquired.v1.AskedLoginResponse
-	75, // 81: acquired.v1.Identity.AnswerLogin:output_type -> acquired.v1.AnswerLoginResponse
-	0,  // 82: acquired.v1.Identity.TakeLogin:output_type -> acquired.v1.Credential
-	46, // [46:83] is the sub-list for method output_type
-	9,  // [9:46] is the sub-list for method input_type
+	45, // 25: acquired.v1.Identity.ExpiringAccessKeys:input_type -> acquired.v1.ExpiringAccessKeysRequest
+	46, // 26: acquired.v1.Identity.RemoveAccessKey:input_type -> acquired.v1.RemoveAccessKeyRequest
+	47, // 27: acquired.v1.Identity.SetSignatureVersions:input_type -> acquired.v1.SetSignatureVersionsRequest
+	48, // 28: acquired.v1.Identity.SignatureVersions:input_type -> acquired.v1.SignatureVersionsRequest
+	49, // 29: acquired.v1.Identity.AddKeyPair:input_type -> acquired.v1.AddKeyPairRequest
+	50, // 30: acquired.v1.Identity.KeyPairs:input_type -> acquired.v1.KeyPairsRequest
+	51, // 31: acquired.v1.Identity.RemoveKeyPair:input_type -> acquired.v1.RemoveKeyPairRequest
+	18, // 32: acquired.v1.Identity.PutIssuer:input_type -> acquired.v1.PutIssuerRequest
+	22, // 33: acquired.v1.Identity.RemoveIssuer:input_type -> acquired.v1.RemoveIssuerRequest
+	24, // 34: acquired.v1.Identity.Issuers:input_type -> acquired.v1.IssuersRequest
+	26, // 35: acquired.v1.Identity.SigningKeys:input_type -> acquired.v1.SigningKeysRequest
+	29, // 36: acquired.v1.Identity.RevokeSigningKey:input_type -> acquired.v1.RevokeSigningKeyRequest
+	52, // 37: acquired.v1.Identity.SetPassword:input_type -> acquired.v1.SetPasswordRequest
+	53, // 38: acquired.v1.Identity.RemovePassword:input_type -> acquired.v1.RemovePasswordRequest
+	54, // 39: acquired.v1.Identity.Password:input_type -> acquired.v1.PasswordRequest
+	55, // 40: acquired.v1.Identity.NewCodes:input_type -> acquired.v1.NewCodesRequest
+	56, // 41: acquired.v1.Identity.SetCodes:input_type -> acquired.v1.SetCodesRequest
+	57, // 42: acquired.v1.Identity.LoginPassword:input_type -> acquired.v1.LoginPasswordRequest
+	58, // 43: acquired.v1.Identity.AskLogin:input_type -> acquired.v1.AskLoginRequest
+	59, // 44: acquired.v1.Identity.AskedLogin:input_type -> acquired.v1.AskedLoginRequest
+	60, // 45: acquired.v1.Identity.AnswerLogin:input_type -> acquired.v1.AnswerLoginRequest
+	61, // 46: acquired.v1.Identity.TakeLogin:input_type -> acquired.v1.TakeLoginRequest
+	3,  // 47: acquired.v1.Identity.Whoami:output_type -> acquired.v1.WhoamiResponse
+	0,  // 48: acquired.v1.Identity.Login:output_type -> acquired.v1.Credential
+	0,  // 49: acquired.v1.Identity.Vouch:output_type -> acquired.v1.Credential
+	7,  // 50: acquired.v1.Identity.LoginSigned:output_type -> acquired.v1.LoginSignedResponse
+	9,  // 51: acquired.v1.Identity.Delegate:output_type -> acquired.v1.DelegateResponse
+	11, // 52: acquired.v1.Identity.Inspect:output_type -> acquired.v1.InspectResponse
+	13, // 53: acquired.v1.Identity.Authenticate:output_type -> acquired.v1.AuthenticateResponse
+	15, // 54: acquired.v1.Identity.RenewCertificate:output_type -> acquired.v1.RenewCertificateResponse
+	17, // 55: acquired.v1.Identity.Revoke:output_type -> acquired.v1.RevokeResponse
+	32, // 56: acquired.v1.Identity.Disable:output_type -> acquired.v1.DisableResponse
+	34, // 57: acquired.v1.Identity.Enable:output_type -> acquired.v1.EnableResponse
+	36, // 58: acquired.v1.Identity.Principals:output_type -> acquired.v1.PrincipalsResponse
+	37, // 59: acquired.v1.Identity.ShowPrincipal:output_type -> acquired.v1.Principal
+	40, // 60: acquired.v1.Identity.SetUnixName:output_type -> acquired.v1.SetUnixNameResponse
+	62, // 61: acquired.v1.Identity.CreateAccessKey:output_type -> acquired.v1.CreateAccessKeyResponse
+	63, // 62: acquired.v1.Identity.AccessKeys:output_type -> acquired.v1.AccessKeysResponse
+	64, // 63: acquired.v1.Identity.ExpiringAccessKeys:output_type -> acquired.v1.ExpiringAccessKeysResponse
+	65, // 64: acquired.v1.Identity.RemoveAccessKey:output_type -> acquired.v1.RemoveAccessKeyResponse
+	66, // 65: acquired.v1.Identity.SetSignatureVersions:output_type -> acquired.v1.SetSignatureVersionsResponse
+	67, // 66: acquired.v1.Identity.SignatureVersions:output_type -> acquired.v1.SignatureVersionsResponse
+	68, // 67: acquired.v1.Identity.AddKeyPair:output_type -> acquired.v1.AddKeyPairResponse
+	69, // 68: acquired.v1.Identity.KeyPairs:output_type -> acquired.v1.KeyPairsResponse
+	70, // 69: acquired.v1.Identity.RemoveKeyPair:output_type -> acquired.v1.RemoveKeyPairResponse
+	21, // 70: acquired.v1.Identity.PutIssuer:output_type -> acquired.v1.PutIssuerResponse
+	23, // 71: acquired.v1.Identity.RemoveIssuer:output_type -> acquired.v1.RemoveIssuerResponse
+	25, // 72: acquired.v1.Identity.Issuers:output_type -> acquired.v1.IssuersResponse
+	27, // 73: acquired.v1.Identity.SigningKeys:output_type -> acquired.v1.SigningKeysResponse
+	30, // 74: acquired.v1.Identity.RevokeSigningKey:output_type -> acquired.v1.RevokeSigningKeyResponse
+	71, // 75: acquired.v1.Identity.SetPassword:output_type -> acquired.v1.SetPasswordResponse
+	72, // 76: acquired.v1.Identity.RemovePassword:output_type -> acquired.v1.RemovePasswordResponse
+	73, // 77: acquired.v1.Identity.Password:output_type -> acquired.v1.PasswordResponse
+	41, // 78: acquired.v1.Identity.NewCodes:output_type -> acquired.v1.NewCodesResponse
+	74, // 79: acquired.v1.Identity.SetCodes:output_type -> acquired.v1.SetCodesResponse
+	0,  // 80: acquired.v1.Identity.LoginPassword:output_type -> acquired.v1.Credential
+	75, // 81: acquired.v1.Identity.AskLogin:output_type -> acquired.v1.AskLoginResponse
+	76, // 82: acquired.v1.Identity.AskedLogin:output_type -> acquired.v1.AskedLoginResponse
+	77, // 83: acquired.v1.Identity.AnswerLogin:output_type -> acquired.v1.AnswerLoginResponse
+	0,  // 84: acquired.v1.Identity.TakeLogin:output_type -> acquired.v1.Credential
+	47, // [47:85] is the sub-list for method output_type
+	9,  // [9:47] is the sub-list for method input_type
 	9,  // [9:9] is the sub-list for extension type_name
 	9,  // [9:9] is the sub-list for extension extendee
 	0,  // [0:9] is the sub-list for field type_name

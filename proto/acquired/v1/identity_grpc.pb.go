@@ -35,6 +35,7 @@ const (
 	Identity_SetUnixName_FullMethodName          = "/acquired.v1.Identity/SetUnixName"
 	Identity_CreateAccessKey_FullMethodName      = "/acquired.v1.Identity/CreateAccessKey"
 	Identity_AccessKeys_FullMethodName           = "/acquired.v1.Identity/AccessKeys"
+	Identity_ExpiringAccessKeys_FullMethodName   = "/acquired.v1.Identity/ExpiringAccessKeys"
 	Identity_RemoveAccessKey_FullMethodName      = "/acquired.v1.Identity/RemoveAccessKey"
 	Identity_SetSignatureVersions_FullMethodName = "/acquired.v1.Identity/SetSignatureVersions"
 	Identity_SignatureVersions_FullMethodName    = "/acquired.v1.Identity/SignatureVersions"
@@ -112,10 +113,13 @@ type IdentityClient interface {
 	SetUnixName(ctx context.Context, in *SetUnixNameRequest, opts ...grpc.CallOption) (*SetUnixNameResponse, error)
 	// CreateAccessKey creates an access key. Its secret appears only in this response. Requires Admin
 	// on the principal, unless it is the caller. A key for one service also requires View on its resource
-	// and project.
+	// and project, and a limited key requires View on its paths.
 	CreateAccessKey(ctx context.Context, in *CreateAccessKeyRequest, opts ...grpc.CallOption) (*CreateAccessKeyResponse, error)
 	// AccessKeys lists a principal's access keys. Permissions are as for CreateAccessKey.
 	AccessKeys(ctx context.Context, in *AccessKeysRequest, opts ...grpc.CallOption) (*AccessKeysResponse, error)
+	// ExpiringAccessKeys lists the keys that expire soon: the caller's own, and those of the principals
+	// on which it has Admin.
+	ExpiringAccessKeys(ctx context.Context, in *ExpiringAccessKeysRequest, opts ...grpc.CallOption) (*ExpiringAccessKeysResponse, error)
 	// RemoveAccessKey revokes a key immediately. Permissions are as for CreateAccessKey.
 	RemoveAccessKey(ctx context.Context, in *RemoveAccessKeyRequest, opts ...grpc.CallOption) (*RemoveAccessKeyResponse, error)
 	// SetSignatureVersions chooses which older request signatures LoginSigned accepts besides version
@@ -334,6 +338,16 @@ func (c *identityClient) AccessKeys(ctx context.Context, in *AccessKeysRequest, 
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(AccessKeysResponse)
 	err := c.cc.Invoke(ctx, Identity_AccessKeys_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *identityClient) ExpiringAccessKeys(ctx context.Context, in *ExpiringAccessKeysRequest, opts ...grpc.CallOption) (*ExpiringAccessKeysResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ExpiringAccessKeysResponse)
+	err := c.cc.Invoke(ctx, Identity_ExpiringAccessKeys_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -604,10 +618,13 @@ type IdentityServer interface {
 	SetUnixName(context.Context, *SetUnixNameRequest) (*SetUnixNameResponse, error)
 	// CreateAccessKey creates an access key. Its secret appears only in this response. Requires Admin
 	// on the principal, unless it is the caller. A key for one service also requires View on its resource
-	// and project.
+	// and project, and a limited key requires View on its paths.
 	CreateAccessKey(context.Context, *CreateAccessKeyRequest) (*CreateAccessKeyResponse, error)
 	// AccessKeys lists a principal's access keys. Permissions are as for CreateAccessKey.
 	AccessKeys(context.Context, *AccessKeysRequest) (*AccessKeysResponse, error)
+	// ExpiringAccessKeys lists the keys that expire soon: the caller's own, and those of the principals
+	// on which it has Admin.
+	ExpiringAccessKeys(context.Context, *ExpiringAccessKeysRequest) (*ExpiringAccessKeysResponse, error)
 	// RemoveAccessKey revokes a key immediately. Permissions are as for CreateAccessKey.
 	RemoveAccessKey(context.Context, *RemoveAccessKeyRequest) (*RemoveAccessKeyResponse, error)
 	// SetSignatureVersions chooses which older request signatures LoginSigned accepts besides version
@@ -719,6 +736,9 @@ func (UnimplementedIdentityServer) CreateAccessKey(context.Context, *CreateAcces
 }
 func (UnimplementedIdentityServer) AccessKeys(context.Context, *AccessKeysRequest) (*AccessKeysResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method AccessKeys not implemented")
+}
+func (UnimplementedIdentityServer) ExpiringAccessKeys(context.Context, *ExpiringAccessKeysRequest) (*ExpiringAccessKeysResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ExpiringAccessKeys not implemented")
 }
 func (UnimplementedIdentityServer) RemoveAccessKey(context.Context, *RemoveAccessKeyRequest) (*RemoveAccessKeyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveAccessKey not implemented")
@@ -1088,6 +1108,24 @@ func _Identity_AccessKeys_Handler(srv interface{}, ctx context.Context, dec func
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(IdentityServer).AccessKeys(ctx, req.(*AccessKeysRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Identity_ExpiringAccessKeys_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ExpiringAccessKeysRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(IdentityServer).ExpiringAccessKeys(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Identity_ExpiringAccessKeys_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(IdentityServer).ExpiringAccessKeys(ctx, req.(*ExpiringAccessKeysRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1540,6 +1578,10 @@ var Identity_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "AccessKeys",
 			Handler:    _Identity_AccessKeys_Handler,
+		},
+		{
+			MethodName: "ExpiringAccessKeys",
+			Handler:    _Identity_ExpiringAccessKeys_Handler,
 		},
 		{
 			MethodName: "RemoveAccessKey",

@@ -31,7 +31,12 @@ type AccessKey struct {
 	// The default project of requests signed with the key.
 	Project string `protobuf:"bytes,4,opt,name=project,proto3" json:"project,omitempty"`
 	// The only service for which the key works, if it is limited to one.
-	Resource      string `protobuf:"bytes,5,opt,name=resource,proto3" json:"resource,omitempty"`
+	Resource string `protobuf:"bytes,5,opt,name=resource,proto3" json:"resource,omitempty"`
+	ReadOnly bool   `protobuf:"varint,6,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	// The current paths to which the key is limited. One that no longer exists ends with " (removed)".
+	Under []string `protobuf:"bytes,7,rep,name=under,proto3" json:"under,omitempty"`
+	// The owner. Only ExpiringAccessKeys sets it.
+	Principal     string `protobuf:"bytes,8,opt,name=principal,proto3" json:"principal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -101,6 +106,27 @@ func (x *AccessKey) GetResource() string {
 	return ""
 }
 
+func (x *AccessKey) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
+	}
+	return false
+}
+
+func (x *AccessKey) GetUnder() []string {
+	if x != nil {
+		return x.Under
+	}
+	return nil
+}
+
+func (x *AccessKey) GetPrincipal() string {
+	if x != nil {
+		return x.Principal
+	}
+	return ""
+}
+
 type CreateAccessKeyRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
@@ -110,7 +136,14 @@ type CreateAccessKeyRequest struct {
 	Project string `protobuf:"bytes,3,opt,name=project,proto3" json:"project,omitempty"`
 	// Limits the key to one service: only Authenticate and Usage.Reserve accept it, and only for this
 	// resource. With a project, it can spend only the funds of that project.
-	Resource      string `protobuf:"bytes,4,opt,name=resource,proto3" json:"resource,omitempty"`
+	Resource string `protobuf:"bytes,4,opt,name=resource,proto3" json:"resource,omitempty"`
+	// The key can only read. Requires format 7.
+	ReadOnly bool `protobuf:"varint,5,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	// Limits the key to at most 64 paths and what is below them, for the calls about files, datasets, jobs,
+	// usage, transfers and checks. It is refused all other calls. A project includes its drives, jobs and
+	// funds. The limits follow renames, and do not cover a new node at the path of a removed one.
+	// Requires format 7.
+	Under         []string `protobuf:"bytes,6,rep,name=under,proto3" json:"under,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -171,6 +204,20 @@ func (x *CreateAccessKeyRequest) GetResource() string {
 		return x.Resource
 	}
 	return ""
+}
+
+func (x *CreateAccessKeyRequest) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
+	}
+	return false
+}
+
+func (x *CreateAccessKeyRequest) GetUnder() []string {
+	if x != nil {
+		return x.Under
+	}
+	return nil
 }
 
 type CreateAccessKeyResponse struct {
@@ -322,6 +369,121 @@ func (x *AccessKeysResponse) GetKeys() []*AccessKey {
 	return nil
 }
 
+type ExpiringAccessKeysRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 0 means 30 days from now.
+	BeforeUnixNanos int64  `protobuf:"varint,1,opt,name=before_unix_nanos,json=beforeUnixNanos,proto3" json:"before_unix_nanos,omitempty"`
+	Limit           uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	Cursor          string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *ExpiringAccessKeysRequest) Reset() {
+	*x = ExpiringAccessKeysRequest{}
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpiringAccessKeysRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpiringAccessKeysRequest) ProtoMessage() {}
+
+func (x *ExpiringAccessKeysRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpiringAccessKeysRequest.ProtoReflect.Descriptor instead.
+func (*ExpiringAccessKeysRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ExpiringAccessKeysRequest) GetBeforeUnixNanos() int64 {
+	if x != nil {
+		return x.BeforeUnixNanos
+	}
+	return 0
+}
+
+func (x *ExpiringAccessKeysRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *ExpiringAccessKeysRequest) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
+type ExpiringAccessKeysResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The key that expires first comes first.
+	Keys []*AccessKey `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
+	// Empty on the last page.
+	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpiringAccessKeysResponse) Reset() {
+	*x = ExpiringAccessKeysResponse{}
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpiringAccessKeysResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpiringAccessKeysResponse) ProtoMessage() {}
+
+func (x *ExpiringAccessKeysResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpiringAccessKeysResponse.ProtoReflect.Descriptor instead.
+func (*ExpiringAccessKeysResponse) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ExpiringAccessKeysResponse) GetKeys() []*AccessKey {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *ExpiringAccessKeysResponse) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
 type RemoveAccessKeyRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Principal     string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
@@ -332,7 +494,7 @@ type RemoveAccessKeyRequest struct {
 
 func (x *RemoveAccessKeyRequest) Reset() {
 	*x = RemoveAccessKeyRequest{}
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[5]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -344,7 +506,7 @@ func (x *RemoveAccessKeyRequest) String() string {
 func (*RemoveAccessKeyRequest) ProtoMessage() {}
 
 func (x *RemoveAccessKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[5]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -357,7 +519,7 @@ func (x *RemoveAccessKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAccessKeyRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAccessKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{5}
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *RemoveAccessKeyRequest) GetPrincipal() string {
@@ -383,7 +545,7 @@ type RemoveAccessKeyResponse struct {
 
 func (x *RemoveAccessKeyResponse) Reset() {
 	*x = RemoveAccessKeyResponse{}
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[6]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -395,7 +557,7 @@ func (x *RemoveAccessKeyResponse) String() string {
 func (*RemoveAccessKeyResponse) ProtoMessage() {}
 
 func (x *RemoveAccessKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[6]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -408,7 +570,7 @@ func (x *RemoveAccessKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAccessKeyResponse.ProtoReflect.Descriptor instead.
 func (*RemoveAccessKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{6}
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RemoveAccessKeyResponse) GetIndex() uint64 {
@@ -434,7 +596,7 @@ type KeyPair struct {
 
 func (x *KeyPair) Reset() {
 	*x = KeyPair{}
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[7]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -446,7 +608,7 @@ func (x *KeyPair) String() string {
 func (*KeyPair) ProtoMessage() {}
 
 func (x *KeyPair) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[7]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -459,7 +621,7 @@ func (x *KeyPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyPair.ProtoReflect.Descriptor instead.
 func (*KeyPair) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{7}
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *KeyPair) GetName() string {
@@ -510,7 +672,7 @@ type AddKeyPairRequest struct {
 
 func (x *AddKeyPairRequest) Reset() {
 	*x = AddKeyPairRequest{}
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[8]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -522,7 +684,7 @@ func (x *AddKeyPairRequest) String() string {
 func (*AddKeyPairRequest) ProtoMessage() {}
 
 func (x *AddKeyPairRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[8]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -535,7 +697,7 @@ func (x *AddKeyPairRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddKeyPairRequest.ProtoReflect.Descriptor instead.
 func (*AddKeyPairRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{8}
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *AddKeyPairRequest) GetPrincipal() string {
@@ -568,7 +730,7 @@ type AddKeyPairResponse struct {
 
 func (x *AddKeyPairResponse) Reset() {
 	*x = AddKeyPairResponse{}
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[9]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -580,7 +742,7 @@ func (x *AddKeyPairResponse) String() string {
 func (*AddKeyPairResponse) ProtoMessage() {}
 
 func (x *AddKeyPairResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[9]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -593,7 +755,7 @@ func (x *AddKeyPairResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddKeyPairResponse.ProtoReflect.Descriptor instead.
 func (*AddKeyPairResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{9}
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *AddKeyPairResponse) GetIndex() uint64 {
@@ -612,7 +774,7 @@ type KeyPairsRequest struct {
 
 func (x *KeyPairsRequest) Reset() {
 	*x = KeyPairsRequest{}
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[10]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -624,7 +786,7 @@ func (x *KeyPairsRequest) String() string {
 func (*KeyPairsRequest) ProtoMessage() {}
 
 func (x *KeyPairsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[10]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -637,7 +799,7 @@ func (x *KeyPairsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyPairsRequest.ProtoReflect.Descriptor instead.
 func (*KeyPairsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{10}
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *KeyPairsRequest) GetPrincipal() string {
@@ -656,7 +818,7 @@ type KeyPairsResponse struct {
 
 func (x *KeyPairsResponse) Reset() {
 	*x = KeyPairsResponse{}
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[11]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -668,7 +830,7 @@ func (x *KeyPairsResponse) String() string {
 func (*KeyPairsResponse) ProtoMessage() {}
 
 func (x *KeyPairsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[11]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -681,7 +843,7 @@ func (x *KeyPairsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyPairsResponse.ProtoReflect.Descriptor instead.
 func (*KeyPairsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{11}
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *KeyPairsResponse) GetKeyPairs() []*KeyPair {
@@ -701,7 +863,7 @@ type RemoveKeyPairRequest struct {
 
 func (x *RemoveKeyPairRequest) Reset() {
 	*x = RemoveKeyPairRequest{}
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[12]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -713,7 +875,7 @@ func (x *RemoveKeyPairRequest) String() string {
 func (*RemoveKeyPairRequest) ProtoMessage() {}
 
 func (x *RemoveKeyPairRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[12]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -726,7 +888,7 @@ func (x *RemoveKeyPairRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveKeyPairRequest.ProtoReflect.Descriptor instead.
 func (*RemoveKeyPairRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{12}
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RemoveKeyPairRequest) GetPrincipal() string {
@@ -752,7 +914,7 @@ type RemoveKeyPairResponse struct {
 
 func (x *RemoveKeyPairResponse) Reset() {
 	*x = RemoveKeyPairResponse{}
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[13]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -764,7 +926,7 @@ func (x *RemoveKeyPairResponse) String() string {
 func (*RemoveKeyPairResponse) ProtoMessage() {}
 
 func (x *RemoveKeyPairResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[13]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -777,7 +939,7 @@ func (x *RemoveKeyPairResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveKeyPairResponse.ProtoReflect.Descriptor instead.
 func (*RemoveKeyPairResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{13}
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RemoveKeyPairResponse) GetIndex() uint64 {
@@ -809,7 +971,7 @@ type SignedRequest struct {
 
 func (x *SignedRequest) Reset() {
 	*x = SignedRequest{}
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[14]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -821,7 +983,7 @@ func (x *SignedRequest) String() string {
 func (*SignedRequest) ProtoMessage() {}
 
 func (x *SignedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[14]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -834,7 +996,7 @@ func (x *SignedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignedRequest.ProtoReflect.Descriptor instead.
 func (*SignedRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{14}
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SignedRequest) GetMethod() string {
@@ -903,7 +1065,7 @@ type HttpHeader struct {
 
 func (x *HttpHeader) Reset() {
 	*x = HttpHeader{}
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[15]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -915,7 +1077,7 @@ func (x *HttpHeader) String() string {
 func (*HttpHeader) ProtoMessage() {}
 
 func (x *HttpHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[15]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -928,7 +1090,7 @@ func (x *HttpHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HttpHeader.ProtoReflect.Descriptor instead.
 func (*HttpHeader) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{15}
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *HttpHeader) GetName() string {
@@ -956,7 +1118,7 @@ type SetSignatureVersionsRequest struct {
 
 func (x *SetSignatureVersionsRequest) Reset() {
 	*x = SetSignatureVersionsRequest{}
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[16]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -968,7 +1130,7 @@ func (x *SetSignatureVersionsRequest) String() string {
 func (*SetSignatureVersionsRequest) ProtoMessage() {}
 
 func (x *SetSignatureVersionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[16]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -981,7 +1143,7 @@ func (x *SetSignatureVersionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSignatureVersionsRequest.ProtoReflect.Descriptor instead.
 func (*SetSignatureVersionsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{16}
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SetSignatureVersionsRequest) GetVersions() []string {
@@ -1000,7 +1162,7 @@ type SetSignatureVersionsResponse struct {
 
 func (x *SetSignatureVersionsResponse) Reset() {
 	*x = SetSignatureVersionsResponse{}
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[17]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1012,7 +1174,7 @@ func (x *SetSignatureVersionsResponse) String() string {
 func (*SetSignatureVersionsResponse) ProtoMessage() {}
 
 func (x *SetSignatureVersionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[17]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1025,7 +1187,7 @@ func (x *SetSignatureVersionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSignatureVersionsResponse.ProtoReflect.Descriptor instead.
 func (*SetSignatureVersionsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{17}
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SetSignatureVersionsResponse) GetIndex() uint64 {
@@ -1043,7 +1205,7 @@ type SignatureVersionsRequest struct {
 
 func (x *SignatureVersionsRequest) Reset() {
 	*x = SignatureVersionsRequest{}
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[18]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1055,7 +1217,7 @@ func (x *SignatureVersionsRequest) String() string {
 func (*SignatureVersionsRequest) ProtoMessage() {}
 
 func (x *SignatureVersionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[18]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1068,7 +1230,7 @@ func (x *SignatureVersionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignatureVersionsRequest.ProtoReflect.Descriptor instead.
 func (*SignatureVersionsRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{18}
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{20}
 }
 
 type SignatureVersionsResponse struct {
@@ -1080,7 +1242,7 @@ type SignatureVersionsResponse struct {
 
 func (x *SignatureVersionsResponse) Reset() {
 	*x = SignatureVersionsResponse{}
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[19]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1092,7 +1254,7 @@ func (x *SignatureVersionsResponse) String() string {
 func (*SignatureVersionsResponse) ProtoMessage() {}
 
 func (x *SignatureVersionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_identity_key_proto_msgTypes[19]
+	mi := &file_acquired_v1_identity_key_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1105,7 +1267,7 @@ func (x *SignatureVersionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignatureVersionsResponse.ProtoReflect.Descriptor instead.
 func (*SignatureVersionsResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{19}
+	return file_acquired_v1_identity_key_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SignatureVersionsResponse) GetVersions() []string {
@@ -1119,18 +1281,23 @@ var File_acquired_v1_identity_key_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_identity_key_proto_rawDesc = "" +
 	"\n" +
-	"\x1eacquired/v1/identity_key.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"\xb3\x01\n" +
+	"\x1eacquired/v1/identity_key.proto\x12\vacquired.v1\x1a\x19acquired/v1/options.proto\"\x96\x02\n" +
 	"\tAccessKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12,\n" +
 	"\x12created_unix_nanos\x18\x02 \x01(\x03R\x10createdUnixNanos\x12,\n" +
 	"\x12expires_unix_nanos\x18\x03 \x01(\x03R\x10expiresUnixNanos\x12\x18\n" +
 	"\aproject\x18\x04 \x01(\tR\aproject\x12 \n" +
-	"\bresource\x18\x05 \x01(\tB\x04\x80\xa6&\x01R\bresource\"\x9a\x01\n" +
+	"\bresource\x18\x05 \x01(\tB\x04\x80\xa6&\x01R\bresource\x12!\n" +
+	"\tread_only\x18\x06 \x01(\bB\x04\x80\xa6&\x01R\breadOnly\x12\x1a\n" +
+	"\x05under\x18\a \x03(\tB\x04\x80\xa6&\x01R\x05under\x12\"\n" +
+	"\tprincipal\x18\b \x01(\tB\x04\x80\xa6&\x01R\tprincipal\"\xcd\x01\n" +
 	"\x16CreateAccessKeyRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12,\n" +
 	"\x12expires_unix_nanos\x18\x02 \x01(\x03R\x10expiresUnixNanos\x12\x18\n" +
 	"\aproject\x18\x03 \x01(\tR\aproject\x12\x1a\n" +
-	"\bresource\x18\x04 \x01(\tR\bresource\"\\\n" +
+	"\bresource\x18\x04 \x01(\tR\bresource\x12\x1b\n" +
+	"\tread_only\x18\x05 \x01(\bR\breadOnly\x12\x14\n" +
+	"\x05under\x18\x06 \x03(\tR\x05under\"\\\n" +
 	"\x17CreateAccessKeyResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1b\n" +
@@ -1138,7 +1305,14 @@ const file_acquired_v1_identity_key_proto_rawDesc = "" +
 	"\x11AccessKeysRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\"@\n" +
 	"\x12AccessKeysResponse\x12*\n" +
-	"\x04keys\x18\x01 \x03(\v2\x16.acquired.v1.AccessKeyR\x04keys\"F\n" +
+	"\x04keys\x18\x01 \x03(\v2\x16.acquired.v1.AccessKeyR\x04keys\"u\n" +
+	"\x19ExpiringAccessKeysRequest\x12*\n" +
+	"\x11before_unix_nanos\x18\x01 \x01(\x03R\x0fbeforeUnixNanos\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x16\n" +
+	"\x06cursor\x18\x03 \x01(\tR\x06cursor\"`\n" +
+	"\x1aExpiringAccessKeysResponse\x12*\n" +
+	"\x04keys\x18\x01 \x03(\v2\x16.acquired.v1.AccessKeyR\x04keys\x12\x16\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"F\n" +
 	"\x16RemoveAccessKeyRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\"/\n" +
@@ -1201,38 +1375,41 @@ func file_acquired_v1_identity_key_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_identity_key_proto_rawDescData
 }
 
-var file_acquired_v1_identity_key_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_acquired_v1_identity_key_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_acquired_v1_identity_key_proto_goTypes = []any{
 	(*AccessKey)(nil),                    // 0: acquired.v1.AccessKey
 	(*CreateAccessKeyRequest)(nil),       // 1: acquired.v1.CreateAccessKeyRequest
 	(*CreateAccessKeyResponse)(nil),      // 2: acquired.v1.CreateAccessKeyResponse
 	(*AccessKeysRequest)(nil),            // 3: acquired.v1.AccessKeysRequest
 	(*AccessKeysResponse)(nil),           // 4: acquired.v1.AccessKeysResponse
-	(*RemoveAccessKeyRequest)(nil),       // 5: acquired.v1.RemoveAccessKeyRequest
-	(*RemoveAccessKeyResponse)(nil),      // 6: acquired.v1.RemoveAccessKeyResponse
-	(*KeyPair)(nil),                      // 7: acquired.v1.KeyPair
-	(*AddKeyPairRequest)(nil),            // 8: acquired.v1.AddKeyPairRequest
-	(*AddKeyPairResponse)(nil),           // 9: acquired.v1.AddKeyPairResponse
-	(*KeyPairsRequest)(nil),              // 10: acquired.v1.KeyPairsRequest
-	(*KeyPairsResponse)(nil),             // 11: acquired.v1.KeyPairsResponse
-	(*RemoveKeyPairRequest)(nil),         // 12: acquired.v1.RemoveKeyPairRequest
-	(*RemoveKeyPairResponse)(nil),        // 13: acquired.v1.RemoveKeyPairResponse
-	(*SignedRequest)(nil),                // 14: acquired.v1.SignedRequest
-	(*HttpHeader)(nil),                   // 15: acquired.v1.HttpHeader
-	(*SetSignatureVersionsRequest)(nil),  // 16: acquired.v1.SetSignatureVersionsRequest
-	(*SetSignatureVersionsResponse)(nil), // 17: acquired.v1.SetSignatureVersionsResponse
-	(*SignatureVersionsRequest)(nil),     // 18: acquired.v1.SignatureVersionsRequest
-	(*SignatureVersionsResponse)(nil),    // 19: acquired.v1.SignatureVersionsResponse
+	(*ExpiringAccessKeysRequest)(nil),    // 5: acquired.v1.ExpiringAccessKeysRequest
+	(*ExpiringAccessKeysResponse)(nil),   // 6: acquired.v1.ExpiringAccessKeysResponse
+	(*RemoveAccessKeyRequest)(nil),       // 7: acquired.v1.RemoveAccessKeyRequest
+	(*RemoveAccessKeyResponse)(nil),      // 8: acquired.v1.RemoveAccessKeyResponse
+	(*KeyPair)(nil),                      // 9: acquired.v1.KeyPair
+	(*AddKeyPairRequest)(nil),            // 10: acquired.v1.AddKeyPairRequest
+	(*AddKeyPairResponse)(nil),           // 11: acquired.v1.AddKeyPairResponse
+	(*KeyPairsRequest)(nil),              // 12: acquired.v1.KeyPairsRequest
+	(*KeyPairsResponse)(nil),             // 13: acquired.v1.KeyPairsResponse
+	(*RemoveKeyPairRequest)(nil),         // 14: acquired.v1.RemoveKeyPairRequest
+	(*RemoveKeyPairResponse)(nil),        // 15: acquired.v1.RemoveKeyPairResponse
+	(*SignedRequest)(nil),                // 16: acquired.v1.SignedRequest
+	(*HttpHeader)(nil),                   // 17: acquired.v1.HttpHeader
+	(*SetSignatureVersionsRequest)(nil),  // 18: acquired.v1.SetSignatureVersionsRequest
+	(*SetSignatureVersionsResponse)(nil), // 19: acquired.v1.SetSignatureVersionsResponse
+	(*SignatureVersionsRequest)(nil),     // 20: acquired.v1.SignatureVersionsRequest
+	(*SignatureVersionsResponse)(nil),    // 21: acquired.v1.SignatureVersionsResponse
 }
 var file_acquired_v1_identity_key_proto_depIdxs = []int32{
 	0,  // 0: acquired.v1.AccessKeysResponse.keys:type_name -> acquired.v1.AccessKey
-	7,  // 1: acquired.v1.KeyPairsResponse.key_pairs:type_name -> acquired.v1.KeyPair
-	15, // 2: acquired.v1.SignedRequest.headers:type_name -> acquired.v1.HttpHeader
-	3,  // [3:3] is the sub-list for method output_type
-	3,  // [3:3] is the sub-list for method input_type
-	3,  // [3:3] is the sub-list for extension type_name
-	3,  // [3:3] is the sub-list for extension extendee
-	0,  // [0:3] is the sub-list for field type_name
+	0,  // 1: acquired.v1.ExpiringAccessKeysResponse.keys:type_name -> acquired.v1.AccessKey
+	9,  // 2: acquired.v1.KeyPairsResponse.key_pairs:type_name -> acquired.v1.KeyPair
+	17, // 3: acquired.v1.SignedRequest.headers:type_name -> acquired.v1.HttpHeader
+	4,  // [4:4] is the sub-list for method output_type
+	4,  // [4:4] is the sub-list for method input_type
+	4,  // [4:4] is the sub-list for extension type_name
+	4,  // [4:4] is the sub-list for extension extendee
+	0,  // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_identity_key_proto_init() }
@@ -1247,7 +1424,7 @@ func file_acquired_v1_identity_key_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_identity_key_proto_rawDesc), len(file_acquired_v1_identity_key_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
