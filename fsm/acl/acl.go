@@ -3,6 +3,7 @@ package acl
 import (
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/keylimit"
 	"acquired/fsm/internal/permission"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
@@ -26,7 +27,7 @@ func Allow(r kv.Reader, caller *command.Caller, now int64, needs []command.Need)
 	}
 	who := subject{
 		r: r, now: now, principal: caller.Principal, second: caller.Second, operator: caller.Operator || caller.Principal == command.System,
-		permitted: caller.Permitted, supposing: caller.Supposing, querying: isQuery(r),
+		permitted: caller.Permitted, supposing: caller.Supposing, querying: isQuery(r), limits: identity.LimitsOf(r, caller),
 	}
 	for _, need := range needs {
 		switch {
@@ -80,6 +81,8 @@ type subject struct {
 	supposing func(path.Path, bool)
 	// closure is the set of roles that the subject holds.
 	closure *policy.Closure
+	// limits are those of the caller's access key, or nil.
+	limits *keylimit.Limits
 	// clausesOnly makes it ignore grants and denials.
 	clausesOnly bool
 	// grantsAt, if it is after now, leaves out the grants that will have expired by then.
@@ -117,6 +120,7 @@ func subjectOf(r kv.Reader, now int64, caller *command.Caller) subject {
 	return subject{
 		r: r, now: now, principal: caller.Principal, second: caller.Second, operator: caller.Operator || caller.Principal == command.System,
 		permitted: caller.Permitted, supposing: caller.Supposing, querying: isQuery(r), closure: identity.ClosureOf(r, caller, now),
+		limits: identity.LimitsOf(r, caller),
 	}
 }
 

@@ -17,7 +17,10 @@ func IsAuditor(v *command.Reading) bool {
 	return who.isAuditor()
 }
 
-func (s *subject) isAuditor() bool {
+// isAuditor reports whether the subject audits everything. A key that is limited to paths does not.
+func (s *subject) isAuditor() bool { return !s.limits.HasPaths() && s.hasAudit() }
+
+func (s *subject) hasAudit() bool {
 	if !s.querying || s.operator {
 		return s.operator
 	}

@@ -3,6 +3,7 @@ package acl
 import (
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/internal/keylimit"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -57,6 +58,8 @@ type question struct {
 	about subject
 	// asker is nil for who asks about itself.
 	asker *subject
+	// limits are those of the asker's access key. Paths outside them do not exist.
+	limits *keylimit.Limits
 }
 
 func ask(v *command.Reading, principal string) (question, error) {
@@ -64,7 +67,7 @@ func ask(v *command.Reading, principal string) (question, error) {
 	if err != nil {
 		return question{}, err
 	}
-	q := question{about: about}
+	q := question{about: about, limits: identity.LimitsOf(v, &v.Caller)}
 	if principal != "" && about.principal != v.Caller.Principal {
 		asker := callerOf(v)
 		q.asker = &asker
@@ -74,10 +77,14 @@ func ask(v *command.Reading, principal string) (question, error) {
 
 // check is subject.check; what the asker may not View does not exist.
 func (q *question) check(o command.Operation, p path.Path) (allowed, visible bool) {
-	if q.asker != nil && !q.asker.mayView(p) {
+	if !q.limits.Covers(q.about.r, p) || q.asker != nil && !q.asker.mayView(p) {
 		return false, false
 	}
-	return q.about.check(o, p)
+	allowed, visible = q.about.check(o, p)
+	if q.about.limits.IsReadOnly() && o != command.View && o != command.Read && o != command.Audit {
+		return false, visible
+	}
+	return allowed, visible
 }
 
 func answerCheck(v *command.Reading, req *pb.CheckRequest) (*pb.CheckResponse, error) {

@@ -25,13 +25,15 @@ func (s *subject) checkNode(o command.Operation, n *tree.Node) (allowed, visible
 		return false, false
 	case s.operator:
 		return true, true
+	case s.limits != nil && !s.limits.Allows(s.r, o, n.Path):
+		return false, o != command.View && s.mayView(n.Path)
 	}
 	rights := rightsOf(s.r, n, s.now)
 	allowed, visible = s.decide(o, n.Path, rights)
 	switch {
 	case visible && (s.suppose(o, n.Path, rights) || allowed):
 		return true, true
-	case s.isAuditor():
+	case s.hasAudit():
 		return auditorMay(o, n.Path), true
 	}
 	return false, visible
@@ -44,7 +46,7 @@ func (s *subject) mayView(p path.Path) bool {
 }
 
 // wouldAllow is like check, but the path need not exist: a missing path is judged by the rules that it
-// would inherit. A clause can name a role that has no node, for example. It ignores s.disabled.
+// would inherit. A clause can name a role that has no node, for example. It ignores s.disabled and s.limits.
 func (s *subject) wouldAllow(o command.Operation, p path.Path) bool {
 	if s.operator {
 		return true
@@ -54,7 +56,7 @@ func (s *subject) wouldAllow(o command.Operation, p path.Path) bool {
 	if visible && (s.suppose(o, p, rights) || allowed) {
 		return true
 	}
-	return s.isAuditor() && auditorMay(o, p)
+	return s.hasAudit() && auditorMay(o, p)
 }
 
 // mayKnowName reports whether a response may reveal a path to the subject. The path must be the
@@ -66,6 +68,9 @@ func (s *subject) mayKnowName(p path.Path) bool {
 // require returns a fault unless the subject may perform the operation on the path. For an operation
 // that changes something, it also enforces two-person rules.
 func (s *subject) require(o command.Operation, p path.Path) error {
+	if !s.limits.Allows(s.r, o, p) {
+		return s.limits.Refusal(s.r, p)
+	}
 	allowed, visible := s.check(o, p)
 	switch {
 	case allowed && o != command.View && o != command.Read && o != command.Audit:

@@ -162,5 +162,8 @@ func (h *History) MayAsOf(ref tree.Ref, index uint64, operations ...command.Oper
 func (h *History) audits(p path.Path) bool { return auditorMay(command.Read, p) && h.who.isAuditor() }
 
 func (h *History) oversees(parent *tree.Node) bool {
+	if !h.who.limits.Covers(h.who.r, parent.Path) {
+		return false
+	}
 	return slices.ContainsFunc(overseers(command.Read, parent.Path), func(role path.Path) bool { return slices.Contains(h.roles, role) })
 }

@@ -4,6 +4,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
 	"acquired/proto/fault"
 )
 
@@ -16,6 +17,9 @@ const hiddenAncestorFormat = 2
 func Perform(tx *command.Tx, d *command.Definition, req proto.Message) (proto.Message, error) {
 	if tx.Format < d.Since {
 		return nil, fault.Unserved(fault.Definite, "%s needs format %d, the cluster is at %d: upgrade it", d.Name, d.Since, tx.Format)
+	}
+	if err := identity.LimitsOf(tx, &tx.Caller).CheckCall(d.Name, false); err != nil {
+		return nil, err
 	}
 	needs, err := d.Needs(tx, req)
 	if err != nil {

@@ -99,7 +99,7 @@ func (q *question) barren(o command.Operation, p path.Path) bool {
 // path, where there is a node. Clauses below can only narrow a policy; where there
 // is none, a clause or a grant is needed.
 func (s *subject) barren(p path.Path, operations ...command.Operation) bool {
-	if s.isAuditor() {
+	if s.hasAudit() {
 		return false
 	}
 	if !s.clausesOnly && slices.ContainsFunc(operations, s.deniedOn(p).has) {

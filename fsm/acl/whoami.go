@@ -21,7 +21,10 @@ func answerWhoami(v *command.Reading, _ *pb.WhoamiRequest) (*pb.WhoamiResponse, 
 	res := &pb.WhoamiResponse{
 		Principal: string(caller.Principal), Method: caller.Method, Operator: caller.Operator,
 		Session: caller.Session, ExpiresUnix: caller.Expires / 1e9, Issuer: caller.Issuer,
-		Roles: who.roleNames(slices.Compact(held)),
+		ReadOnly: who.limits.IsReadOnly(), Under: who.limits.Paths(v),
+	}
+	if !who.limits.HasPaths() { // roles name the owner's other projects
+		res.Roles = who.roleNames(slices.Compact(held))
 	}
 	names := NamesFor(v, caller, v.Time)
 	for _, a := range caller.Actors {

@@ -96,6 +96,14 @@ func ParseOperations(names []string) ([]command.Operation, error) {
 	return slices.Compact(operations), nil
 }
 
+// checkKeyMayLend keeps a read-only access key from borrowing Admin, which includes changing objects.
+func checkKeyMayLend(r kv.Reader, caller *command.Caller, p path.Path, operations []command.Operation) error {
+	if limits := identity.LimitsOf(r, caller); limits.IsReadOnly() && slices.Contains(operations, command.Admin) {
+		return limits.Refusal(r, p)
+	}
+	return nil
+}
+
 func loanNeeds(p path.Path, operations []command.Operation) (needs []command.Need) {
 	for _, o := range operations {
 		needs = append(needs, command.Need{Operation: o, Path: p})
@@ -121,6 +129,9 @@ func Authorize(v *command.Reading, dataset string, operations []command.Operatio
 		return Access{}, err
 	}
 	if err := acl.Allow(v, &v.Caller, v.Time, loanNeeds(p, operations)); err != nil {
+		return Access{}, err
+	}
+	if err := checkKeyMayLend(v, &v.Caller, p, operations); err != nil {
 		return Access{}, err
 	}
 	placement, err := placementOf(v, p)
@@ -157,6 +168,9 @@ func mayRecordLoan(_ kv.Reader, req *statev1.RecordLoanRequest) ([]command.Need,
 func recordLoan(tx *command.Tx, req *statev1.RecordLoanRequest) (*statev1.RecordLoanResponse, error) {
 	p, _ := parseDataset(req.Path)
 	operations, _ := ParseOperations(req.Operations)
+	if err := checkKeyMayLend(tx, &tx.Caller, p, operations); err != nil {
+		return nil, err
+	}
 	placement, err := placementOf(tx, p)
 	if err != nil {
 		return nil, err

@@ -31,8 +31,8 @@ type Caller struct {
 	Session, Key string
 	// Origin names the password or key that a credential derives from: see identity.Origin.
 	Origin string
-	// ReadOnly is set for an access token that may only read. It is not in the log, because the node
-	// that receives a call refuses everything else.
+	// ReadOnly is set for an access token or access key that may only read. It is not in the log. The node
+	// that receives a call refuses a token everything else, and a key has its limits in its record.
 	ReadOnly bool
 	// Actors are the principals that vouched for the caller, newest first.
 	Actors []Actor

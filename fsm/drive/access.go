@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -73,6 +74,9 @@ func (a *Access) enterDrive(p *place) error {
 			p.drive, p.names, found = d, names[i+1:], true
 		}
 	}
+	if !found && identity.LimitsOf(a.r, a.caller).HasPaths() {
+		return fault.NotFound.New("nothing at %s within the limits of the access key", p.text).With("path", p.text)
+	}
 	if !found {
 		return notFound(p.text)
 	}
@@ -81,6 +85,10 @@ func (a *Access) enterDrive(p *place) error {
 }
 
 func (a *Access) enterShare(p *place) error {
+	// A share reaches into drives that the key's owner may not even View.
+	if identity.LimitsOf(a.r, a.caller).HasPaths() {
+		return fault.Denied.New("an access key that is limited to paths cannot use shares").With("reason", "key_limit")
+	}
 	if run, ok := command.FindRunShare(a.r, a.hooks, a.caller, a.now, p.share); ok {
 		return a.enterRunShare(p, run)
 	}

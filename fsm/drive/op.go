@@ -112,7 +112,7 @@ func (e *edit) put(req *pb.PutFile) (command.ID, error) {
 	if err != nil {
 		// Two processes of one user share the upload of the same bytes, and both finish it.
 		id, _ := command.ParseID(req.Upload)
-		if v, ok := versions.Get(e.tx, id); ok && e.is(v.by) && req.Path == "" && !req.New {
+		if v, ok := versions.Get(e.tx, id); ok && e.is(v.by) && req.Path == "" && !req.New && e.isVersionWithinKeyLimits(id) {
 			return id, nil
 		}
 		return none, err

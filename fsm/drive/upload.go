@@ -264,7 +264,7 @@ func (a *Access) ownUpload(id, instead string) (u Upload, to place, err error) {
 		return u, to, err
 	}
 	u, ok := uploads.Get(a.r, key)
-	if !ok || u.moves != none || !a.is(u.by) || drives.Ref(a.r, u.drive) == nil {
+	if !ok || u.moves != none || !a.is(u.by) || drives.Ref(a.r, u.drive) == nil || !a.isUploadWithinKeyLimits(&u) {
 		return Upload{}, to, noUpload(id)
 	}
 	to, err = a.locate(cmp.Or(instead, u.Target), command.Write)
@@ -288,7 +288,7 @@ func abandon(tx *command.Tx, req *pb.AbandonUploadsRequest) (*pb.DriveWriteRespo
 	for _, text := range req.Ids {
 		id, _ := command.ParseID(text)
 		u, ok := uploads.Get(tx, id)
-		if d, _ := drives.Get(tx, u.drive); !ok || !e.is(u.by) && (d.path == "" || e.allow(command.Admin, d.path) != nil) {
+		if d, _ := drives.Get(tx, u.drive); !ok || !e.isUploadWithinKeyLimits(&u) || !e.is(u.by) && (d.path == "" || e.allow(command.Admin, d.path) != nil) {
 			return nil, noUpload(text)
 		}
 		e.discardUpload(&u)

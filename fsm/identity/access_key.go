@@ -3,9 +3,11 @@ package identity
 import (
 	"crypto/sha256"
 	"encoding/base32"
+	"iter"
 	"slices"
 
 	"acquired/fsm/command"
+	"acquired/fsm/internal/keylimit"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -39,14 +41,23 @@ type AccessKey struct {
 	// service is the resource of a service key, and projectBorn identifies its Project. Since format 5.
 	service     tree.Ref
 	projectBorn uint64
+	// limits is nil for a key that can do all that its principal can. Since format 7.
+	limits *keylimit.Limits
 }
 
 func (k *AccessKey) fields(f kv.Fields) kv.Fields {
 	f = f.Text(&k.ID).Path(&k.Principal).Uint(&k.Seed).Int(&k.Created, &k.Expires).Path(&k.Project)
-	if f.End(k.service == tree.Ref{} && k.projectBorn == 0) {
+	if f.End(k.service == tree.Ref{} && k.projectBorn == 0 && k.limits == nil) {
 		return f
 	}
-	return f.With(k.service.Fields).Uint(&k.projectBorn)
+	f = f.With(k.service.Fields).Uint(&k.projectBorn)
+	if f.End(k.limits == nil) {
+		return f
+	}
+	if k.limits == nil { // it is being read
+		k.limits = new(keylimit.Limits)
+	}
+	return f.With(k.limits.Fields)
 }
 
 var accessKeys = kv.NewTable(&Schema, "identity/access_key", (*AccessKey).fields,
@@ -72,10 +83,18 @@ func mayCreateAccessKey(_ kv.Reader, req *pb.CreateAccessKeyRequest) ([]command.
 	if err != nil {
 		return nil, err
 	}
+	under, err := parseUnder(req)
+	if err != nil {
+		return nil, err
+	}
 	if req.Resource != "" {
 		return mayCreateServiceKey(req, project)
 	}
-	return ofPrincipal(req.Principal)
+	needs, err := ofPrincipal(req.Principal)
+	for _, p := range under {
+		needs = append(needs, command.Need{Operation: command.View, Path: p})
+	}
+	return needs, err
 }
 
 func projectOf(req *pb.CreateAccessKeyRequest) (path.Path, error) {
@@ -127,6 +146,9 @@ func createAccessKey(tx *command.Tx, req *pb.CreateAccessKeyRequest) (*pb.Create
 			return nil, err
 		}
 	}
+	if k.limits, err = newLimits(tx, req); err != nil {
+		return nil, err
+	}
 	if err := k.makeRoom(tx, seed); err != nil {
 		return nil, err
 	}
@@ -137,21 +159,34 @@ func createAccessKey(tx *command.Tx, req *pb.CreateAccessKeyRequest) (*pb.Create
 
 // makeRoom deletes the expired keys of a new key's principal, and refuses if it has too many of that kind.
 func (k *AccessKey) makeRoom(tx *command.Tx, seed Seed) error {
-	p, count := k.Principal, 0
+	p, kind, count := k.Principal, k.kind(), 0
 	for _, other := range AccessKeysOf(tx, p) {
 		if !other.stands(seed, tx.Time) {
 			accessKeys.Delete(tx.Tx, kv.StringKey(other.ID))
-		} else if other.isForService() == k.isForService() {
+		} else if other.kind() == kind {
 			count++
 		}
 	}
-	switch {
-	case k.isForService() && count >= maxServiceKeys:
-		return fault.Exhausted.New("%s has %d keys for services, which is the limit: remove one", p, count).With("path", string(p))
-	case !k.isForService() && count >= MaxAccessKeys:
-		return fault.Exhausted.New("%s has %d access keys, which is the most: remove one", p, count).With("path", string(p))
+	if count >= kind.most {
+		return fault.Exhausted.New("%s has %d %s: remove one", p, count, kind.tooMany).With("path", string(p))
 	}
 	return nil
+}
+
+// A keyKind is a group of a principal's keys that share a limit.
+type keyKind struct {
+	most    int
+	tooMany string
+}
+
+func (k *AccessKey) kind() keyKind {
+	switch {
+	case k.isForService():
+		return keyKind{maxServiceKeys, "keys for services, which is the limit"}
+	case k.limits != nil:
+		return keyKind{maxLimitedKeys, "limited access keys, which is the limit"}
+	}
+	return keyKind{MaxAccessKeys, "access keys, which is the most"}
 }
 
 // MayOutlast refuses callers who make something for themselves that would last longer than their
@@ -217,12 +252,35 @@ func listAccessKeys(v *command.Reading, req *pb.AccessKeysRequest) (*pb.AccessKe
 	res := &pb.AccessKeysResponse{}
 	for _, k := range AccessKeysOf(v, p) {
 		if _, ok := FindAccessKey(v, k.ID); ok {
-			res.Keys = append(res.Keys, &pb.AccessKey{
-				Id: k.ID, CreatedUnixNanos: k.Created, ExpiresUnixNanos: k.Expires, Project: string(k.Project), Resource: string(k.service.Path),
-			})
+			res.Keys = append(res.Keys, k.describe(v))
 		}
 	}
 	return res, nil
+}
+
+func (k *AccessKey) describe(r kv.Reader) *pb.AccessKey {
+	return &pb.AccessKey{
+		Id: k.ID, CreatedUnixNanos: k.Created, ExpiresUnixNanos: k.Expires, Project: string(k.Project), Resource: string(k.service.Path),
+		ReadOnly: k.limits.IsReadOnly(), Under: k.limits.Paths(r),
+	}
+}
+
+// KeysExpiringBefore returns the valid keys of all principals that expire before a log time. It checks
+// no permissions.
+func KeysExpiringBefore(v *command.Reading, before int64) iter.Seq[*pb.AccessKey] {
+	return func(yield func(*pb.AccessKey) bool) {
+		seed, _ := CurrentSeed(v)
+		for k := range accessKeys.All(v) {
+			if k.Expires == 0 || k.Expires >= before || !k.stands(seed, v.Time) {
+				continue
+			}
+			described := k.describe(v)
+			described.Principal = string(k.Principal)
+			if !yield(described) {
+				return
+			}
+		}
+	}
 }
 
 // dropAccessKeys ends the keys of a principal that were made until the log time.

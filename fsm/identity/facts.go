@@ -36,6 +36,13 @@ var _ = facts.Watch(unixNames, func(_ kv.Reader, u *unixName, s *facts.Set) {
 var _ = facts.Watch(accessKeys, func(_ kv.Reader, k *AccessKey, s *facts.Set) {
 	o := s.Add(facts.At(k.Principal), "access key", k.ID).SeenBy(facts.Admins).Text("project", string(k.Project)).Time("expires", k.Expires)
 	o.Text("resource", string(k.service.Path))
+	if k.limits != nil {
+		var under []string
+		for _, ref := range k.limits.Under {
+			under = append(under, string(ref.Path))
+		}
+		o.Flag("read_only", k.limits.ReadOnly).List("under", under)
+	}
 }).Omit(facts.InLine, "Created").
 	Omit(facts.Derived, "projectBorn").
 	Omit(facts.Secret, "Seed")

@@ -9,6 +9,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
 	"acquired/fsm/internal/past"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
@@ -261,6 +262,9 @@ func list(v *command.Reading, req *pb.JobsRequest) (*pb.JobsResponse, error) {
 		return nil, err
 	}
 	res, told, looks := &pb.JobsResponse{}, acl.NamesFor(v, &v.Caller, v.Time), 0
+	if limits := identity.LimitsOf(v, &v.Caller); req.Payer != "" && !limits.Covers(v, checked(req.Payer)) {
+		return nil, limits.Refusal(v, checked(req.Payer))
+	}
 	own := req.Queue == "" && req.Project == "" && req.Payer == "" && req.Array == ""
 	if req.Array != "" {
 		if _, _, _, err := seeRef(v, &v.Caller, v.Time, req.Array); err != nil {

@@ -1,9 +1,14 @@
 package job
 
 import (
+	"cmp"
+
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
 	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
 	"acquired/proto/fault"
 )
 
@@ -50,6 +55,10 @@ func seeRef(r kv.Reader, caller *command.Caller, now int64, text string) (j reco
 }
 
 func sightOf(r kv.Reader, caller *command.Caller, now int64, j *record, o *order) (as sight) {
+	// A removed project's namesake does not own its jobs.
+	if limits := identity.LimitsOf(r, caller); limits.HasPaths() && (!limits.Covers(r, o.home()) || o.project != "" && !o.hasProject(r)) {
+		return sight{}
+	}
 	may := func(needs ...command.Need) bool { return acl.Any(r, caller, now, needs...) == nil }
 	as.queue = may(command.Need{Operation: command.Admin, Path: o.queue})
 	as.whole = as.queue || o.who.is(r, caller) || o.hasProject(r) && may(command.Need{Operation: command.Admin, Path: o.project})
@@ -64,6 +73,9 @@ func sightOf(r kv.Reader, caller *command.Caller, now int64, j *record, o *order
 	}
 	return as
 }
+
+// home returns the path that a limited access key must cover to submit or see the job.
+func (o *order) home() path.Path { return cmp.Or(o.project, o.queue, tree.Queues) }
 
 // mayCancel: who pays must be able to stop paying.
 func (as *sight) mayCancel(tx *command.Tx, j *record) bool {

@@ -9,6 +9,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
 	"acquired/fsm/internal/admission"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
@@ -215,10 +216,14 @@ type draft struct {
 // prepare makes drafts of the specs, and bills for who pays. One that was submitted before under
 // its name has an id.
 func prepare(r kv.Reader, now int64, hooks []command.Hooks, caller *command.Caller, specs []*pb.JobSpec, isQuote bool) (drafts []*draft, bills []*bill, err error) {
-	who := personOf(r, caller)
+	who, limits := personOf(r, caller), identity.LimitsOf(r, caller)
 	for i, spec := range specs {
 		d := &draft{isProbe: isQuote && spec.GetSize() == nil}
-		if d.order, err = parseOrder(spec); err == nil {
+		d.order, err = parseOrder(spec)
+		if err == nil && !limits.Covers(r, d.order.home()) {
+			err = fault.In("name the job's project", limits.Refusal(r, d.order.home()))
+		}
+		if err == nil {
 			d.order.who = who
 			d.order.after, err = resolveDependencies(r, caller, now, spec.After, drafts)
 		}

@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/plan"
@@ -14,8 +15,11 @@ import (
 )
 
 // SentByCaller reports whether the source of the record is the caller, and not an earlier principal
-// with its path.
+// with its path. A key that is limited to paths does not count as its owner here.
 func (r *Record) SentByCaller(v *command.Reading) bool {
+	if identity.LimitsOf(v, &v.Caller).HasPaths() {
+		return false
+	}
 	return r.Source == string(v.Caller.Principal) && tree.NearestAsOf(v, v.Caller.Principal, r.Key.ID.Index).Path == v.Caller.Principal
 }
 

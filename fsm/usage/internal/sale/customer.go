@@ -29,6 +29,9 @@ func customerOf(tx *command.Tx, req *statev1.ReserveSale, resource *tree.Node) (
 	if err != nil {
 		return nil, err
 	}
+	if limits := identity.LimitsOf(tx, &user); limits.IsReadOnly() || !limits.Covers(tx, of) {
+		return nil, fault.Denied.New("the limits of the user's access key do not allow spending the funds of %s", of).With("reason", "credential")
+	}
 	tx.Disclosed = []path.Path{user.Principal, of} // the user has told the service both
 	customer := &funds.Admission{
 		Project: tree.RefTo(tx, of), Person: tree.Ref{Path: person.Path, Born: person.Born}, Resource: resource.Path,

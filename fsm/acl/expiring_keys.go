@@ -1,0 +1,59 @@
+package acl
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/identity"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// This query of the service Identity is here because it checks permissions for each key.
+var _ = command.DefineQuery(&Commands, "identity.expiring_access_keys", mayListExpiringKeys, listExpiringKeys)
+
+// defaultKeyNotice is 30 days, in nanoseconds.
+const defaultKeyNotice = 30 * 24 * 60 * 60 * 1e9
+
+func mayListExpiringKeys(r kv.Reader, req *pb.ExpiringAccessKeysRequest) ([]command.Need, error) {
+	if req.BeforeUnixNanos < 0 {
+		return nil, fault.Invalid.New("the time is before 1970")
+	}
+	return command.Public(r, req)
+}
+
+func listExpiringKeys(v *command.Reading, req *pb.ExpiringAccessKeysRequest) (*pb.ExpiringAccessKeysResponse, error) {
+	limit, err := command.Lines(req.Limit)
+	if err != nil {
+		return nil, err
+	}
+	var after pb.AccessKey
+	if req.Cursor != "" {
+		if _, err := fmt.Sscanf(req.Cursor, "%d.%s", &after.ExpiresUnixNanos, &after.Id); err != nil {
+			return nil, command.BadCursor(req.Cursor)
+		}
+	}
+	before := cmp.Or(req.BeforeUnixNanos, v.Time+defaultKeyNotice)
+	administers := MayOne(v, &v.Caller, v.Time, command.Admin)
+	var keys []*pb.AccessKey
+	for k := range identity.KeysExpiringBefore(v, before) {
+		owner := path.Path(k.Principal)
+		if compareExpiries(&after, k) < 0 && (owner == v.Caller.Principal || administers(owner)) {
+			keys = append(keys, k)
+		}
+	}
+	slices.SortFunc(keys, compareExpiries)
+	if len(keys) <= limit {
+		return &pb.ExpiringAccessKeysResponse{Keys: keys}, nil
+	}
+	last := keys[limit-1]
+	return &pb.ExpiringAccessKeysResponse{Keys: keys[:limit], Cursor: fmt.Sprintf("%d.%s", last.ExpiresUnixNanos, last.Id)}, nil
+}
+
+func compareExpiries(a, b *pb.AccessKey) int {
+	return cmp.Or(cmp.Compare(a.ExpiresUnixNanos, b.ExpiresUnixNanos), cmp.Compare(a.Id, b.Id))
+}

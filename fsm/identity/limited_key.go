@@ -1,0 +1,74 @@
+package identity
+
+import (
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/internal/keylimit"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// maxLimitedKeys is how many a principal may have, in addition to MaxAccessKeys.
+const maxLimitedKeys = 64
+
+// Limits returns the limits of the key, or nil if it has none.
+func (k *AccessKey) Limits() *keylimit.Limits { return k.limits }
+
+// LimitsOf returns the limits of the access key that the caller shows, or nil. It charges no work, so
+// commands of earlier formats cost what they did. A limited key obtains no other credential of the
+// cluster, so no other caller has limits.
+func LimitsOf(r kv.Reader, caller *command.Caller) (limits *keylimit.Limits) {
+	if caller == nil || caller.Method != command.ByAccessKey {
+		return nil
+	}
+	kv.MeterOf(r).Uncounted(func() {
+		if k := accessKeys.Ref(r, kv.StringKey(caller.Key)); k != nil {
+			limits = k.limits
+		}
+	})
+	return limits
+}
+
+// parseUnder returns the paths to which a request limits its key, without repetitions.
+func parseUnder(req *pb.CreateAccessKeyRequest) (paths []path.Path, err error) {
+	if len(req.Under) > keylimit.MaxPaths {
+		return nil, fault.Invalid.New("%d paths: an access key can be limited to at most %d", len(req.Under), keylimit.MaxPaths).With("field", "under")
+	}
+	if len(req.Under) > 0 && req.Resource != "" {
+		return nil, fault.Invalid.New("a key for one service cannot be limited to paths: give it a project instead").With("field", "under")
+	}
+	for _, text := range req.Under {
+		p, err := path.Parse(text)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Contains(paths, p) {
+			paths = append(paths, p)
+		}
+	}
+	return paths, nil
+}
+
+// newLimits returns the limits that a request asks for, or nil. The rule has required View on the paths.
+func newLimits(r kv.Reader, req *pb.CreateAccessKeyRequest) (*keylimit.Limits, error) {
+	paths, err := parseUnder(req)
+	if err != nil || !req.ReadOnly && len(paths) == 0 {
+		return nil, err
+	}
+	limits := &keylimit.Limits{ReadOnly: req.ReadOnly}
+	for _, p := range paths {
+		n := tree.Find(r, p)
+		if n == nil {
+			return nil, command.NotFound(p)
+		}
+		if IsPrincipal(n) { // erasing that person would have to rewrite other people's keys
+			return nil, fault.Invalid.New("an access key cannot be limited to the principal %s: name a directory of principals", p).With("field", "under")
+		}
+		limits.Under = append(limits.Under, tree.Ref{Path: p, Born: n.Born})
+	}
+	return limits, nil
+}

@@ -1,0 +1,102 @@
+package keylimit
+
+// A fitness says which limited keys may make a call.
+type fitness uint8
+
+const (
+	// reads marks a command, or a call with its own handler, that changes nothing but the audit log and
+	// records of who reads. It must return no credential that can write. Queries need no such mark.
+	reads fitness = 1 << iota
+	// keepsToPaths marks a call that reads and changes only what Limits.Allows lets through. That is not
+	// so if it trusts the caller's roles or identity, as for her own records, without asking Covers.
+	keepsToPaths
+)
+
+// calls is keyed by the names of commands and queries, and by api.Call.Command for calls with their own
+// handler. Limited keys are refused all others. Once a format is released, adding a command here changes
+// how its log replays, so that needs a format check.
+var calls = map[string]fitness{
+	// Their parts are checked one by one.
+	"batch.execute":  reads | keepsToPaths,
+	"batch.read":     reads | keepsToPaths,
+	"batch.transact": keepsToPaths,
+
+	"acl.capabilities":    keepsToPaths,
+	"acl.check":           keepsToPaths,
+	"acl.check_many":      keepsToPaths,
+	"acl.check_stream":    reads | keepsToPaths,
+	"acl.watch":           reads,
+	"history.record_read": reads,
+
+	"identity.authenticate": reads | keepsToPaths,
+	"identity.inspect":      reads | keepsToPaths,
+	"identity.whoami":       keepsToPaths,
+	"people.record_export":  reads,
+
+	"project.describe": keepsToPaths,
+	"project.projects": keepsToPaths,
+
+	"drive.abandon":     keepsToPaths,
+	"drive.begin":       keepsToPaths,
+	"drive.describe":    keepsToPaths,
+	"drive.drives":      keepsToPaths,
+	"drive.list":        keepsToPaths,
+	"drive.op":          keepsToPaths,
+	"drive.record_read": reads | keepsToPaths,
+	"drive.sign":        reads | keepsToPaths,
+	"drive.sign_upload": keepsToPaths,
+	"drive.stat":        keepsToPaths,
+	"drive.trash":       keepsToPaths,
+	"drive.uploads":     keepsToPaths,
+	"drive.versions":    keepsToPaths,
+	"drive.warm":        keepsToPaths,
+
+	"bucket.lend":         reads | keepsToPaths,
+	"bucket.objects":      reads | keepsToPaths,
+	"bucket.placements":   keepsToPaths,
+	"bucket.record_loan":  reads | keepsToPaths,
+	"bucket.sign_objects": reads | keepsToPaths,
+
+	"job.cancel": keepsToPaths,
+	"job.follow": reads | keepsToPaths,
+	"job.list":   keepsToPaths,
+	"job.output": keepsToPaths,
+	"job.quote":  keepsToPaths,
+	"job.show":   keepsToPaths,
+	"job.submit": keepsToPaths,
+	"job.why":    keepsToPaths,
+
+	"allocation.list":  keepsToPaths,
+	"usage.bills":      keepsToPaths,
+	"usage.finish":     keepsToPaths,
+	"usage.records":    keepsToPaths,
+	"usage.report":     keepsToPaths,
+	"usage.reserve":    keepsToPaths,
+	"usage.slurm_jobs": reads,
+	"usage.submit":     keepsToPaths,
+
+	"ledger.account":   keepsToPaths,
+	"ledger.asset":     keepsToPaths,
+	"ledger.balance":   keepsToPaths,
+	"ledger.document":  reads,
+	"ledger.statement": keepsToPaths,
+	"ledger.transfer":  keepsToPaths,
+
+	"cluster.members": reads,
+	"cluster.status":  reads,
+}
+
+// CheckCall refuses a call that the key may not make, whatever its request says.
+func (l *Limits) CheckCall(name string, isQuery bool) error {
+	if l == nil {
+		return nil
+	}
+	fit := calls[name]
+	if l.ReadOnly && !isQuery && fit&reads == 0 {
+		return errReadOnly()
+	}
+	if l.HasPaths() && fit&keepsToPaths == 0 {
+		return refusal("an access key that is limited to paths cannot call %s", name)
+	}
+	return nil
+}

@@ -1,0 +1,106 @@
+// Package keylimit describes what a limited access key may do. The key gets what both its limits and its
+// owner's permissions allow. See docs/adr/0058-limited-keys.md.
+package keylimit
+
+import (
+	"slices"
+	"strings"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/proto/fault"
+)
+
+// MaxPaths is the number of paths to which a key can be limited.
+const MaxPaths = 64
+
+// Limits are those of one key. All methods accept nil, which limits nothing.
+type Limits struct {
+	ReadOnly bool
+	// Under are the tops of the subtrees that the key reaches. If it is empty, the key reaches all paths.
+	Under []tree.Ref
+}
+
+// Fields is its [kv.Layout].
+func (l *Limits) Fields(f kv.Fields) kv.Fields {
+	return kv.List(f.Bool(&l.ReadOnly), &l.Under, MaxPaths, (*tree.Ref).Fields)
+}
+
+// IsReadOnly reports whether the key may only read.
+func (l *Limits) IsReadOnly() bool { return l != nil && l.ReadOnly }
+
+// HasPaths reports whether the key is limited to some paths.
+func (l *Limits) HasPaths() bool { return l != nil && len(l.Under) > 0 }
+
+// Covers reports whether a path is within the limits. The path need not exist.
+func (l *Limits) Covers(r kv.Reader, p path.Path) bool {
+	if !l.HasPaths() {
+		return true
+	}
+	return slices.ContainsFunc(l.Under, func(ref tree.Ref) bool {
+		top := ref.Find(r)
+		return top != nil && (top.Path.Covers(p) || isDriveOf(top.Path, p))
+	})
+}
+
+// isDriveOf reports whether p is among the drives of a project or its subprojects.
+func isDriveOf(project, p path.Path) bool {
+	if !tree.Projects.Covers(project) {
+		return false
+	}
+	drives := tree.Drives + project[len(tree.Projects):]
+	return p != drives && drives.Covers(p)
+}
+
+// Allows reports whether the limits leave the key an operation on a path. A read-only key loses only
+// Write here, because many reads require Admin or Meter. CheckCall refuses its other changes.
+func (l *Limits) Allows(r kv.Reader, o command.Operation, p path.Path) bool {
+	if l == nil {
+		return true
+	}
+	if l.ReadOnly && o == command.Write {
+		return false
+	}
+	return isNeededOutside(o, p) || l.Covers(r, p)
+}
+
+// isNeededOutside reports whether work within the limits requires an operation outside them. A job names
+// its queue, usage its resource, and a transfer its payee. Package job checks the project of a job.
+func isNeededOutside(o command.Operation, p path.Path) bool {
+	if tree.Queues.Covers(p) {
+		return o == command.View || o == command.Submit
+	}
+	return o == command.View && (tree.Resources.Covers(p) || tree.Accounts.Covers(p))
+}
+
+// Refusal returns the fault for an operation that Allows has refused. It does not depend on whether the
+// path exists.
+func (l *Limits) Refusal(r kv.Reader, p path.Path) error {
+	if l.Covers(r, p) {
+		return errReadOnly()
+	}
+	return refusal("%s is outside the limits of the access key, which works only under %s", p, strings.Join(l.Paths(r), ", "))
+}
+
+// Paths returns the current paths of the limits, for display.
+func (l *Limits) Paths(r kv.Reader) (paths []string) {
+	if l == nil {
+		return nil
+	}
+	for _, ref := range l.Under {
+		if top := ref.Find(r); top != nil {
+			paths = append(paths, string(top.Path))
+		} else {
+			paths = append(paths, string(ref.Path)+" (removed)")
+		}
+	}
+	return paths
+}
+
+func errReadOnly() error { return refusal("the access key is read-only") }
+
+func refusal(format string, args ...any) error {
+	return fault.Denied.New(format, args...).With("reason", "key_limit")
+}
