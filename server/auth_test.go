@@ -546,6 +546,7 @@ func identityAccess() map[string]access {
 		pb.Identity_CreateAccessKey_FullMethodName: {
 			request: fixed(&pb.CreateAccessKeyRequest{Principal: someone}), operation: "Admin", path: someone,
 		},
+		pb.Identity_ExpiringAccessKeys_FullMethodName: {request: fixed(&pb.ExpiringAccessKeysRequest{})},
 		pb.Identity_AccessKeys_FullMethodName: {
 			request: fixed(&pb.AccessKeysRequest{Principal: someone}), operation: "Admin", path: someone,
 		},

@@ -31,7 +31,9 @@ func (a *Authenticator) byAccessKey(v *command.Reading, p proof, resource *tree.
 	if err := key.CheckUse(v, resource); err != nil {
 		return owner, false, err
 	}
-	return command.Caller{Principal: key.Principal, Method: command.ByAccessKey, Key: key.ID, Expires: key.Expires}, false, nil
+	return command.Caller{
+		Principal: key.Principal, Method: command.ByAccessKey, Key: key.ID, Expires: key.Expires, ReadOnly: key.Limits().IsReadOnly(),
+	}, false, nil
 }
 
 func errAccessKey() error {

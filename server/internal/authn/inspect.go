@@ -42,6 +42,9 @@ func (a *Authenticator) inspect(ctx context.Context, v *command.Reading, text st
 	if err := identity.Standing(v, &caller, v.Time); err != nil {
 		return nil, NamesNewer(v, &caller), err
 	}
+	if identity.LimitsOf(v, &caller).HasPaths() { // a service would let the key do all that its owner may
+		return nil, false, fault.Unauthenticated.New("the access key is limited to paths, so it does not identify its owner to a service")
+	}
 	res = describe(&caller, token.Audience(a.config.Cluster))
 	if caller.Method == command.ByIssuer {
 		issuer, _ := identity.IssuerNamed(v, caller.Issuer)

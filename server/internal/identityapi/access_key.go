@@ -9,6 +9,7 @@ import (
 	"acquired/fsm"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
+	"acquired/fsm/path"
 	"acquired/fsm/project"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -70,8 +71,12 @@ func (a *API) LoginSigned(ctx context.Context, req *pb.LoginSignedRequest) (*pb.
 		}
 		res.Project = string(of.Path)
 	}
+	limits := key.Limits()
+	if limits.IsReadOnly() || !limits.Covers(v, path.Path(cmp.Or(res.Project, "/"))) {
+		return nil, fault.Unauthenticated.New("the signature is refused: a limited access key can sign only for a project within its limits, and a read-only key cannot sign")
+	}
 	vouch := &pb.VouchRequest{Subject: string(key.Principal), LifetimeSeconds: req.LifetimeSeconds}
-	if signed.shareable {
+	if signed.shareable || limits != nil { // a credential would not have the key's limits
 		_, err = fsm.Ask(v, identity.Vouch, vouch)
 	} else {
 		if key.Expires != 0 && (v.Caller.Expires == 0 || key.Expires < v.Caller.Expires) {

@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/identity"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 	"acquired/server/internal/call"
 )
 
@@ -19,6 +20,9 @@ func (a *API) Authenticate(ctx context.Context, req *pb.AuthenticateRequest) (*p
 	user, err := a.authn.ServiceUser(ctx, v, req.Resource, req.Authorization)
 	if err != nil {
 		return nil, err
+	}
+	if identity.LimitsOf(v, &user).HasPaths() { // the service would let the key do all that its owner may
+		return nil, fault.Denied.New("the user's access key is limited to paths: use a key for this service instead").With("reason", "credential")
 	}
 	project, _ := identity.KeyProject(v, &user)
 	return &pb.AuthenticateResponse{Principal: string(user.Principal), ReadOnly: user.ReadOnly, Project: string(project)}, nil

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
 
+	"acquired/fsm/command"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/api"
@@ -39,6 +40,8 @@ type methodInfo struct {
 	longRunning bool
 	// allowsReadOnly is set if a read-only access token may call the method.
 	allowsReadOnly bool
+	// handlerName is the api.Call.Command of a method with its own handler, and otherwise empty.
+	handlerName string
 	// hasExternalEffects is set if the method may act outside the cluster. A recovery drill refuses it.
 	hasExternalEffects bool
 	// servedWhenSuperseded is set for reads that operators may still make after a rebuilt cluster has
@@ -87,6 +90,9 @@ func describeMethod(service string, m grpc.MethodInfo, authenticateHealth bool, 
 	info.builtin = !inAPI && !info.peerOnly
 	info.longRunning = c.Unhurried
 	info.allowsReadOnly = info.builtin || (c.Read && !c.Alone) || slices.Contains(readOnlyTokenCalls, c.Name)
+	if c.Alone {
+		info.handlerName = c.Command
+	}
 	info.hasExternalEffects = c.Alone && !slices.Contains(insideCalls, c.Name)
 	info.servedWhenSuperseded = c.Read && !info.hasExternalEffects
 	info.neededForRebuild = slices.Contains(rebuildCalls, c.Name)
@@ -247,13 +253,19 @@ func (s *Server) authenticate(ctx context.Context, m methodInfo, now time.Time) 
 			return ctx, c, err
 		}
 	}
+	isKey := c.Caller.Method == command.ByAccessKey
+	if isKey && m.handlerName != "" && !c.Forwarded {
+		if err := s.authn.CheckKeyLimits(&c.Caller, m.handlerName); err != nil {
+			return ctx, c, err
+		}
+	}
 	fromNode := c.Node != "" && !c.Forwarded
 	switch {
 	case m.peerOnly && !fromNode:
 		return ctx, c, fault.Denied.New("only nodes of the cluster may call this")
 	case !m.peerOnly && fromNode:
 		return ctx, c, fault.Denied.New("a node may call this only on behalf of a caller")
-	case c.Caller.ReadOnly && !m.allowsReadOnly:
+	case c.Caller.ReadOnly && !isKey && !m.allowsReadOnly:
 		return ctx, c, fault.Denied.New("the access token is read-only: this call requires the scope acquired")
 	case m.builtin:
 		if err := s.authn.CheckStanding(ctx, c.Caller); err != nil {

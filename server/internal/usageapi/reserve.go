@@ -56,6 +56,9 @@ func (a *API) userIn(ctx context.Context, v *command.Reading, req *pb.ReserveReq
 	if err != nil {
 		return nil, err
 	}
+	if user.ReadOnly && user.Method == command.ByAccessKey {
+		return nil, fault.Denied.New("the user's access key is read-only, and cannot spend money").With("reason", "read_only")
+	}
 	if user.ReadOnly {
 		return nil, fault.Denied.New("the user's access token is read-only: spending money requires the scope acquired").With("reason", "read_only")
 	}
