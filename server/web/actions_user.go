@@ -85,8 +85,16 @@ var userActions = map[string]action{
 	},
 	"create-access-key": {
 		title: "New access key for {principal}", call: pb.Identity_CreateAccessKey_FullMethodName, button: "Create key",
-		inputs: []input{ofPrincipal, accessKeyExpiry},
-		done:   "Save the secret now: it will not be shown again.", next: toKeys,
+		inputs: []input{
+			ofPrincipal,
+			{
+				field: "under", label: "Limit to", optional: true,
+				help: "Projects or drives, separated by commas, such as /project/lab or /drive/lab/raw. Without any, the key reaches everything that its owner can.",
+			},
+			{field: "read_only", label: "Read-only", optional: true},
+			accessKeyExpiry,
+		},
+		done: "Save the secret now: it will not be shown again.", next: toKeys,
 		secrets: func(_ *visit, m proto.Message) ([]field, error) {
 			key := m.(*pb.CreateAccessKeyResponse)
 			return []field{{"Key id", key.Id}, {"Secret", key.Secret}}, nil
