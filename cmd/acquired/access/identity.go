@@ -148,7 +148,14 @@ func printCaller(w io.Writer, answer proto.Message) {
 	cli.Row(w, "operator", cli.YesNo(c.Operator))
 	cli.Row(w, "session", cli.OrDash(c.Session))
 	cli.Row(w, "expires", cli.OrDash(cli.FormatUnix(c.ExpiresUnix)))
-	cli.Row(w, "roles", cli.OrDash(acl.JoinRoles(c.Roles, " ")))
+	if c.ReadOnly {
+		cli.Row(w, "read-only", "yes")
+	}
+	if len(c.Under) > 0 {
+		cli.Row(w, "only under", strings.Join(c.Under, ", "))
+	} else {
+		cli.Row(w, "roles", cli.OrDash(acl.JoinRoles(c.Roles, " ")))
+	}
 	if len(c.Actors) > 0 {
 		cli.Row(w, "actors", strings.Join(c.Actors, " "))
 	}

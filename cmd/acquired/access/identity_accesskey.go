@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"io"
 	"net/url"
 	"os"
@@ -29,14 +30,20 @@ var createAccessKeyVerb = cli.Verb{
 	Long: `create makes a key for you, or for PRINCIPAL, and shows the secret only once. If you lose it,
 create a new key.
 
+With --read-only or --under, the key can do less than you. --under limits it to a project, a drive,
+a dataset or an account, and to what is below that. A project includes its drives, jobs and funds.
+Such a key works only for files, datasets, jobs, usage, transfers and access checks.
+
 With --for, the key works for one paid service and for nothing else, so you can give it to that
 service as the API key ID:SECRET. With --project too, it can spend only that project's funds.
 
-A principal can have up to 8 keys, and 64 more for services. identity revoke removes them all.
+A principal can have up to 8 keys, plus 64 limited keys and 64 for services. identity revoke removes them all.
 
 A key cannot outlive the credential that creates it, unless that is a certificate, or a password,
 ssh or single sign-on login from the last 10 minutes.`,
 	Example: `  acquired identity access-key create /user/alice --expires +90d
+  acquired identity access-key create --read-only
+  acquired identity access-key create --under /drive/lab/raw --expires +1h
   acquired identity access-key create --for /resource/llm --project lab`,
 	Says: "Created an access key for {principal}. Its secret is shown only once.\nid\t{id}\nsecret\t{secret}",
 	SaysWith: map[string]string{
@@ -47,9 +54,11 @@ ssh or single sign-on login from the last 10 minutes.`,
 		"expires":      "when the key expires" + datehelp.End + " (default: never)",
 		"for=resource": "resource of the only service that accepts the key",
 		"project":      "default project of the key; with --for, its only project",
+		"read-only":    "allow only reading",
+		"under":        "limit the key to this `PATH` and what is below it; may be repeated",
 	},
 	Shows: "id secret",
-	Hint:  cli.HintVisible,
+	Hint:  hintCreateAccessKey,
 }
 
 var listAccessKeysVerb = cli.Verb{
@@ -57,10 +66,27 @@ var listAccessKeysVerb = cli.Verb{
 	Use:      "list [PRINCIPAL]",
 	Short:    "List your access keys, or those of a principal",
 	Everyday: true,
+	Shows:    "id created expires project resource read_only under",
 	Example:  "  acquired identity access-key list /user/alice",
 }
 
+func hintCreateAccessKey(err error) error {
+	f, ok := errors.AsType[*fault.Fault](err)
+	if ok && f.Kind == fault.NotFound && strings.HasPrefix(f.Details["path"], "/drive/") {
+		return cli.WithHint(err, "--under takes a whole drive, not a folder in one; to list drives: acquired drive list")
+	}
+	return cli.HintVisible(err)
+}
+
 var accessKeyVerbs = []cli.Verb{
+	{
+		Method:  pb.Identity_ExpiringAccessKeys_FullMethodName,
+		Use:     "expiring",
+		Short:   "List the keys that expire soon, of everyone that you administer",
+		Flags:   map[string]string{"before": "list the keys that expire before this time" + datehelp.Instant + " (default: +30d)"},
+		Shows:   "principal id expires project resource read_only under",
+		Example: "  acquired identity access-key expiring --before +7d",
+	},
 	{
 		Method:   pb.Identity_RemoveAccessKey_FullMethodName,
 		Use:      "rm PRINCIPAL ID",
@@ -93,6 +119,9 @@ func createAccessKeyCommand(g *cli.Globals) *cobra.Command {
 		service := cmd.Flags().Lookup("for")
 		if service.Changed && service.Value.String() == "" { // an unset variable must not yield a key for everything
 			return cli.Usage("--for is empty: name the service's resource, such as /resource/llm")
+		}
+		if slices.Contains(cmd.Flags().Lookup("under").Value.(pflag.SliceValue).GetSlice(), "") {
+			return cli.Usage("--under is empty: name a path, such as /project/lab")
 		}
 		expandName(service, "/resource")
 		expandName(cmd.Flags().Lookup("project"), "/project")

@@ -37,6 +37,8 @@ type bundle struct {
 	AccessKey string `json:"access_key"`
 	Serial    string `json:"serial"`
 	Expires   string `json:"expires"`
+	// Limited is set if the access key reaches only this project.
+	Limited bool `json:"limited,omitempty"`
 }
 
 func (b bundle) Table(w io.Writer) {
@@ -50,6 +52,7 @@ func (b bundle) Table(w io.Writer) {
 func credentialsCommand(g *cli.Globals) *cobra.Command {
 	var principal, ec2, s3 string
 	var days uint32
+	var limited bool
 	cmd := &cobra.Command{
 		Use:         "credentials PROJECT DIR",
 		Short:       "Create a certificate and an access key for a project, in a new directory",
@@ -60,8 +63,11 @@ func credentialsCommand(g *cli.Globals) *cobra.Command {
   ` + keyFile + `, ` + certificateFile + `, ` + authoritiesFile + `
   ` + contextFile + `  the cluster's addresses, without a credential
 
+With --limited, the access key reaches only this project's drives, jobs and funds. Otherwise it can do
+everything that its holder can, in all of the holder's projects.
+
 Each run creates new credentials. The private key never leaves your machine.`,
-		Example: "  acquired project credentials /project/physics physics && . physics/" + shellFile,
+		Example: "  acquired project credentials /project/physics physics --limited && . physics/" + shellFile,
 		Args:    cli.Arguments(2, 2, "PROJECT DIR"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			at, err := g.LoadContext()
@@ -69,7 +75,7 @@ Each run creates new credentials. The private key never leaves your machine.`,
 				return err
 			}
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				b := bundle{Project: args[0], Folder: args[1], Principal: principal}
+				b := bundle{Project: args[0], Folder: args[1], Principal: principal, Limited: limited}
 				if principal == "" {
 					self, err := c.Identity.Whoami(ctx, &pb.WhoamiRequest{})
 					if err != nil {
@@ -81,7 +87,7 @@ Each run creates new credentials. The private key never leaves your machine.`,
 				if err != nil {
 					return nil, err
 				}
-				return &b, cli.MakeFolder(folder, func(building string) error {
+				err = cli.MakeFolder(folder, func(building string) error {
 					files, err := b.make(ctx, c, days)
 					if err != nil {
 						return cli.HintVisible(err)
@@ -99,10 +105,15 @@ Each run creates new credentials. The private key never leaves your machine.`,
 					}
 					return nil
 				})
+				if err == nil && !limited {
+					cli.Warn(cmd, "the access key reaches all projects of "+b.Principal+": use --limited for a key that reaches only "+b.Project)
+				}
+				return &b, err
 			})
 		},
 	}
 	cmd.Flags().StringVar(&principal, "principal", "", "the member to create them for (default: you)")
+	cmd.Flags().BoolVar(&limited, "limited", false, "limit the access key to this project")
 	cmd.Flags().Uint32Var(&days, "days", 30, "validity in days, up to 366")
 	cmd.Flags().StringVar(&ec2, "ec2-url", "", "URL of the project's compute service")
 	cmd.Flags().StringVar(&s3, "s3-url", "", "URL of the project's object storage")
@@ -129,9 +140,11 @@ func (b *bundle) make(ctx context.Context, c *client.Client, days uint32) (map[s
 	if err != nil {
 		return nil, err
 	}
-	access, err := c.Identity.CreateAccessKey(ctx, &pb.CreateAccessKeyRequest{
-		Principal: b.Principal, Project: b.Project, ExpiresUnixNanos: certificate.ExpiresUnixNanos,
-	})
+	wanted := &pb.CreateAccessKeyRequest{Principal: b.Principal, Project: b.Project, ExpiresUnixNanos: certificate.ExpiresUnixNanos}
+	if b.Limited {
+		wanted.Under = []string{b.Project}
+	}
+	access, err := c.Identity.CreateAccessKey(ctx, wanted)
 	if err != nil {
 		return nil, err
 	}
