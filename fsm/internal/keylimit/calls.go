@@ -51,11 +51,9 @@ var calls = map[string]fitness{
 	"drive.versions":    keepsToPaths,
 	"drive.warm":        keepsToPaths,
 
-	"bucket.lend":         reads | keepsToPaths,
-	"bucket.objects":      reads | keepsToPaths,
-	"bucket.placements":   keepsToPaths,
-	"bucket.record_loan":  reads | keepsToPaths,
-	"bucket.sign_objects": reads | keepsToPaths,
+	"bucket.objects":     reads | keepsToPaths,
+	"bucket.placements":  keepsToPaths,
+	"bucket.record_loan": reads | keepsToPaths, // Lend and SignObjects
 
 	"job.cancel": keepsToPaths,
 	"job.follow": reads | keepsToPaths,
