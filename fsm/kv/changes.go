@@ -1,6 +1,9 @@
 package kv
 
-import "iter"
+import (
+	"bytes"
+	"iter"
+)
 
 // ChangedSince returns each record of a table that the transaction has changed since tx.Changes
 // returned mark: as it was then, and as it is now. Nil is no record. Nobody may modify the records, and
@@ -30,6 +33,25 @@ func (t *table) visitChanges(tx *Tx, mark int, yield func(before, after any) boo
 			return
 		}
 	}
+}
+
+// DiffersSince reports whether the state differs from what it was when tx.Changes returned mark. It ignores
+// Bookkeeping tables, and writes that leave a record as it was.
+func (tx *Tx) DiffersSince(mark int) bool {
+	for i := mark; i < len(tx.changes); i++ {
+		c := &tx.changes[i]
+		if !c.table.inStateHash() || c.table.memoryOnly || c.previous >= mark {
+			continue
+		}
+		before, after := unwrapCell(tx, c.table, c.before), tx.changes[tx.latest[c.key]].value
+		if (before == nil) != (after == nil) {
+			return true
+		}
+		if before != nil && !bytes.Equal(c.table.append(nil, before), c.table.append(nil, after)) {
+			return true
+		}
+	}
+	return false
 }
 
 // MarkAfterLastChange returns the mark that follows the table's last change, or mark itself if the
