@@ -10,6 +10,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/internal/admission"
+	"acquired/fsm/internal/repeat"
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
@@ -176,12 +177,19 @@ func placeClaims(tx *command.Tx, req *pb.PlaceClaimsRequest) (*pb.PlaceClaimsRes
 			return nil, err
 		}
 	}
+	beforePayment := tx.Changes()
 	if len(req.Pay) > 0 {
 		if err := pay(tx, req, &a, c.holder()); err != nil {
 			return nil, err
 		}
 	}
 	res, told := &pb.PlaceClaimsResponse{Index: tx.Index}, acl.NamesFor(tx, &tx.Caller, tx.Time)
+	if tx.Format >= repeat.Format {
+		res.Existing = uint32(len(there))
+		// The ledger stores every new step but a guard.
+		hasID := slices.ContainsFunc(req.Pay, func(s *pb.Step) bool { return s.GetGuard() == nil })
+		res.PaidBefore = hasID && tx.Changes() == beforePayment
+	}
 	for _, one := range append(there, placed...) {
 		made := describe(tx, told, &one)
 		made.Project, made.Principal = string(one.project), string(one.holder().Current(tx)) // which the caller named

@@ -723,6 +723,8 @@ class TransactResponse:
     """The response message of each step, in order. 4 MiB in all at most."""
     dry_run: bool = False
     """Nothing was kept, so the ids that the cluster chose in the responses must not be used."""
+    repeated: bool = False
+    """A step's permanent id shows that it was done before, and no step did anything new. Requires format 7."""
 
 
 @dc.dataclass
@@ -1113,6 +1115,10 @@ class PlaceClaimsResponse:
     """The claims that were placed or already existed."""
     bound: t.Optional[ClaimBound] = None
     """The quota that prevented more claims."""
+    existing: int = 0
+    """How many of the claims already existed. They come first. Requires format 7."""
+    paid_before: bool = False
+    """The steps of pay already existed, so this call paid nothing. Requires format 7."""
 
 
 @dc.dataclass

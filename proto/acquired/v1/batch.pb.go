@@ -365,7 +365,9 @@ type TransactResponse struct {
 	// The response message of each step, in order. 4 MiB in all at most.
 	Responses []*anypb.Any `protobuf:"bytes,2,rep,name=responses,proto3" json:"responses,omitempty"`
 	// Nothing was kept, so the ids that the cluster chose in the responses must not be used.
-	DryRun        bool `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	DryRun bool `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// A step's permanent id shows that it was done before, and no step did anything new. Requires format 7.
+	Repeated      bool `protobuf:"varint,4,opt,name=repeated,proto3" json:"repeated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -421,6 +423,13 @@ func (x *TransactResponse) GetDryRun() bool {
 	return false
 }
 
+func (x *TransactResponse) GetRepeated() bool {
+	if x != nil {
+		return x.Repeated
+	}
+	return false
+}
+
 var File_acquired_v1_batch_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_batch_proto_rawDesc = "" +
@@ -448,11 +457,12 @@ const file_acquired_v1_batch_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"V\n" +
 	"\x0fTransactRequest\x12*\n" +
 	"\x05steps\x18\x01 \x03(\v2\x14.google.protobuf.AnyR\x05steps\x12\x17\n" +
-	"\adry_run\x18\x02 \x01(\bR\x06dryRun\"u\n" +
+	"\adry_run\x18\x02 \x01(\bR\x06dryRun\"\x91\x01\n" +
 	"\x10TransactResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x122\n" +
 	"\tresponses\x18\x02 \x03(\v2\x14.google.protobuf.AnyR\tresponses\x12\x17\n" +
-	"\adry_run\x18\x03 \x01(\bR\x06dryRun2\xec\x01\n" +
+	"\adry_run\x18\x03 \x01(\bR\x06dryRun\x12\x1a\n" +
+	"\brepeated\x18\x04 \x01(\bR\brepeated2\xec\x01\n" +
 	"\x05Batch\x12H\n" +
 	"\aExecute\x12\x19.acquired.v1.BatchRequest\x1a\x1a.acquired.v1.BatchResponse\"\x06\xfa\xa5&\x02\b\x01\x12H\n" +
 	"\x04Read\x12\x19.acquired.v1.BatchRequest\x1a\x1a.acquired.v1.BatchResponse\"\t\xfa\xa5&\x02\b\x01\x90\x02\x01\x12O\n" +

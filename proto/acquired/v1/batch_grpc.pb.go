@@ -41,6 +41,10 @@ type BatchClient interface {
 	// and has its usual permissions and audit line. They share one request id and one budget of work.
 	// If a step is refused, even in part, the call fails with that step's fault. Its details "step"
 	// (from 0) and "command" name the step. Requires format 6.
+	//
+	// From format 7, if a step has a permanent id that was used before, such as that of a transfer, no
+	// other step may change anything. If one would, the call fails as "conflict". This and any other
+	// refusal of such a transaction has the detail "repeated_step".
 	Transact(ctx context.Context, in *TransactRequest, opts ...grpc.CallOption) (*TransactResponse, error)
 }
 
@@ -99,6 +103,10 @@ type BatchServer interface {
 	// and has its usual permissions and audit line. They share one request id and one budget of work.
 	// If a step is refused, even in part, the call fails with that step's fault. Its details "step"
 	// (from 0) and "command" name the step. Requires format 6.
+	//
+	// From format 7, if a step has a permanent id that was used before, such as that of a transfer, no
+	// other step may change anything. If one would, the call fails as "conflict". This and any other
+	// refusal of such a transaction has the detail "repeated_step".
 	Transact(context.Context, *TransactRequest) (*TransactResponse, error)
 	mustEmbedUnimplementedBatchServer()
 }

@@ -545,7 +545,11 @@ type PlaceClaimsResponse struct {
 	// The claims that were placed or already existed.
 	Claims []*PlacedClaim `protobuf:"bytes,2,rep,name=claims,proto3" json:"claims,omitempty"`
 	// The quota that prevented more claims.
-	Bound         *ClaimBound `protobuf:"bytes,3,opt,name=bound,proto3,oneof" json:"bound,omitempty"`
+	Bound *ClaimBound `protobuf:"bytes,3,opt,name=bound,proto3,oneof" json:"bound,omitempty"`
+	// How many of the claims already existed. They come first. Requires format 7.
+	Existing uint32 `protobuf:"varint,4,opt,name=existing,proto3" json:"existing,omitempty"`
+	// The steps of pay already existed, so this call paid nothing. Requires format 7.
+	PaidBefore    bool `protobuf:"varint,5,opt,name=paid_before,json=paidBefore,proto3" json:"paid_before,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -599,6 +603,20 @@ func (x *PlaceClaimsResponse) GetBound() *ClaimBound {
 		return x.Bound
 	}
 	return nil
+}
+
+func (x *PlaceClaimsResponse) GetExisting() uint32 {
+	if x != nil {
+		return x.Existing
+	}
+	return 0
+}
+
+func (x *PlaceClaimsResponse) GetPaidBefore() bool {
+	if x != nil {
+		return x.PaidBefore
+	}
+	return false
 }
 
 type PlacedClaim struct {
@@ -2599,11 +2617,14 @@ const file_acquired_v1_claim_proto_rawDesc = "" +
 	"\x06levels\x18\n" +
 	" \x01(\tR\x06levels\x12\x16\n" +
 	"\x06action\x18\v \x01(\tR\x06action\x12\x12\n" +
-	"\x04plan\x18\f \x01(\tR\x04plan\"\x9b\x01\n" +
+	"\x04plan\x18\f \x01(\tR\x04plan\"\xe4\x01\n" +
 	"\x13PlaceClaimsResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x120\n" +
 	"\x06claims\x18\x02 \x03(\v2\x18.acquired.v1.PlacedClaimR\x06claims\x122\n" +
-	"\x05bound\x18\x03 \x01(\v2\x17.acquired.v1.ClaimBoundH\x00R\x05bound\x88\x01\x01B\b\n" +
+	"\x05bound\x18\x03 \x01(\v2\x17.acquired.v1.ClaimBoundH\x00R\x05bound\x88\x01\x01\x12 \n" +
+	"\bexisting\x18\x04 \x01(\rB\x04\x80\xa6&\x01R\bexisting\x12%\n" +
+	"\vpaid_before\x18\x05 \x01(\bB\x04\x80\xa6&\x01R\n" +
+	"paidBeforeB\b\n" +
 	"\x06_bound\"\xe1\x02\n" +
 	"\vPlacedClaim\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +

@@ -1,0 +1,139 @@
+// Package repeat reads from a request and its response which of its permanent ids had been used before.
+// Transactions depend on it, so a change for a released command requires a new format.
+package repeat
+
+import (
+	"slices"
+	"strconv"
+
+	"google.golang.org/protobuf/proto"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// Format is the first format in which a repeated id keeps the other steps of a transaction from taking effect.
+const Format = 7
+
+// An ID names something that a command does only once.
+type ID struct {
+	kind, name string
+	// scope tells apart ids of one kind that have the same name.
+	scope [2]string
+}
+
+// String describes the id for a message. It never contains a path of the tree.
+func (id ID) String() string { return id.kind + " " + fault.Quote(id.name) }
+
+// A Use is an id in a request that succeeded.
+type Use struct {
+	ID ID
+	// Existed is set if the command found the id, and so did not do that work again.
+	Existed bool
+}
+
+// HasIDs reports whether Uses can return anything for a request.
+func HasIDs(request proto.Message) bool {
+	switch request.(type) {
+	case *pb.TransferRequest, *pb.OpRequest, *pb.SubmitUsageRequest, *pb.ImportUsageRequest, *pb.FinishRequest,
+		*pb.SubmitJobsRequest, *pb.CompleteJobRequest, *pb.PlaceClaimsRequest:
+		return true
+	}
+	return false
+}
+
+// Uses returns the ids of a request in order, given its response. No part of it may have been refused.
+func Uses(request, response proto.Message) []Use {
+	switch req := request.(type) {
+	case *pb.TransferRequest:
+		return ofTransfers(req, response.(*pb.TransferResponse))
+	case *pb.OpRequest:
+		return ofLedgerSteps(req.Steps, slices.ContainsFunc(response.(*pb.OpResponse).Results, (*pb.StepResult).GetExisting))
+	case *pb.SubmitUsageRequest:
+		return ofUsage(req.Records, response.(*pb.SubmitUsageResponse))
+	case *pb.ImportUsageRequest:
+		return ofImport(req, response.(*pb.SubmitUsageResponse))
+	case *pb.FinishRequest:
+		return ofSale(response.(*pb.FinishResponse))
+	case *pb.SubmitJobsRequest:
+		return ofJobs(response.(*pb.SubmitJobsResponse))
+	case *pb.CompleteJobRequest:
+		id := ID{kind: "run of job", name: req.Id, scope: [2]string{strconv.FormatUint(req.Token, 10)}}
+		return []Use{{id, response.(*pb.CompleteJobResponse).Existing}}
+	case *pb.PlaceClaimsRequest:
+		return ofClaims(req, response.(*pb.PlaceClaimsResponse))
+	}
+	return nil
+}
+
+// ledgerID returns the id of a transfer, or of any other step of the ledger. They share one namespace.
+func ledgerID(name string) ID { return ID{kind: "ledger id", name: name} }
+
+func ofTransfers(req *pb.TransferRequest, res *pb.TransferResponse) []Use {
+	uses := make([]Use, len(req.Transfers))
+	for i, transfer := range req.Transfers {
+		uses[i].ID = ledgerID(transfer.Id)
+	}
+	for _, existing := range res.Existing {
+		uses[existing.Position].Existed = true
+	}
+	return uses
+}
+
+// ofLedgerSteps has one result for all steps, because the ledger refuses a mix of old and new ones.
+func ofLedgerSteps(steps []*pb.Step, existed bool) (uses []Use) {
+	for _, step := range steps {
+		if step.GetGuard() != nil {
+			continue
+		}
+		message := step.ProtoReflect()
+		field := message.WhichOneof(message.Descriptor().Oneofs().ByName("step"))
+		body := message.Get(field).Message().Interface().(interface{ GetId() string })
+		uses = append(uses, Use{ledgerID(body.GetId()), existed})
+	}
+	return uses
+}
+
+func ofUsage(records []*pb.UsageRecord, res *pb.SubmitUsageResponse) (uses []Use) {
+	for i, record := range records {
+		id := ID{kind: "usage record", name: record.Id, scope: [2]string{record.Resource, record.Source}}
+		uses = append(uses, Use{id, res.Results[i].State == "duplicate"})
+	}
+	return uses
+}
+
+// ofImport ignores the duplicates in an import that has new records too, because imported files often overlap.
+func ofImport(req *pb.ImportUsageRequest, res *pb.SubmitUsageResponse) []Use {
+	uses := ofUsage(req.Records, res)
+	if AllExisted(uses) {
+		return uses
+	}
+	return slices.DeleteFunc(uses, func(use Use) bool { return use.Existed })
+}
+
+// ofSale does not count a sale that has expired, because no call has ended it.
+func ofSale(res *pb.FinishResponse) []Use {
+	if res.Sale.State == "expired" {
+		return nil
+	}
+	return []Use{{ID{kind: "sale", name: res.Sale.Id}, res.Repeated}}
+}
+
+func ofJobs(res *pb.SubmitJobsResponse) (uses []Use) {
+	for _, job := range res.Jobs {
+		uses = append(uses, Use{ID{kind: "job", name: job.Id}, job.Existing})
+	}
+	return uses
+}
+
+func ofClaims(req *pb.PlaceClaimsRequest, res *pb.PlaceClaimsResponse) (uses []Use) {
+	for i, claim := range res.Claims {
+		uses = append(uses, Use{ID{kind: "claim", name: claim.Id}, i < int(res.Existing)})
+	}
+	return append(uses, ofLedgerSteps(req.Pay, res.PaidBefore)...)
+}
+
+// AllExisted reports whether there are ids, and none of them is new.
+func AllExisted(uses []Use) bool {
+	return len(uses) > 0 && !slices.ContainsFunc(uses, func(use Use) bool { return !use.Existed })
+}
