@@ -64,6 +64,7 @@ type transaction struct {
 	position int
 	done     []stepNote
 	access   accessTracker
+	repeats  repeatTracker
 	refusal  *stepRefusal
 }
 
@@ -112,7 +113,8 @@ func decideTransaction(tx *command.Tx, req *pb.TransactRequest, body []byte) (re
 		if t.refusal == nil {
 			t.refusal = interruptedStep(t.position, req.Steps[t.position], result.Err)
 		}
-		result.Err = t.refusal.visible
+		t.refusal.audited = mustBeFault(Transact.Name, t.repeats.explain(t.refusal.audited))
+		result.Err = t.repeats.explain(t.refusal.visible)
 	}
 	if t.needsAuditLine(req.DryRun) {
 		t.auditUndone(tx, req.DryRun)
@@ -134,6 +136,7 @@ func (t *transaction) run(tx *command.Tx, req *pb.TransactRequest) (*pb.Transact
 		}
 		kv.MeterOf(tx).Charge(costOfFields(step.ProtoReflect().Descriptor(), packed.Value))
 		kv.MeterOf(tx).Uncounted(func() { t.access.update(tx) })
+		mark := tx.Changes()
 		response, err := runStep(tx, d, step, i == len(req.Steps)-1)
 		if errors.Is(err, fault.Unavailable) && tx.Entry.Grown()-grownBefore >= command.MaxGrowth {
 			// Other commands are not the cause, so a retry would fail again.
@@ -141,8 +144,10 @@ func (t *transaction) run(tx *command.Tx, req *pb.TransactRequest) (*pb.Transact
 		}
 		if err != nil {
 			t.refusal = refuseStep(tx, i, packed, d, step, mustBeFault(d.Name, err))
+			t.repeats.lookAhead(tx, req.Steps, i, err)
 			return nil, t.refusal.visible
 		}
+		t.repeats.add(tx, i, mark, step, response)
 		t.done = append(t.done, endStep(tx, d, step))
 		body := mustMarshal(response)
 		responseBytes += len(body)
@@ -152,6 +157,12 @@ func (t *transaction) run(tx *command.Tx, req *pb.TransactRequest) (*pb.Transact
 		}
 		res.Responses = append(res.Responses, &anypb.Any{TypeUrl: "type.googleapis.com/" + string(proto.MessageName(response)), Value: body})
 	}
+	// This comes last, so that a step's own refusal, such as Exists, keeps its kind.
+	if i, ok := t.repeats.forbiddenEffect(); ok {
+		t.refusal = refuseEffect(i, req.Steps[i], t.done[i])
+		return nil, t.refusal.visible
+	}
+	res.Repeated = t.repeats.isRepeat()
 	return res, nil
 }
 

@@ -183,6 +183,8 @@ func (c *txCentre) checkTransaction(by *fsmtest.Client, req *pb.TransactRequest)
 	refused := slices.IndexFunc(results, func(r fsm.Result) bool { return r.Err != nil })
 	if refused >= 0 {
 		c.wantRefusal(err, refused, fault.KindOf(results[refused].Err), singles[refused].Name+"): "+results[refused].Err.Error())
+	} else if refused = c.forbiddenEffect(before, singles, results); refused >= 0 {
+		c.wantRefusal(err, refused, fault.Conflict, "was done before")
 	} else if !slices.EqualFunc(res.GetResponses(), results, func(got *anypb.Any, want fsm.Result) bool { return slices.Equal(got.Value, want.Body) }) {
 		c.t.Fatalf("%v: got %v, %v; want %v", req, res, err, results)
 	}
@@ -193,6 +195,39 @@ func (c *txCentre) checkTransaction(by *fsmtest.Client, req *pb.TransactRequest)
 	}
 	c.wantStateOf(oneByOne, true, req)
 	return singles
+}
+
+// foundItsID reports whether a result of randomSteps says that its work was done before.
+func foundItsID(result fsm.Result) bool {
+	switch res := result.Response.(type) {
+	case *pb.TransferResponse:
+		return len(res.Existing) > 0
+	case *pb.SubmitUsageResponse:
+		return res.Results[0].State == "duplicate"
+	}
+	return false
+}
+
+// forbiddenEffect returns the first command that changes the state although another one was done before
+// them all, or -1. The results are those of the commands in order.
+func (c *txCentre) forbiddenEffect(before fsmtest.Backup, commands []*statev1.Command, results []fsm.Result) int {
+	isRepeat := false
+	for i, result := range results {
+		if foundItsID(result) {
+			_, alone := c.instead(before, commands[i])
+			isRepeat = isRepeat || foundItsID(alone[0])
+		}
+	}
+	if !isRepeat {
+		return -1
+	}
+	unchanged, _ := c.instead(before)
+	for i := range commands {
+		if after, _ := c.instead(before, commands[:i+1]...); after.Position().Hash != unchanged.Position().Hash {
+			return i
+		}
+	}
+	return -1
 }
 
 func (c *txCentre) wantRefusal(err error, step int, kind fault.Kind, says string) {
