@@ -61,6 +61,7 @@ type service struct {
 	restore  func(grpc.ClientStreamingServer[pb.SnapshotChunk, pb.RestoreSnapshotResponse]) error
 	watch    func(*pb.WatchRequest, grpc.ServerStreamingServer[pb.WatchResponse]) error
 	audit    func(context.Context) (*pb.AuditResponse, error)
+	transact func(context.Context) (*pb.TransactResponse, error)
 	// inspect is nil in a service that does not know the call.
 	inspect func(context.Context) (*pb.InspectResponse, error)
 }
@@ -95,6 +96,10 @@ func (s *service) Audit(ctx context.Context, r *pb.AuditRequest) (*pb.AuditRespo
 		return s.UnimplementedLedgerServer.Audit(ctx, r)
 	}
 	return s.audit(ctx)
+}
+
+func (s *service) Transact(ctx context.Context, _ *pb.TransactRequest) (*pb.TransactResponse, error) {
+	return s.transact(ctx)
 }
 
 func (s *service) Admit(ctx context.Context, r *pb.AdmitRequest) (*pb.AdmitResponse, error) {
@@ -505,6 +510,55 @@ func TestLongQueryStaysWhileItsNodeServes(t *testing.T) {
 				}
 				if took := time.Since(began); took > test.atMost+initialBackoff {
 					t.Errorf("the call took %s, want at most %s", took, test.atMost)
+				}
+				asked.want(t, test.want...)
+			})
+		})
+	}
+}
+
+func TestSlowDryRunStaysWhileItsNodeServes(t *testing.T) {
+	for name, test := range map[string]struct {
+		dryRun, serves bool
+		want           []string
+	}{
+		"dry run":             {true, true, []string{"n1"}},
+		"node that is behind": {true, false, []string{"n1", "n2"}},
+		"real run":            {false, true, []string{"n1", "n2"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := newNetwork(t)
+				var asked record
+				n.serve(t, "n1:1", &service{
+					transact: func(ctx context.Context) (*pb.TransactResponse, error) {
+						asked.add("n1")
+						select {
+						case <-time.After(25 * time.Second):
+						case <-ctx.Done():
+						}
+						return &pb.TransactResponse{}, ctx.Err()
+					},
+					read: func(ctx context.Context, r *pb.BatchRequest) (*pb.BatchResponse, error) {
+						if !test.serves {
+							return silent(ctx, r)
+						}
+						return refuse(r, 0, fault.Invalid.New("no such query"))
+					},
+				})
+				n.serve(t, "n2:1", &service{transact: func(context.Context) (*pb.TransactResponse, error) {
+					asked.add("n2")
+					return &pb.TransactResponse{}, nil
+				}})
+				c, err := newClient(n.config("n1:1", "n2:1"))
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer c.Close()
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				if _, err := pb.NewBatchClient(c).Transact(ctx, &pb.TransactRequest{DryRun: test.dryRun}); err != nil {
+					t.Error(err)
 				}
 				asked.want(t, test.want...)
 			})

@@ -20,19 +20,21 @@ const (
 	// second attempt would count a wrong password twice, or find the two-factor code already used.
 	longTimeout
 	// extendableTimeout lets an attempt continue for as long as the node serves other reads. A long
-	// query would take just as long at the next node.
+	// query would take just as long at the next node. A dry run has no stored response, so every node
+	// would run it again.
 	extendableTimeout
 	// noTimeout leaves only the caller's deadline.
 	noTimeout
 )
 
-func timeoutPolicyOf(m api.Call) timeoutPolicy {
+func timeoutPolicyOf(m api.Call, request any) timeoutPolicy {
+	transaction, _ := request.(*pb.TransactRequest)
 	switch {
 	case m.Unhurried:
 		return noTimeout
 	case m.Name == pb.Identity_LoginPassword_FullMethodName:
 		return longTimeout
-	case m.Read && !m.Brief && !m.Open && !m.Alone:
+	case m.Read && !m.Brief && !m.Open && !m.Alone, transaction.GetDryRun():
 		return extendableTimeout
 	}
 	return growingTimeout
