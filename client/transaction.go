@@ -24,8 +24,11 @@ import (
 //	}
 //	fmt.Println(granted.Allocation.Id)
 //
-// Its calls send nothing, and do not use their context. Each returns an empty response, which Commit or
-// DryRun fills in. You can ignore their errors, because those two return the first one.
+// Its calls send nothing. Each returns an empty response, which Commit or DryRun fills in. You can ignore
+// their errors, because those two return the first one.
+//
+// All steps have the token and the request id of the context of Commit. It refuses a step whose own context
+// has another [WithToken] or [WithRequestID].
 //
 // It is a grpc.ClientConnInterface, for the services that have no field. It is not safe for concurrent use.
 type Transaction struct {
@@ -48,10 +51,12 @@ type Transaction struct {
 	Usage      pb.UsageClient
 	UserLimit  pb.UserLimitClient
 
-	batch     pb.BatchClient
-	steps     []*anypb.Any
-	responses []proto.Message
-	err       error
+	batch      pb.BatchClient
+	steps      []*anypb.Any
+	identities []callIdentity
+	responses  []proto.Message
+	repeated   bool
+	err        error
 }
 
 // NewTransaction returns an empty transaction that will run on conn, which is usually a Client.
@@ -81,6 +86,10 @@ func NewTransaction(conn grpc.ClientConnInterface) *Transaction {
 // Commit runs the steps and fills in their responses. If one is refused, nothing changes, and the fault's
 // details "step" and "command" name it. As with any write, a second call runs the steps again, unless both
 // have the same WithRequestID.
+//
+// If a step has a permanent id that was used before, such as that of a transfer, no other step takes effect.
+// Commit then either succeeds and sets [Transaction.Repeated], or fails with the detail "repeated_step".
+// This requires format 7.
 func (tx *Transaction) Commit(ctx context.Context, options ...grpc.CallOption) error {
 	return tx.send(ctx, &pb.TransactRequest{Steps: tx.steps}, options)
 }
@@ -90,12 +99,20 @@ func (tx *Transaction) DryRun(ctx context.Context, options ...grpc.CallOption) e
 	return tx.send(ctx, &pb.TransactRequest{Steps: tx.steps, DryRun: true}, options)
 }
 
+// Repeated reports whether the last Commit or DryRun succeeded without doing anything new, because the
+// permanent id of a step had been used before.
+func (tx *Transaction) Repeated() bool { return tx.repeated }
+
 func (tx *Transaction) send(ctx context.Context, req *pb.TransactRequest, options []grpc.CallOption) error {
+	tx.repeated = false
 	for _, response := range tx.responses {
 		proto.Reset(response) // a refusal must not leave the results of an earlier dry run
 	}
 	if tx.err != nil {
 		return tx.err
+	}
+	if err := checkStepIdentities(ctx, tx.identities, req.DryRun); err != nil {
+		return err
 	}
 	res, err := tx.batch.Transact(ctx, req, options...)
 	if err != nil {
@@ -109,11 +126,12 @@ func (tx *Transaction) send(ctx context.Context, req *pb.TransactRequest, option
 			return fault.Internal.New("the transaction succeeded, but the response of step %d cannot be read: %v", i, err)
 		}
 	}
+	tx.repeated = res.Repeated
 	return nil
 }
 
 // Invoke adds a step, with a copy of the request. The generated clients call it.
-func (tx *Transaction) Invoke(_ context.Context, name string, request, response any, options ...grpc.CallOption) error {
+func (tx *Transaction) Invoke(ctx context.Context, name string, request, response any, options ...grpc.CallOption) error {
 	m, err := methodOf(name)
 	if err != nil {
 		return tx.refuse("%v", err)
@@ -137,6 +155,7 @@ func (tx *Transaction) Invoke(_ context.Context, name string, request, response 
 		return tx.refuse("request of %s: %v", m.Command, err)
 	}
 	tx.steps = append(tx.steps, step)
+	tx.identities = append(tx.identities, identityOf(ctx))
 	tx.responses = append(tx.responses, res)
 	return nil
 }

@@ -111,7 +111,8 @@ func TestTransactionOnboardsAUser(t *testing.T) {
 		cluster := servertest.Start(t, servertest.Options{})
 		cluster.Make("/user/pat")
 		c := cluster.Dial(followerOf(t, cluster, cluster.Operator()))
-		ctx := client.WithRequestID(t.Context(), "onboard-ada")
+		ctx := t.Context()
+		once := client.WithRequestID(ctx, "onboard-ada")
 		tx := client.NewTransaction(c)
 		tx.Acl.Change(ctx, &pb.ChangeRequest{Changes: []*pb.Change{{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: "/user/ada"}}}}})
 		tx.Project.Create(ctx, &pb.CreateProjectRequest{Path: "/project/lhc", Manager: "/user/pat"})
@@ -123,18 +124,18 @@ func TestTransactionOnboardsAUser(t *testing.T) {
 		granted, _ := tx.Allocation.Grant(ctx, &pb.GrantAllocationRequest{
 			Project: "/project/lhc", Source: "/account/pool", Amount: "500", EndUnixNanos: time.Now().AddDate(1, 0, 0).UnixNano(),
 		})
-		if err := tx.DryRun(ctx); err != nil || granted.Allocation.GetProject() != "/project/lhc" {
+		if err := tx.DryRun(once); err != nil || granted.Allocation.GetProject() != "/project/lhc" {
 			t.Fatalf("the dry run returned %v, %v", granted, err)
 		}
 		for range 2 {
-			if err := tx.Commit(ctx); err != nil || granted.Allocation.GetId() == "" {
+			if err := tx.Commit(once); err != nil || granted.Allocation.GetId() == "" {
 				t.Fatalf("Commit returned %v, %v", granted, err)
 			}
 		}
 		if pool, err := c.Ledger.Balance(t.Context(), &pb.BalanceRequest{Path: "/account/pool"}); pool.GetBalance() != "-500.00" {
 			t.Errorf("the pool has %v, %v; want -500.00", pool, err)
 		}
-		if err := tx.Commit(t.Context()); !errors.Is(err, fault.Exists) || granted.Allocation != nil {
+		if err := tx.Commit(client.WithRequestID(ctx, "again")); !errors.Is(err, fault.Exists) || granted.Allocation != nil {
 			t.Errorf("with a new request id: got %v, %v; want only a refusal", granted, err)
 		}
 		for _, fingerprint := range []string{"", "times"} {
