@@ -105,14 +105,18 @@ class Client(Services):
         self.call("ledger/transfer", transfers=[transfer])
         return id
 
-    def transact(self, *steps: object, dry_run: bool = False, timeout: float | None = None, idempotency_key: str = "") -> list[Any]:
+    def transact(self, *steps: object, dry_run: bool = False, timeout: float | None = None, idempotency_key: str = "") -> _transaction.Responses:
         """Runs requests from acquired.types in order, all or nothing, and returns their typed responses.
 
         If one is refused, it raises a Fault whose details["step"] counts from 0. A dry run keeps nothing.
+        If a step's permanent id was used before, no other step takes effect: either the list that it returns
+        has repeated set, or the Fault has details["repeated_step"].
         """
         packed = [_transaction.pack(step) for step in steps]
         result = self.batch.transact(steps=packed, dry_run=dry_run, timeout=timeout, idempotency_key=idempotency_key)
-        return [_transaction.unpack(response) for response in result.responses]
+        responses = _transaction.Responses(_transaction.unpack(response) for response in result.responses)
+        responses.repeated = result.repeated
+        return responses
 
     def sale(
         self,

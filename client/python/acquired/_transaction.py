@@ -2,10 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any, Mapping
+from typing import Any, List, Mapping
 
 from . import types
 from ._messages import decode, encode
+
+
+class Responses(List[Any]):
+    """The responses of a transaction's steps. repeated is true if it was done before, and did nothing new."""
+
+    repeated = False
 
 
 def pack(request: object) -> dict[str, object]:
