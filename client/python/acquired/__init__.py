@@ -105,7 +105,9 @@ class Client(Services):
         self.call("ledger/transfer", transfers=[transfer])
         return id
 
-    def transact(self, *steps: object, dry_run: bool = False, timeout: float | None = None, idempotency_key: str = "") -> _transaction.Responses:
+    def transact(
+        self, *steps: object, dry_run: bool = False, timeout: float | None = None, idempotency_key: str = ""
+    ) -> _transaction.Responses:
         """Runs requests from acquired.types in order, all or nothing, and returns their typed responses.
 
         If one is refused, it raises a Fault whose details["step"] counts from 0. A dry run keeps nothing.
