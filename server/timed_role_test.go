@@ -87,3 +87,64 @@ func TestIDTokenExpiresWithItsGroups(t *testing.T) {
 		}
 	})
 }
+
+func TestTokensExpireWithMemberships(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := servertest.Start(t, servertest.Options{Nodes: 1})
+		dataTree(t, cluster)
+		cluster.Make("/user/manager", "/data/members", "/role/timed")
+		cluster.Change(
+			&pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: "/project", Directory: true}}},
+			servertest.Text("/data/members", "data-info", `{"delegatedAttributes":["/role/in/stated/+member"]}`),
+		)
+		const w = "/workload/w"
+		operator, caller := cluster.Operator(), cluster.DialConfig(cluster.Bearer(workload(t, cluster, w, "View")))
+		start := time.Now().Truncate(time.Second)
+		minute := func(n time.Duration) int64 { return start.Add(n * time.Minute).UnixNano() }
+		for project, end := range map[string]int64{"/project/unrelated": minute(1), "/project/stated": minute(5), "/project/readers": minute(3)} {
+			if _, err := operator.Project.Create(t.Context(), &pb.CreateProjectRequest{Path: project, Manager: "/user/manager"}); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := operator.Project.AddMember(t.Context(), &pb.AddMemberRequest{Project: project, Principal: w, EndUnixNanos: end}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		cluster.Change(grantBetween(w, "/role/timed", 0, minute(2)), grantBetween(w, roleFor("Read"), 0, 0))
+		cluster.Clause("/data/members", "Read", "/role/in/readers/+member", "/role/timed")
+		for _, test := range []struct {
+			name       string
+			operations []string
+			want       int64
+		}{
+			{"the stated membership ends", nil, minute(5)},
+			{"the membership that gives the permission ends", []string{"Read"}, minute(3)},
+		} {
+			res, err := caller.Identity.Delegate(t.Context(), &pb.DelegateRequest{Path: "/data/members", Operations: test.operations})
+			if err != nil || res.ExpiresUnix != test.want/1e9 {
+				t.Errorf("%s: the delegation expires at %d (%v), want %d", test.name, res.GetExpiresUnix(), err, test.want/1e9)
+			}
+		}
+	})
+}
+
+func TestIDTokenExpiresWithItsMemberships(t *testing.T) {
+	testProvider(t, func(t *testing.T, s *openIDSite) {
+		settings := &pb.ClientSettings{Id: wiki}
+		a := s.register(settings)
+		settings.Groups = []string{"/role/in/visit"}
+		end := time.Now().Add(3 * time.Minute)
+		for project, end := range map[string]time.Time{"/project/visit": end, "/project/unreported": end.Add(-time.Minute)} {
+			s.check(s.operator.Project.Create(t.Context(), &pb.CreateProjectRequest{Path: project, Manager: "/user/manager"}))
+			s.check(s.operator.Project.AddMember(t.Context(), &pb.AddMemberRequest{Project: project, Principal: rosa, EndUnixNanos: end.UnixNano()}))
+		}
+		s.check(s.operator.Oauth.PutClient(t.Context(), &pb.PutClientRequest{Client: settings}))
+		for _, scope := range []string{"openid groups", "openid"} {
+			claims, _ := s.idClaims(s.tokens(a.redeem(a.code("scope", scope))).ID)
+			endsWithMembership := claims["exp"] == float64(end.Unix())
+			if endsWithMembership != (scope == "openid groups") {
+				t.Errorf("the scope %q gave %v, and the membership ends at %d", scope, claims, end.Unix())
+			}
+		}
+	})
+}

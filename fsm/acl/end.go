@@ -25,7 +25,7 @@ func EndOfPermission(tx *command.Tx, caller *command.Caller, o command.Operation
 	if !hasEnds(tx, caller) {
 		return 0
 	}
-	return lostAt(tx, caller, membershipEnds(tx, caller.Principal), o, p)
+	return lostAt(tx, tx.Time, caller, membershipEnds(tx, tx.Hooks, caller.Principal), o, p)
 }
 
 // CheckGrantEnd refuses access until end, where 0 is never, if the caller grants it with a permission
@@ -60,40 +60,40 @@ func (ends roleEnds) of(role path.Path) int64 {
 	return math.MaxInt64
 }
 
-func membershipEnds(tx *command.Tx, principal path.Path) roleEnds {
+func membershipEnds(r kv.Reader, hooks []command.Hooks, principal path.Path) roleEnds {
 	ends := make(roleEnds)
-	for i := range tx.Hooks {
-		if list := tx.Hooks[i].MembershipEnds; list != nil {
-			list(tx, principal, func(project path.Path, end int64) { ends[project] = end })
+	for i := range hooks {
+		if list := hooks[i].MembershipEnds; list != nil {
+			list(r, principal, func(project path.Path, end int64) { ends[project] = end })
 		}
 	}
 	return ends
 }
 
 // lostAt returns the first end after which the caller's remaining roles and grants lack the permission, or 0.
-func lostAt(tx *command.Tx, caller *command.Caller, ends roleEnds, o command.Operation, p path.Path) int64 {
-	times := grantEnds(tx, caller, tx.Time, p)
+func lostAt(r kv.Reader, now int64, caller *command.Caller, ends roleEnds, o command.Operation, p path.Path) int64 {
+	times := grantEnds(r, caller, now, p)
 	if len(ends) == 0 && len(times) == 0 {
 		return 0
 	}
-	roles := identity.CallerRoles(tx, caller, tx.Time)
+	roles := identity.CallerRoles(r, caller, now)
 	for _, role := range roles {
 		if end := ends.of(role); end != math.MaxInt64 {
 			times = append(times, end)
 		}
 	}
 	slices.Sort(times)
-	rights := rightsAt(tx, p, tx.Time)
+	rights := rightsAt(r, p, now)
 	// Fewer roles and grants never allow more, so a permission that is lost stays lost.
 	first := sort.Search(len(times), func(i int) bool {
-		kv.MeterOf(tx).Charge(2 * len(roles))
+		kv.MeterOf(r).Charge(2 * len(roles))
 		var remaining []string
 		for _, role := range roles {
 			if ends.of(role) > times[i] {
 				remaining = append(remaining, string(role))
 			}
 		}
-		later := subject{r: tx, now: tx.Time, grantsAt: times[i], principal: caller.Principal, closure: policy.NewClosure(remaining)}
+		later := subject{r: r, now: now, grantsAt: times[i], principal: caller.Principal, closure: policy.NewClosure(remaining)}
 		allowed, _ := later.decide(o, p, rights)
 		return !allowed
 	})
@@ -126,12 +126,12 @@ func (c *changer) checkRoleEnd(holder, role path.Path, end int64) error {
 	if !hasEnds(tx, &tx.Caller) {
 		return nil
 	}
-	ends := membershipEnds(tx, tx.Caller.Principal)
+	ends := membershipEnds(tx, tx.Hooks, tx.Caller.Principal)
 	if holder.Covers(tx.Caller.Principal) || slices.Contains(timedRoles(tx), role) {
-		ends.addApplied(tx, tx.Caller.Principal)
+		ends.addApplied(tx, tx.Time, tx.Caller.Principal)
 	}
 	for _, need := range []command.Need{{Operation: command.ApplyRole, Path: role}, {Operation: c.toAnnotate(holder, tagRole), Path: holder}} {
-		limit := lostAt(tx, &tx.Caller, ends, need.Operation, need.Path)
+		limit := lostAt(tx, tx.Time, &tx.Caller, ends, need.Operation, need.Path)
 		if err := checkEndsBy(end, limit, need.Operation, need.Path); err != nil {
 			return err
 		}
@@ -148,9 +148,9 @@ func CheckOwnGrantEnd(tx *command.Tx, grantee path.Path, o command.Operation, p 
 	if len(timedRoles(tx)) == 0 {
 		return nil
 	}
-	ends := membershipEnds(tx, grantee)
-	ends.addApplied(tx, grantee)
-	return checkEndsBy(end, lostAt(tx, &tx.Caller, ends, o, p), o, p)
+	ends := membershipEnds(tx, tx.Hooks, grantee)
+	ends.addApplied(tx, tx.Time, grantee)
+	return checkEndsBy(end, lostAt(tx, tx.Time, &tx.Caller, ends, o, p), o, p)
 }
 
 // timedRoles returns the roles that the caller holds with an end. Authorization has paid for reading them.
@@ -168,11 +168,11 @@ func timedRoles(tx *command.Tx) (roles []path.Path) {
 }
 
 // addApplied adds the ends of a principal's applied roles. Of several grants of a role, the longest counts.
-func (ends roleEnds) addApplied(tx *command.Tx, principal path.Path) {
+func (ends roleEnds) addApplied(r kv.Reader, now int64, principal path.Path) {
 	for holder := range principal.Ancestors() {
-		for _, applied := range identity.Applied(tx, holder) {
+		for _, applied := range identity.Applied(r, holder) {
 			switch {
-			case holder == path.Root || !applied.InForce(tx.Time):
+			case holder == path.Root || !applied.InForce(now):
 			case applied.End == 0:
 				ends[applied.Role] = math.MaxInt64
 			default:

@@ -47,6 +47,27 @@ func HeldUntil(r kv.Reader, caller *command.Caller, roles []path.Path, now, limi
 	})
 }
 
+// MemberUntil returns the first time at which the end of a membership takes from the caller one of the roles,
+// or one of the needed permissions. It returns limit if that is earlier. AllowedUntil and HeldUntil do not
+// see those ends, because a project keeps them apart from its roles.
+func MemberUntil(v *command.Reading, caller *command.Caller, roles []path.Path, needs []command.Need, limit int64) int64 {
+	ends := membershipEnds(v, v.Hooks, caller.Principal)
+	if len(ends) == 0 {
+		return limit
+	}
+	for _, role := range roles {
+		limit = min(limit, ends.of(role))
+	}
+	// A role that ends before the membership cannot take its place.
+	ends.addApplied(v, v.Time, caller.Principal)
+	for _, need := range needs {
+		if lost := lostAt(v, v.Time, caller, ends, need.Operation, need.Path); lost != 0 {
+			limit = min(limit, lost)
+		}
+	}
+	return limit
+}
+
 // activeUntil returns when the caller's login or account expires, or limit if that is earlier.
 func activeUntil(r kv.Reader, caller *command.Caller, limit int64) int64 {
 	if caller.Expires != 0 {

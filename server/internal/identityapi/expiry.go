@@ -28,6 +28,11 @@ func (a *API) latestExpiry(v *command.Reading, p path.Path, operationNames, role
 	now := a.server.Clock().Now()
 	until := acl.AllowedUntil(v, &v.Caller, p, operations, v.Time, now.Add(token.MaxLifetime).UnixNano())
 	until = acl.HeldUntil(v, &v.Caller, roles, v.Time, until)
+	var needs []command.Need
+	for _, o := range operations {
+		needs = append(needs, command.Need{Operation: o, Path: p})
+	}
+	until = acl.MemberUntil(v, &v.Caller, roles, needs, until)
 
 	// Tokens expire at whole seconds. Issue reports an expired login, which is true only if the login set the limit.
 	if until != v.Caller.Expires && time.Unix(0, until).Unix() <= now.Unix() {

@@ -86,9 +86,11 @@ func reportedRoles(v *command.Reading, now int64, g *identity.Grant, c *identity
 	return slices.DeleteFunc(held, func(role path.Path) bool { return !slices.ContainsFunc(c.Groups, role.Under) })
 }
 
-// claimsValidUntil returns when the principal's account or a role in userClaims expires, or limit.
+// claimsValidUntil returns when the principal's account, or a role or membership in userClaims, expires, or limit.
 func claimsValidUntil(v *command.Reading, now int64, g *identity.Grant, c *identity.Client, limit int64) int64 {
-	return acl.HeldUntil(v, &command.Caller{Principal: g.Principal.Path}, reportedRoles(v, now, g, c), now, limit)
+	user, roles := &command.Caller{Principal: g.Principal.Path}, reportedRoles(v, now, g, c)
+	limit = acl.HeldUntil(v, user, roles, now, limit)
+	return acl.MemberUntil(v, user, roles, nil, limit)
 }
 
 // groups returns the roles, and the names of their projects for those that make a member.
