@@ -48,6 +48,9 @@ func (c *changer) annotate(req *pb.Annotate) (written tree.Header, err error) {
 	default:
 		written, err = tree.PutText(c.tx, n.Path, tree.Text{Header: header, Tag: a.Tag, Text: a.GetText()}, req.IfVersion)
 		c.warnOfTag(a.Tag)
+		if err == nil {
+			err = c.checkContactInUse(n, a, written)
+		}
 	}
 	if err != nil {
 		return written, about(n.Path, a.Tag, a.Unique, err)

@@ -591,7 +591,8 @@ func (x *MoveNode) GetParent() string {
 // ApplyRole on it, and project roles cannot be applied this way. For a role, a grant of ApplyRole on
 // the user or workload can take the place of Admin. A clause requires UseRole on every role in it and
 // in the clause that it replaces; for a project role, Admin on the project instead. Admin that comes
-// only from a grant does not cover clauses for View or Admin.
+// only from a grant does not cover clauses for View or Admin. From format 7, adding a second "email" or
+// "display-name" to a principal is a conflict: use Notify.SetContact, or give the first one's unique.
 type Annotate struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Path       string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
