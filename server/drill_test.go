@@ -188,7 +188,8 @@ func wantCallsPaused(t *testing.T, cluster *servertest.Cluster) {
 			pb.Drive_Begin_FullMethodName, pb.Drive_SignUpload_FullMethodName, pb.Drive_Warm_FullMethodName,
 			pb.Job_Take_FullMethodName, pb.Job_Beat_FullMethodName, pb.Job_Wait_FullMethodName,
 			pb.Notify_SendTest_FullMethodName, pb.Project_IssueCertificate_FullMethodName,
-			pb.Source_Put_FullMethodName, pb.Source_Sync_FullMethodName, pb.Source_Try_FullMethodName, pb.Usage_Reserve_FullMethodName,
+			pb.Source_Put_FullMethodName, pb.Source_Change_FullMethodName, pb.Source_Sync_FullMethodName, pb.Source_Try_FullMethodName,
+			pb.Usage_Reserve_FullMethodName,
 		} {
 			err := c.Node(servertest.Address(node)).Invoke(t.Context(), name, &pb.StatusRequest{}, &pb.StatusResponse{})
 			if !isDrillRefusal(err) {

@@ -14,6 +14,7 @@ func sourceAccess() map[string]access {
 	}
 	return map[string]access{
 		pb.Source_Put_FullMethodName:       {request: fixed(&pb.PutSourceRequest{}), operation: "Admin", path: "/", granted: answer{fault.Invalid, "source name"}},
+		pb.Source_Change_FullMethodName:    ofNone(&pb.ChangeSourceRequest{Source: &pb.SourceConfig{Name: "none"}, Fields: []string{"title"}}),
 		pb.Source_List_FullMethodName:      {request: fixed(&pb.SourcesRequest{}), operation: "Admin", path: "/"},
 		pb.Source_Remove_FullMethodName:    ofNone(&pb.RemoveSourceRequest{Name: "none"}),
 		pb.Source_Sync_FullMethodName:      ofNone(&pb.SyncSourceRequest{Name: "none"}),

@@ -4,7 +4,7 @@
 //
 // # Files
 //
-//   - Sources and their settings: source.go, config.go, leaving_config.go, status.go
+//   - Sources and their settings: source.go, config.go, leaving_config.go, change.go, differences.go, status.go
 //   - Matching an account to a principal: identify*.go, link*.go, guest.go, claimed.go, unix_name.go
 //   - Logins: login*.go, idle.go
 //   - Synchronizing roles and memberships: reconcile.go, group.go, mapping.go, grants.go, adopt.go

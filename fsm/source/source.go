@@ -152,6 +152,11 @@ func mayRecord(r kv.Reader, req *statev1.RecordSourceRequest) ([]command.Need, e
 
 func record(tx *command.Tx, req *statev1.RecordSourceRequest) (*pb.PutSourceResponse, error) {
 	c := req.Source
+	if req.IfVersion != 0 {
+		if _, err := findVersion(tx, c.Name, req.IfVersion); err != nil {
+			return nil, err
+		}
+	}
 	into, _ := path.Parse(c.Into) // the rule checked both
 	by, _ := path.Parse(c.By)
 	if err := checkBesideOthers(tx, c, into); err != nil {
@@ -191,8 +196,12 @@ func record(tx *command.Tx, req *statev1.RecordSourceRequest) (*pb.PutSourceResp
 		s.by = tree.RefTo(tx, by)
 	}
 	s.inheritOnPut(tx, req)
+	res := &pb.PutSourceResponse{Index: tx.Index, KeptLocalPasswords: s.inherited.passwords}
+	if tx.Format >= differencesFormat {
+		res.Changed = s.differencesFromStored(tx)
+	}
 	sources.Put(tx.Tx, s)
-	return &pb.PutSourceResponse{Index: tx.Index, KeptLocalPasswords: s.inherited.passwords}, nil
+	return res, nil
 }
 
 func checkBesideOthers(r kv.Reader, c *pb.SourceConfig, into path.Path) error {

@@ -6690,6 +6690,32 @@ class SourceService(Service):
             "admit_guests": admit_guests or None,
         }, timeout, idempotency_key)
 
+    def change(
+        self,
+        *,
+        source: t.Optional[m.SourceConfig] = None,
+        fields: t.Sequence[str] = (),
+        secret: str = "",
+        timeout: t.Optional[float] = None,
+        idempotency_key: str = "",
+    ) -> m.PutSourceResponse:
+        """Change changes some settings of a source, or its secret, and keeps the others. It is refused as a
+        conflict if somebody else changes the source meanwhile. Checks and permissions are as for Put.
+        Requires format 7.
+
+        source: The source's name, and the new values. Setting a field that is not in fields is an error.
+
+        fields: The fields of source to change, such as "required_groups". A list is replaced as a whole, and
+        an empty value restores the default.
+
+        secret: A new bind password or client secret. Empty keeps the stored one, as in PutSourceRequest.
+        """
+        return self._call(m.PutSourceResponse, "source/change", {
+            "source": source,
+            "fields": fields,
+            "secret": secret or None,
+        }, timeout, idempotency_key)
+
     def remove(
         self,
         *,

@@ -104,7 +104,8 @@ class Annotate:
     it, and project roles cannot be applied this way. For a role, a grant of ApplyRole on the user or
     workload can take the place of Admin. A clause requires UseRole on every role in it and in the clause
     that it replaces; for a project role, Admin on the project instead. Admin that comes only from a
-    grant does not cover clauses for View or Admin.
+    grant does not cover clauses for View or Admin. From format 7, adding a second "email" or
+    "display-name" to a principal is a conflict: use Notify.SetContact, or give the first one's unique.
     """
     path: str = ""
     annotation: t.Optional[Annotation] = None
@@ -7352,6 +7353,8 @@ class PutSourceResponse:
     """What to register with the provider: the redirect URI for OpenID, our metadata for SAML."""
     kept_local_passwords: bool = False
     """Local passwords still work, although the request did not ask for them: see end_local_passwords."""
+    changed: t.List[ChangedSourceSetting] = dc.field(default_factory=builtins.list)
+    """The settings that now have another value. Empty for a new source, and before format 7."""
 
 
 @dc.dataclass
@@ -7566,6 +7569,31 @@ class SourceCheck:
     failed: bool = False
     """The login would be refused at this step."""
     result: str = ""
+
+
+@dc.dataclass
+class ChangeSourceRequest:
+    source: t.Optional[SourceConfig] = None
+    """The source's name, and the new values. Setting a field that is not in fields is an error."""
+    fields: t.List[str] = dc.field(default_factory=builtins.list)
+    """The fields of source to change, such as "required_groups". A list is replaced as a whole, and an
+    empty value restores the default.
+    """
+    secret: str = dc.field(default="", repr=False)
+    """A new bind password or client secret. Empty keeps the stored one, as in PutSourceRequest."""
+
+
+@dc.dataclass
+class ChangedSourceSetting:
+    """ChangedSourceSetting describes a change for people to read."""
+    field: str = ""
+    """A field of SourceConfig, or "secret"."""
+    from_: str = ""
+    """The old and the new value, shortened if they are long. Empty means that it is not set. A list has
+    only the entries that were removed and added, certificates have a fingerprint, and a secret is
+    "hidden".
+    """
+    to: str = ""
 
 
 @dc.dataclass

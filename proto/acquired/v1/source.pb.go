@@ -482,8 +482,10 @@ type PutSourceResponse struct {
 	Register string `protobuf:"bytes,2,opt,name=register,proto3" json:"register,omitempty"`
 	// Local passwords still work, although the request did not ask for them: see end_local_passwords.
 	KeptLocalPasswords bool `protobuf:"varint,3,opt,name=kept_local_passwords,json=keptLocalPasswords,proto3" json:"kept_local_passwords,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// The settings that now have another value. Empty for a new source, and before format 7.
+	Changed       []*ChangedSourceSetting `protobuf:"bytes,4,rep,name=changed,proto3" json:"changed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutSourceResponse) Reset() {
@@ -535,6 +537,13 @@ func (x *PutSourceResponse) GetKeptLocalPasswords() bool {
 		return x.KeptLocalPasswords
 	}
 	return false
+}
+
+func (x *PutSourceResponse) GetChanged() []*ChangedSourceSetting {
+	if x != nil {
+		return x.Changed
+	}
+	return nil
 }
 
 type RemoveSourceRequest struct {
@@ -1969,6 +1978,134 @@ func (x *SourceCheck) GetResult() string {
 	return ""
 }
 
+type ChangeSourceRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The source's name, and the new values. Setting a field that is not in fields is an error.
+	Source *SourceConfig `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	// The fields of source to change, such as "required_groups". A list is replaced as a whole, and an
+	// empty value restores the default.
+	Fields []string `protobuf:"bytes,2,rep,name=fields,proto3" json:"fields,omitempty"`
+	// A new bind password or client secret. Empty keeps the stored one, as in PutSourceRequest.
+	Secret        string `protobuf:"bytes,3,opt,name=secret,proto3" json:"secret,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeSourceRequest) Reset() {
+	*x = ChangeSourceRequest{}
+	mi := &file_acquired_v1_source_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeSourceRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeSourceRequest) ProtoMessage() {}
+
+func (x *ChangeSourceRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_source_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeSourceRequest.ProtoReflect.Descriptor instead.
+func (*ChangeSourceRequest) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_source_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *ChangeSourceRequest) GetSource() *SourceConfig {
+	if x != nil {
+		return x.Source
+	}
+	return nil
+}
+
+func (x *ChangeSourceRequest) GetFields() []string {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
+}
+
+func (x *ChangeSourceRequest) GetSecret() string {
+	if x != nil {
+		return x.Secret
+	}
+	return ""
+}
+
+// ChangedSourceSetting describes a change for people to read.
+type ChangedSourceSetting struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A field of SourceConfig, or "secret".
+	Field string `protobuf:"bytes,1,opt,name=field,proto3" json:"field,omitempty"`
+	// The old and the new value, shortened if they are long. Empty means that it is not set. A list has only the
+	// entries that were removed and added, certificates have a fingerprint, and a secret is "hidden".
+	From          string `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
+	To            string `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangedSourceSetting) Reset() {
+	*x = ChangedSourceSetting{}
+	mi := &file_acquired_v1_source_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangedSourceSetting) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangedSourceSetting) ProtoMessage() {}
+
+func (x *ChangedSourceSetting) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_source_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangedSourceSetting.ProtoReflect.Descriptor instead.
+func (*ChangedSourceSetting) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_source_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *ChangedSourceSetting) GetField() string {
+	if x != nil {
+		return x.Field
+	}
+	return ""
+}
+
+func (x *ChangedSourceSetting) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *ChangedSourceSetting) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
 var File_acquired_v1_source_proto protoreflect.FileDescriptor
 
 const file_acquired_v1_source_proto_rawDesc = "" +
@@ -2021,11 +2158,12 @@ const file_acquired_v1_source_proto_rawDesc = "" +
 	"\x06source\x18\x01 \x01(\v2\x19.acquired.v1.SourceConfigR\x06source\x12\x1b\n" +
 	"\x06secret\x18\x02 \x01(\tB\x03\x80\x01\x01R\x06secret\x12.\n" +
 	"\x13end_local_passwords\x18\x03 \x01(\bR\x11endLocalPasswords\x12!\n" +
-	"\fadmit_guests\x18\x04 \x01(\bR\vadmitGuests\"\x83\x01\n" +
+	"\fadmit_guests\x18\x04 \x01(\bR\vadmitGuests\"\xc6\x01\n" +
 	"\x11PutSourceResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12 \n" +
 	"\bregister\x18\x02 \x01(\tB\x04\x80\xa6&\x01R\bregister\x126\n" +
-	"\x14kept_local_passwords\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\x12keptLocalPasswords\")\n" +
+	"\x14kept_local_passwords\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\x12keptLocalPasswords\x12A\n" +
+	"\achanged\x18\x04 \x03(\v2!.acquired.v1.ChangedSourceSettingB\x04\x80\xa6&\x01R\achanged\")\n" +
 	"\x13RemoveSourceRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\",\n" +
 	"\x14RemoveSourceResponse\x12\x14\n" +
@@ -2122,9 +2260,18 @@ const file_acquired_v1_source_proto_rawDesc = "" +
 	"\vSourceCheck\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x16\n" +
 	"\x06failed\x18\x02 \x01(\bR\x06failed\x12\x16\n" +
-	"\x06result\x18\x03 \x01(\tR\x06result2\xe5\x05\n" +
+	"\x06result\x18\x03 \x01(\tR\x06result\"}\n" +
+	"\x13ChangeSourceRequest\x121\n" +
+	"\x06source\x18\x01 \x01(\v2\x19.acquired.v1.SourceConfigR\x06source\x12\x16\n" +
+	"\x06fields\x18\x02 \x03(\tR\x06fields\x12\x1b\n" +
+	"\x06secret\x18\x03 \x01(\tB\x03\x80\x01\x01R\x06secret\"P\n" +
+	"\x14ChangedSourceSetting\x12\x14\n" +
+	"\x05field\x18\x01 \x01(\tR\x05field\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to2\xca\x06\n" +
 	"\x06Source\x12]\n" +
-	"\x03Put\x12\x1d.acquired.v1.PutSourceRequest\x1a\x1e.acquired.v1.PutSourceResponse\"\x17\xfa\xa5&\x13\b\x01\x10\x01\x1a\rsource.record\x12M\n" +
+	"\x03Put\x12\x1d.acquired.v1.PutSourceRequest\x1a\x1e.acquired.v1.PutSourceResponse\"\x17\xfa\xa5&\x13\b\x01\x10\x01\x1a\rsource.record\x12c\n" +
+	"\x06Change\x12 .acquired.v1.ChangeSourceRequest\x1a\x1e.acquired.v1.PutSourceResponse\"\x17\xfa\xa5&\x13\b\x01\x10\x01\x1a\rsource.record\x12M\n" +
 	"\x06Remove\x12 .acquired.v1.RemoveSourceRequest\x1a!.acquired.v1.RemoveSourceResponse\x12F\n" +
 	"\x04List\x12\x1b.acquired.v1.SourcesRequest\x1a\x1c.acquired.v1.SourcesResponse\"\x03\x90\x02\x01\x12Q\n" +
 	"\x04Sync\x12\x1e.acquired.v1.SyncSourceRequest\x1a\x1f.acquired.v1.SyncSourceResponse\"\b\xfa\xa5&\x04\b\x01\x10\x01\x12Q\n" +
@@ -2146,7 +2293,7 @@ func file_acquired_v1_source_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_source_proto_rawDescData
 }
 
-var file_acquired_v1_source_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_acquired_v1_source_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_acquired_v1_source_proto_goTypes = []any{
 	(*SourceConfig)(nil),            // 0: acquired.v1.SourceConfig
 	(*PutSourceRequest)(nil),        // 1: acquired.v1.PutSourceRequest
@@ -2174,42 +2321,48 @@ var file_acquired_v1_source_proto_goTypes = []any{
 	(*TrySourceRequest)(nil),        // 23: acquired.v1.TrySourceRequest
 	(*TrySourceResponse)(nil),       // 24: acquired.v1.TrySourceResponse
 	(*SourceCheck)(nil),             // 25: acquired.v1.SourceCheck
+	(*ChangeSourceRequest)(nil),     // 26: acquired.v1.ChangeSourceRequest
+	(*ChangedSourceSetting)(nil),    // 27: acquired.v1.ChangedSourceSetting
 }
 var file_acquired_v1_source_proto_depIdxs = []int32{
 	0,  // 0: acquired.v1.PutSourceRequest.source:type_name -> acquired.v1.SourceConfig
-	8,  // 1: acquired.v1.LinkSourceRequest.accounts:type_name -> acquired.v1.SourceAccount
-	12, // 2: acquired.v1.SourceLinksResponse.links:type_name -> acquired.v1.SourceLink
-	18, // 3: acquired.v1.MoveSourceLinksResponse.problems:type_name -> acquired.v1.SourceProblem
-	17, // 4: acquired.v1.SourcesResponse.sources:type_name -> acquired.v1.SourceStatus
-	0,  // 5: acquired.v1.SourceStatus.source:type_name -> acquired.v1.SourceConfig
-	18, // 6: acquired.v1.SourceStatus.problems:type_name -> acquired.v1.SourceProblem
-	18, // 7: acquired.v1.SyncSourceResponse.problems:type_name -> acquired.v1.SourceProblem
-	22, // 8: acquired.v1.SyncSourceResponse.changes:type_name -> acquired.v1.SourceChange
-	21, // 9: acquired.v1.SyncSourceResponse.kept:type_name -> acquired.v1.SourceGrant
-	25, // 10: acquired.v1.TrySourceResponse.checks:type_name -> acquired.v1.SourceCheck
-	1,  // 11: acquired.v1.Source.Put:input_type -> acquired.v1.PutSourceRequest
-	3,  // 12: acquired.v1.Source.Remove:input_type -> acquired.v1.RemoveSourceRequest
-	15, // 13: acquired.v1.Source.List:input_type -> acquired.v1.SourcesRequest
-	19, // 14: acquired.v1.Source.Sync:input_type -> acquired.v1.SyncSourceRequest
-	23, // 15: acquired.v1.Source.Try:input_type -> acquired.v1.TrySourceRequest
-	5,  // 16: acquired.v1.Source.Unlink:input_type -> acquired.v1.UnlinkSourceRequest
-	7,  // 17: acquired.v1.Source.Link:input_type -> acquired.v1.LinkSourceRequest
-	10, // 18: acquired.v1.Source.Links:input_type -> acquired.v1.SourceLinksRequest
-	13, // 19: acquired.v1.Source.MoveLinks:input_type -> acquired.v1.MoveSourceLinksRequest
-	2,  // 20: acquired.v1.Source.Put:output_type -> acquired.v1.PutSourceResponse
-	4,  // 21: acquired.v1.Source.Remove:output_type -> acquired.v1.RemoveSourceResponse
-	16, // 22: acquired.v1.Source.List:output_type -> acquired.v1.SourcesResponse
-	20, // 23: acquired.v1.Source.Sync:output_type -> acquired.v1.SyncSourceResponse
-	24, // 24: acquired.v1.Source.Try:output_type -> acquired.v1.TrySourceResponse
-	6,  // 25: acquired.v1.Source.Unlink:output_type -> acquired.v1.UnlinkSourceResponse
-	9,  // 26: acquired.v1.Source.Link:output_type -> acquired.v1.LinkSourceResponse
-	11, // 27: acquired.v1.Source.Links:output_type -> acquired.v1.SourceLinksResponse
-	14, // 28: acquired.v1.Source.MoveLinks:output_type -> acquired.v1.MoveSourceLinksResponse
-	20, // [20:29] is the sub-list for method output_type
-	11, // [11:20] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	27, // 1: acquired.v1.PutSourceResponse.changed:type_name -> acquired.v1.ChangedSourceSetting
+	8,  // 2: acquired.v1.LinkSourceRequest.accounts:type_name -> acquired.v1.SourceAccount
+	12, // 3: acquired.v1.SourceLinksResponse.links:type_name -> acquired.v1.SourceLink
+	18, // 4: acquired.v1.MoveSourceLinksResponse.problems:type_name -> acquired.v1.SourceProblem
+	17, // 5: acquired.v1.SourcesResponse.sources:type_name -> acquired.v1.SourceStatus
+	0,  // 6: acquired.v1.SourceStatus.source:type_name -> acquired.v1.SourceConfig
+	18, // 7: acquired.v1.SourceStatus.problems:type_name -> acquired.v1.SourceProblem
+	18, // 8: acquired.v1.SyncSourceResponse.problems:type_name -> acquired.v1.SourceProblem
+	22, // 9: acquired.v1.SyncSourceResponse.changes:type_name -> acquired.v1.SourceChange
+	21, // 10: acquired.v1.SyncSourceResponse.kept:type_name -> acquired.v1.SourceGrant
+	25, // 11: acquired.v1.TrySourceResponse.checks:type_name -> acquired.v1.SourceCheck
+	0,  // 12: acquired.v1.ChangeSourceRequest.source:type_name -> acquired.v1.SourceConfig
+	1,  // 13: acquired.v1.Source.Put:input_type -> acquired.v1.PutSourceRequest
+	26, // 14: acquired.v1.Source.Change:input_type -> acquired.v1.ChangeSourceRequest
+	3,  // 15: acquired.v1.Source.Remove:input_type -> acquired.v1.RemoveSourceRequest
+	15, // 16: acquired.v1.Source.List:input_type -> acquired.v1.SourcesRequest
+	19, // 17: acquired.v1.Source.Sync:input_type -> acquired.v1.SyncSourceRequest
+	23, // 18: acquired.v1.Source.Try:input_type -> acquired.v1.TrySourceRequest
+	5,  // 19: acquired.v1.Source.Unlink:input_type -> acquired.v1.UnlinkSourceRequest
+	7,  // 20: acquired.v1.Source.Link:input_type -> acquired.v1.LinkSourceRequest
+	10, // 21: acquired.v1.Source.Links:input_type -> acquired.v1.SourceLinksRequest
+	13, // 22: acquired.v1.Source.MoveLinks:input_type -> acquired.v1.MoveSourceLinksRequest
+	2,  // 23: acquired.v1.Source.Put:output_type -> acquired.v1.PutSourceResponse
+	2,  // 24: acquired.v1.Source.Change:output_type -> acquired.v1.PutSourceResponse
+	4,  // 25: acquired.v1.Source.Remove:output_type -> acquired.v1.RemoveSourceResponse
+	16, // 26: acquired.v1.Source.List:output_type -> acquired.v1.SourcesResponse
+	20, // 27: acquired.v1.Source.Sync:output_type -> acquired.v1.SyncSourceResponse
+	24, // 28: acquired.v1.Source.Try:output_type -> acquired.v1.TrySourceResponse
+	6,  // 29: acquired.v1.Source.Unlink:output_type -> acquired.v1.UnlinkSourceResponse
+	9,  // 30: acquired.v1.Source.Link:output_type -> acquired.v1.LinkSourceResponse
+	11, // 31: acquired.v1.Source.Links:output_type -> acquired.v1.SourceLinksResponse
+	14, // 32: acquired.v1.Source.MoveLinks:output_type -> acquired.v1.MoveSourceLinksResponse
+	23, // [23:33] is the sub-list for method output_type
+	13, // [13:23] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_source_proto_init() }
@@ -2224,7 +2377,7 @@ func file_acquired_v1_source_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_source_proto_rawDesc), len(file_acquired_v1_source_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -20,6 +20,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	Source_Put_FullMethodName       = "/acquired.v1.Source/Put"
+	Source_Change_FullMethodName    = "/acquired.v1.Source/Change"
 	Source_Remove_FullMethodName    = "/acquired.v1.Source/Remove"
 	Source_List_FullMethodName      = "/acquired.v1.Source/List"
 	Source_Sync_FullMethodName      = "/acquired.v1.Source/Sync"
@@ -40,6 +41,10 @@ type SourceClient interface {
 	// Put adds a source or replaces its settings, after checking that it answers. Requires Admin on /;
 	// Write, Admin and VouchFor on the source's directory; and VouchFor on its workload.
 	Put(ctx context.Context, in *PutSourceRequest, opts ...grpc.CallOption) (*PutSourceResponse, error)
+	// Change changes some settings of a source, or its secret, and keeps the others. It is refused as a
+	// conflict if somebody else changes the source meanwhile. Checks and permissions are as for Put.
+	// Requires format 7.
+	Change(ctx context.Context, in *ChangeSourceRequest, opts ...grpc.CallOption) (*PutSourceResponse, error)
 	// Remove removes a source. Its users keep their principals, roles and keys. Requires Admin on /.
 	Remove(ctx context.Context, in *RemoveSourceRequest, opts ...grpc.CallOption) (*RemoveSourceResponse, error)
 	// List returns all sources with their status. Requires Admin on /.
@@ -73,6 +78,16 @@ func (c *sourceClient) Put(ctx context.Context, in *PutSourceRequest, opts ...gr
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(PutSourceResponse)
 	err := c.cc.Invoke(ctx, Source_Put_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *sourceClient) Change(ctx context.Context, in *ChangeSourceRequest, opts ...grpc.CallOption) (*PutSourceResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PutSourceResponse)
+	err := c.cc.Invoke(ctx, Source_Change_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -169,6 +184,10 @@ type SourceServer interface {
 	// Put adds a source or replaces its settings, after checking that it answers. Requires Admin on /;
 	// Write, Admin and VouchFor on the source's directory; and VouchFor on its workload.
 	Put(context.Context, *PutSourceRequest) (*PutSourceResponse, error)
+	// Change changes some settings of a source, or its secret, and keeps the others. It is refused as a
+	// conflict if somebody else changes the source meanwhile. Checks and permissions are as for Put.
+	// Requires format 7.
+	Change(context.Context, *ChangeSourceRequest) (*PutSourceResponse, error)
 	// Remove removes a source. Its users keep their principals, roles and keys. Requires Admin on /.
 	Remove(context.Context, *RemoveSourceRequest) (*RemoveSourceResponse, error)
 	// List returns all sources with their status. Requires Admin on /.
@@ -200,6 +219,9 @@ type UnimplementedSourceServer struct{}
 
 func (UnimplementedSourceServer) Put(context.Context, *PutSourceRequest) (*PutSourceResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Put not implemented")
+}
+func (UnimplementedSourceServer) Change(context.Context, *ChangeSourceRequest) (*PutSourceResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Change not implemented")
 }
 func (UnimplementedSourceServer) Remove(context.Context, *RemoveSourceRequest) (*RemoveSourceResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Remove not implemented")
@@ -260,6 +282,24 @@ func _Source_Put_Handler(srv interface{}, ctx context.Context, dec func(interfac
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(SourceServer).Put(ctx, req.(*PutSourceRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Source_Change_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ChangeSourceRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SourceServer).Change(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Source_Change_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SourceServer).Change(ctx, req.(*ChangeSourceRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -418,6 +458,10 @@ var Source_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Put",
 			Handler:    _Source_Put_Handler,
+		},
+		{
+			MethodName: "Change",
+			Handler:    _Source_Change_Handler,
 		},
 		{
 			MethodName: "Remove",

@@ -4,6 +4,7 @@
 // # Source files
 //
 //   - The service: sourceapi.go, metrics.go, seed_uses.go.
+//   - Adding and changing a source: settings.go.
 //   - Directory syncs, and the guard against mass removals: sync.go, plan.go, guard.go.
 //   - Matching and updating accounts: users.go, link.go, rename.go, unverified.go, idle.go.
 //   - Mapping groups to roles and projects: groups.go, required_groups.go, adopt.go.

@@ -2,7 +2,6 @@ package sourceapi
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -14,13 +13,9 @@ import (
 	"acquired/fsm"
 	"acquired/fsm/command"
 	"acquired/fsm/source"
-	"acquired/fsm/system"
-	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 	"acquired/server/internal/authn"
 	"acquired/server/internal/call"
-	"acquired/server/internal/idp"
 	"acquired/server/internal/limit"
 	"acquired/server/internal/rpc"
 	"acquired/server/internal/secrets"
@@ -126,96 +121,3 @@ func (a *API) authorize(ctx context.Context) error {
 }
 
 func (a *API) now() time.Time { return a.server.Clock().Real(time.Now()) }
-
-// Put contacts the source before it stores anything, so that a typing error cannot break a working one.
-func (a *API) Put(ctx context.Context, req *pb.PutSourceRequest) (*pb.PutSourceResponse, error) {
-	if err := a.authorize(ctx); err != nil {
-		return nil, err
-	}
-	record := &statev1.RecordSourceRequest{Source: req.Source, EndLocalPasswords: req.EndLocalPasswords, AdmitGuests: req.AdmitGuests}
-	secret, err := a.preparePut(record, req.Secret)
-	if err != nil {
-		return nil, err
-	}
-	c, register := req.Source, ""
-	var federation *idp.Federation
-	switch c.Kind {
-	case source.LDAP:
-		err = checkDirectory(ctx, c, secret)
-	case source.OpenID:
-		register = a.redirectURI(c.Name)
-		_, err = idp.DiscoverOpenID(ctx, c)
-	case source.SAML:
-		register = a.console + "/saml/metadata"
-		if federation, err = a.fetchMetadata(ctx, c); err == nil {
-			err = a.ensureSAMLKey()
-		}
-	}
-	if err != nil {
-		return nil, err
-	}
-	res, err := rpc.Propose(ctx, a.server, source.Record, record)
-	if err != nil {
-		return nil, err
-	}
-	if federation != nil {
-		a.keepMetadata(c, res.Index, federation)
-	}
-	return &pb.PutSourceResponse{Index: res.Index, Register: register, KeptLocalPasswords: res.KeptLocalPasswords}, nil
-}
-
-// preparePut validates the settings, and seals the secret into the record. It returns the secret to use.
-func (a *API) preparePut(record *statev1.RecordSourceRequest, secret string) (string, error) {
-	if err := a.ensureSeed(record); err != nil {
-		return "", err
-	}
-	c := record.Source
-	switch {
-	case len(secret) > maxSecretBytes:
-		return "", fault.Invalid.New("the secret has %d bytes, over the limit of %d", len(secret), maxSecretBytes)
-	case secret != "" && c.BindDn == "" && c.Client == "":
-		return "", fault.Invalid.New("a secret requires a bind DN (--bind-dn) or a client id (--client)")
-	case c.Kind != source.LDAP && a.console == "":
-		return "", fault.Conflict.New("logins through a provider require the console: set https.url in the configuration of every node")
-	}
-	v := a.server.View(command.Caller{})
-	defer v.Close()
-	if old, err := a.load(v, c.Name); secret == "" && err == nil && old.secret != "" && c.BindDn+c.Client != "" {
-		// The stored secret must not be sent anywhere new.
-		if o := old.config; !slices.Equal([]string{o.Url, o.Ca, o.BindDn, o.Client}, []string{c.Url, c.Ca, c.BindDn, c.Client}) {
-			return "", fault.Invalid.New("changing the URL, CA, bind DN or client of source %s requires its secret again (--secret-file)", c.Name)
-		}
-		for _, server := range c.FallbackUrls {
-			if !slices.Contains(idp.Servers(old.config), server) {
-				return "", fault.Invalid.New("adding a server to source %s requires its secret again (--secret-file)", c.Name)
-			}
-		}
-		secret = old.secret
-	}
-	if secret == "" {
-		return "", nil
-	}
-	var err error
-	record.SealedSecret, err = a.keyring.SealCredential(v, sourceSecrets, secretOwner(c.Name), []byte(secret))
-	return secret, err
-}
-
-// ensureSeed creates the seed that secrets derive from, unless the request would be refused anyway.
-func (a *API) ensureSeed(record *statev1.RecordSourceRequest) error {
-	v := a.server.View(command.Caller{})
-	defer v.Close()
-	if _, err := source.Record.Needs(v, record); err != nil {
-		return err
-	}
-	if format := system.CurrentFormat(v); format < source.Record.Since {
-		return fault.Unserved(fault.Definite, "identity sources need format %d, and the cluster is at %d: upgrade it", source.Record.Since, format).With("needs_format", "3")
-	}
-	return a.keyring.EnsureSeed()
-}
-
-func checkDirectory(ctx context.Context, c *pb.SourceConfig, secret string) error {
-	if err := idp.CheckServers(ctx, c, secret); err != nil {
-		return err
-	}
-	return checkMappings(c)
-}

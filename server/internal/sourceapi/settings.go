@@ -1,0 +1,186 @@
+package sourceapi
+
+import (
+	"context"
+	"encoding/hex"
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/source"
+	"acquired/fsm/system"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/internal/idp"
+	"acquired/server/internal/rpc"
+)
+
+// Put adds a source, or replaces all its settings.
+func (a *API) Put(ctx context.Context, req *pb.PutSourceRequest) (*pb.PutSourceResponse, error) {
+	if err := a.authorize(ctx); err != nil {
+		return nil, err
+	}
+	record := &statev1.RecordSourceRequest{Source: req.Source, EndLocalPasswords: req.EndLocalPasswords, AdmitGuests: req.AdmitGuests}
+	if err := a.validate(record, req.Secret); err != nil {
+		return nil, err
+	}
+	v := a.server.View(command.Caller{})
+	old, _ := a.load(v, req.Source.Name) // a new source has no secret to keep, nor has one whose secret was lost
+	v.Close()
+	secret, err := a.sealSecret(record, old, req.Secret)
+	if err != nil {
+		return nil, err
+	}
+	return a.checkAndSave(ctx, record.Source, secret, func() (*pb.PutSourceResponse, error) {
+		return rpc.Propose(ctx, a.server, source.Record, record)
+	})
+}
+
+// Change is a Put of the stored settings with the given ones. Contacting the source takes time, so
+// the command requires that the stored settings are still the same.
+func (a *API) Change(ctx context.Context, req *pb.ChangeSourceRequest) (*pb.PutSourceResponse, error) {
+	if err := a.authorize(ctx); err != nil {
+		return nil, err
+	}
+	record, old, err := a.mergeChange(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.validate(record, req.Secret); err != nil {
+		return nil, err
+	}
+	secret, err := a.sealSecret(record, old, req.Secret)
+	if err != nil {
+		return nil, err
+	}
+	// A retry finds another version, so it is recognized by what the caller asked for. The log gets a hash
+	// of that, which must not let anybody guess the secret.
+	asked := &pb.ChangeSourceRequest{Source: req.Source, Fields: req.Fields}
+	if req.Secret != "" {
+		asked.Secret = hex.EncodeToString(record.SealedSecret)
+	}
+	return a.checkAndSave(ctx, record.Source, secret, func() (*pb.PutSourceResponse, error) {
+		return rpc.ProposeDerived(ctx, a.server, source.Record, record, asked)
+	})
+}
+
+// mergeChange returns the command for a change, and the source that it is based on.
+func (a *API) mergeChange(ctx context.Context, req *pb.ChangeSourceRequest) (*statev1.RecordSourceRequest, loaded, error) {
+	v, err := a.server.LatestView(ctx, command.Caller{})
+	if err != nil {
+		return nil, loaded{}, err
+	}
+	defer v.Close()
+	record, err := source.MergeChange(v, req)
+	if err != nil {
+		return nil, loaded{}, err
+	}
+	old, err := a.load(v, record.Source.Name)
+	// The stored secret may be lost, which matters only if it is to be kept.
+	if err != nil && req.Secret == "" && usesSecret(record.Source) {
+		return nil, loaded{}, err
+	}
+	return record, old, nil
+}
+
+func usesSecret(c *pb.SourceConfig) bool { return c.BindDn != "" || c.Client != "" }
+
+// validate checks the settings and a newly given secret, as far as that needs no answer from the source.
+func (a *API) validate(record *statev1.RecordSourceRequest, secret string) error {
+	if err := a.ensureSeed(record); err != nil {
+		return err
+	}
+	switch c := record.Source; {
+	case len(secret) > maxSecretBytes:
+		return fault.Invalid.New("the secret has %d bytes, over the limit of %d", len(secret), maxSecretBytes)
+	case secret != "" && !usesSecret(c):
+		return fault.Invalid.New("a secret requires a bind DN (--bind-dn) or a client id (--client)")
+	case c.Kind != source.LDAP && a.console == "":
+		return fault.Conflict.New("logins through a provider require the console: set https.url in the configuration of every node")
+	}
+	return nil
+}
+
+// sealSecret seals the given secret, or else the old one, into the record. It returns the secret to use.
+func (a *API) sealSecret(record *statev1.RecordSourceRequest, old loaded, secret string) (string, error) {
+	c := record.Source
+	if secret == "" && old.secret != "" && usesSecret(c) {
+		if err := checkSameRecipient(old.config, c); err != nil {
+			return "", err
+		}
+		secret = old.secret
+	}
+	if secret == "" {
+		return "", nil
+	}
+	v := a.server.View(command.Caller{})
+	defer v.Close()
+	var err error
+	record.SealedSecret, err = a.keyring.SealCredential(v, sourceSecrets, secretOwner(c.Name), []byte(secret))
+	return secret, err
+}
+
+// checkSameRecipient refuses settings that would send the stored secret anywhere new.
+func checkSameRecipient(old, c *pb.SourceConfig) error {
+	if !slices.Equal([]string{old.Url, old.Ca, old.BindDn, old.Client}, []string{c.Url, c.Ca, c.BindDn, c.Client}) {
+		return fault.Invalid.New("changing the URL, CA, bind DN or client of source %s requires its secret again (--secret-file)", c.Name)
+	}
+	for _, server := range c.FallbackUrls {
+		if !slices.Contains(idp.Servers(old), server) {
+			return fault.Invalid.New("adding a server to source %s requires its secret again (--secret-file)", c.Name)
+		}
+	}
+	return nil
+}
+
+// checkAndSave contacts the source before it calls save, so that a typing error cannot break a working one.
+func (a *API) checkAndSave(ctx context.Context, c *pb.SourceConfig, secret string, save func() (*pb.PutSourceResponse, error)) (*pb.PutSourceResponse, error) {
+	var (
+		register   string
+		federation *idp.Federation
+		err        error
+	)
+	switch c.Kind {
+	case source.LDAP:
+		err = checkDirectory(ctx, c, secret)
+	case source.OpenID:
+		register = a.redirectURI(c.Name)
+		_, err = idp.DiscoverOpenID(ctx, c)
+	case source.SAML:
+		register = a.console + "/saml/metadata"
+		if federation, err = a.fetchMetadata(ctx, c); err == nil {
+			err = a.ensureSAMLKey()
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	res, err := save()
+	if err != nil {
+		return nil, err
+	}
+	if federation != nil {
+		a.keepMetadata(c, res.Index, federation)
+	}
+	return &pb.PutSourceResponse{Index: res.Index, Register: register, KeptLocalPasswords: res.KeptLocalPasswords, Changed: res.Changed}, nil
+}
+
+// ensureSeed creates the seed that secrets derive from, unless the request would be refused anyway.
+func (a *API) ensureSeed(record *statev1.RecordSourceRequest) error {
+	v := a.server.View(command.Caller{})
+	defer v.Close()
+	if _, err := source.Record.Needs(v, record); err != nil {
+		return err
+	}
+	if format := system.CurrentFormat(v); format < source.Record.Since {
+		return fault.Unserved(fault.Definite, "identity sources need format %d, and the cluster is at %d: upgrade it", source.Record.Since, format).With("needs_format", "3")
+	}
+	return a.keyring.EnsureSeed()
+}
+
+func checkDirectory(ctx context.Context, c *pb.SourceConfig, secret string) error {
+	if err := idp.CheckServers(ctx, c, secret); err != nil {
+		return err
+	}
+	return checkMappings(c)
+}
