@@ -22,6 +22,7 @@ import (
 func identitySourceCommand(g *cli.Globals) *cobra.Command {
 	return cli.Noun("source", "Connect LDAP directories, and OpenID and SAML providers",
 		sourcePutCommand(g),
+		sourceChangeCommand(g),
 		listSources.Command(g),
 		waitLonger(g, syncSource.Command(g)),
 		waitLonger(g, sourceTryCommand(g)),
@@ -45,7 +46,7 @@ func waitLonger(g *cli.Globals, cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// sourceFlags are the flags of put that are not fields of the settings as they stand.
+// sourceFlags are the flags of put and change that are not fields of the settings as they stand.
 type sourceFlags struct {
 	ldap, openID, saml           string
 	secretFile, caFile, signedBy string
@@ -71,7 +72,9 @@ name. The source makes these changes with the permissions of the workload --by, 
 only what it gave.
 
 put replaces all settings of an existing source, except that only --guests and --no-guests change whether
-it admits guests. You may leave out --secret-file if the URL, the CA and the bind DN or client stay the same.`,
+it admits guests. You may leave out --secret-file if the URL, the CA and the bind DN or client stay the same.
+put lists the settings that it changed on standard error. To keep the settings that you do not give, use
+"identity source change".`,
 		Example: `  acquired identity source put uni --ldap ldaps://ldap.example.org --bind-dn cn=acquired,dc=example,dc=org --secret-file bind.txt \
     --base dc=example,dc=org --into /user/uni --by /workload/uni --member 'hpc-{p}=/project/{p}'
   acquired identity source put sso --openid https://login.example.org --client acquired --secret-file secret.txt --into /user/uni \
@@ -80,11 +83,13 @@ it admits guests. You may leave out --secret-file if the URL, the CA and the bin
 		Args: cli.Arguments(1, 1, "NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c.Name = args[0]
-			req, err := f.request(cmd.InOrStdin(), c)
+			if f.ldap+f.openID+f.saml == "" {
+				return cli.Usage("put takes exactly one of --ldap, --openid and --saml")
+			}
+			req, err := f.request(cmd, c)
 			if err != nil {
 				return err
 			}
-			req.EndLocalPasswords = f.rules.endLocalPasswords
 			return g.Ask(cmd, func(ctx context.Context, cluster *client.Client) (cli.Shape, error) {
 				answer, err := cluster.Source.Put(client.WithRequestID(ctx, request.Resolve()), req)
 				if err != nil {
@@ -96,16 +101,16 @@ it admits guests. You may leave out --secret-file if the URL, the CA and the bin
 	}
 	flags := cmd.Flags()
 	request.Register(flags)
-	f.registerCommon(flags, c)
-	f.registerLDAP(flags, c)
-	f.registerProvider(flags, c)
-	f.rules.register(flags, c)
+	f.register(flags, c)
 	cli.RequireFlag(cmd, "into")
 	return waitLonger(g, cmd)
 }
 
 // reportSavedSource prints the warnings about a source, and returns the result with the next step.
 func reportSavedSource(ctx context.Context, cmd *cobra.Command, cluster *client.Client, c *pb.SourceConfig, answer *pb.PutSourceResponse) cli.Shape {
+	if len(answer.Changed) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Changed these settings:%s\n", describeChangedSettings(answer.Changed))
+	}
 	if answer.KeptLocalPasswords {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the source's users keep their local passwords, as before the upgrade; choose --local-passwords or --end-local-passwords")
 	}
@@ -118,6 +123,14 @@ func reportSavedSource(ctx context.Context, cmd *cobra.Command, cluster *client.
 		"saml":   "Register this metadata with the provider or federation: ",
 	}[c.Kind]
 	return cli.Say(cli.Answer{Message: answer.ProtoReflect()}, "Saved source %s. %s%s", c.Name, next, answer.Register)
+}
+
+// register adds the flags that put and change share.
+func (f *sourceFlags) register(flags *pflag.FlagSet, c *pb.SourceConfig) {
+	f.registerCommon(flags, c)
+	f.registerLDAP(flags, c)
+	f.registerProvider(flags, c)
+	f.rules.register(flags, c)
 }
 
 func (f *sourceFlags) registerCommon(flags *pflag.FlagSet, c *pb.SourceConfig) {
@@ -163,10 +176,12 @@ func (f *sourceFlags) registerProvider(flags *pflag.FlagSet, c *pb.SourceConfig)
 	flags.StringArrayVar(&c.Providers, "provider", nil, "SAML: entity id of a provider to accept; may be repeated (default: all in the metadata)")
 }
 
-func (f *sourceFlags) request(in io.Reader, c *pb.SourceConfig) (req *pb.PutSourceRequest, err error) {
+// request completes the settings from the flags, and reads the files that they name.
+func (f *sourceFlags) request(cmd *cobra.Command, c *pb.SourceConfig) (req *pb.PutSourceRequest, err error) {
+	in := cmd.InOrStdin()
 	switch c.Url = f.ldap + f.openID + f.saml; {
-	case c.Url == "" || c.Url != cmp.Or(f.ldap, f.openID, f.saml):
-		return nil, cli.Usage("put takes exactly one of --ldap, --openid and --saml")
+	case c.Url != cmp.Or(f.ldap, f.openID, f.saml):
+		return nil, cli.Usage("%s takes exactly one of --ldap, --openid and --saml", cmd.Name())
 	case f.ldap != "":
 		c.Kind = "ldap"
 		if urls := strings.Fields(strings.ReplaceAll(f.ldap, ",", " ")); len(urls) > 0 {
@@ -174,7 +189,7 @@ func (f *sourceFlags) request(in io.Reader, c *pb.SourceConfig) (req *pb.PutSour
 		}
 	case f.openID != "":
 		c.Kind = "openid"
-	default:
+	case f.saml != "":
 		c.Kind = "saml"
 	}
 	if f.interval < 0 || f.interval > 24*time.Hour || f.interval%time.Second != 0 {
@@ -194,7 +209,7 @@ func (f *sourceFlags) request(in io.Reader, c *pb.SourceConfig) (req *pb.PutSour
 	if c.SignedBy, err = readPEM(in, f.signedBy); err != nil {
 		return nil, err
 	}
-	req = &pb.PutSourceRequest{Source: c, AdmitGuests: f.guests}
+	req = &pb.PutSourceRequest{Source: c, AdmitGuests: f.guests, EndLocalPasswords: f.rules.endLocalPasswords}
 	var secret []byte
 	switch f.secretFile {
 	case "":

@@ -10,7 +10,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// loginRuleFlags are the flags of source put that set the requirements for logging in.
+// loginRuleFlags are the flags of source put and change that set the requirements for logging in.
 type loginRuleFlags struct {
 	keyLifetime       time.Duration
 	endLocalPasswords bool
