@@ -26,6 +26,47 @@
 // The examples directory has complete programs that check permissions, charge for a service and watch
 // for changes.
 //
+// # Common tasks
+//
+// These are excerpts of the package's examples, without their error handling. Operations and states are strings,
+// with constants such as [OperationRead] and [JobEnded]. A later release may add more of either.
+//
+// Run several writes in a [Transaction], all or nothing:
+//
+//	tx := client.NewTransaction(c)
+//	tx.Ledger.OpenAccount(ctx, &pb.OpenAccountRequest{Path: "/account/optics", Asset: "USD"})
+//	tx.Ledger.Transfer(ctx, &pb.TransferRequest{Transfers: []*pb.Transfer{
+//		{Id: "optics-1", Debit: "/account/bank", Credit: "/account/optics", Amount: "500.00"},
+//	}})
+//	if err := tx.Commit(ctx); err != nil {
+//		log.Fatal(err)
+//	}
+//
+// Grant a permission, and check it:
+//
+//	_, err = c.Permission.Grant(ctx, &pb.GrantPermissionRequest{
+//		Path: "/data/lab", Operations: []string{client.OperationView, client.OperationWrite}, To: []string{"/user/ada"},
+//	})
+//	may, err := c.Acl.Check(ctx, &pb.CheckRequest{Principal: "/user/ada", Operation: client.OperationWrite, Path: "/data/lab"})
+//	fmt.Println(may.Allowed) // true
+//
+// Submit a job, and fetch its result:
+//
+//	submitted, err := c.Job.Submit(ctx, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{
+//		{Queue: "/queue/words", Payload: []byte("count these four words")},
+//	}})
+//	var job *pb.JobDescription
+//	for range time.Tick(time.Second) {
+//		job, err = c.Job.Show(ctx, &pb.ShowJobRequest{Id: submitted.Jobs[0].Id})
+//		if job.State == client.JobEnded {
+//			break
+//		}
+//	}
+//	if job.Outcome != client.JobSucceeded {
+//		log.Fatalf("job %s %s: %s", job.Id, job.Outcome, job.Reason)
+//	}
+//	fmt.Println(string(job.Result)) // 4
+//
 // # Credentials
 //
 // A login token expires after an hour or less. For a program that runs longer, set an SSH key or your own
@@ -67,6 +108,11 @@
 // literals. Client may gain fields and methods, and faults may gain kinds and details. The text
 // of messages may change, but not their kinds.
 //
+// The generated interfaces, such as pb.LedgerClient, gain a method with each new call. Embed the interface in
+// a mock and define only the methods that you use, so that it keeps compiling:
+//
+//	type fakeLedger struct{ pb.LedgerClient }
+//
 // # Source files
 //
 //   - Entry point and configuration: client.go, config.go, context.go, intercept.go, method.go.
@@ -76,5 +122,6 @@
 //   - Finding and choosing nodes: connection.go, members.go, failover.go, reconnect.go, generation.go.
 //   - Credentials: caller.go, token.go, authorization.go, certificate.go, login.go, ssh.go.
 //   - Streams, paging and transactions: stream.go, pages.go, transaction.go.
+//   - Constants: operation.go, state.go.
 //   - Signed documents and requests: document.go, signed.go.
 package client

@@ -100,6 +100,9 @@ func newWorld(t *testing.T) *world {
 	for _, program := range []string{"check", "charge", "watch", "worker", "testdata/outlive"} {
 		write(filepath.Join("programs", filepath.Base(program), "main.go"), contentOf(t, filepath.Join(program, "main.go")))
 	}
+	for name, source := range documentedPrograms(t) {
+		write(filepath.Join("programs", name, "main.go"), source)
+	}
 	write("programs/go.mod", fmt.Appendf(nil, "module outside\n\ngo 1.26.0\n\nrequire acquired v0.0.0\n\nreplace acquired => %s\n", checkout))
 	write("programs/go.sum", contentOf(t, filepath.Join(checkout, "go.sum")))
 	write("files/open.txt", []byte("hello"))
@@ -132,6 +135,7 @@ func TestExamples(t *testing.T) {
 	w.charge()
 	w.watch()
 	w.worker()
+	w.documented()
 	if output, err := w.run("outlive", "/user/ada"); err != nil {
 		t.Errorf("outlive: %v: %s", err, output)
 	}
