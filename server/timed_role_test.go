@@ -111,7 +111,8 @@ func TestTokensExpireWithMemberships(t *testing.T) {
 			}
 		}
 		cluster.Change(grantBetween(w, "/role/timed", 0, minute(2)), grantBetween(w, roleFor("Read"), 0, 0))
-		cluster.Clause("/data/members", "Read", "/role/in/readers/+member", "/role/timed")
+		readers := &pb.Clause{Operation: "Read", Sets: []*pb.RoleSet{{Roles: []*pb.RoleName{{Path: "/role/in/readers/+member"}, {Path: "/role/timed"}}}}}
+		cluster.Change(servertest.Annotate("/data/members", &pb.Annotation{Tag: "clause", Content: &pb.Annotation_Clause{Clause: readers}}))
 		for _, test := range []struct {
 			name       string
 			operations []string
