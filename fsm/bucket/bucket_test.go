@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
+	"acquired/fsm/project"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
@@ -165,6 +166,29 @@ func TestLoanEndsWithThePermission(t *testing.T) {
 		Operation: "Read", Sets: []*pb.RoleSet{{Roles: []*pb.RoleName{{Path: "/role/embargo"}}}},
 	}}})
 	wantUntil(0, now+30*minute)
+}
+
+func TestLoanEndsWithTheMembership(t *testing.T) {
+	l := newLab(t)
+	l.Principal("/user/rosa")
+	l.Principal("/user/pi")
+	l.Directory("/project")
+	l.Leaf("/role/cloudadmin")
+	now := l.Position().Time
+	fsmtest.Must(l.Operator, project.Create, &pb.CreateProjectRequest{Path: "/project/sky", Manager: "/user/pi"})
+	fsmtest.Must(l.Operator, project.AddMember, &pb.AddMemberRequest{Project: "/project/sky", Principal: "/user/rosa", EndUnixNanos: now + 30*minute})
+	everybodyIsBound := &pb.Clause{Operation: "Read", IsDefault: new(true), Sets: []*pb.RoleSet{{}}}
+	l.Change(&pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{
+		Path: "/data", IfVersion: 1, Annotation: &pb.Annotation{Tag: "clause", Unique: 1, Content: &pb.Annotation_Clause{Clause: everybodyIsBound}},
+	}}})
+	fsmtest.Must(l.Operator, acl.Grant, &pb.GrantPermissionRequest{Path: "/data/sky", Operations: []string{"Read"}, To: []string{"/project/sky"}})
+	l.View(func(v *command.Reading) {
+		v.Caller = command.Caller{Principal: "/user/rosa", Method: command.ByCertificate, Issued: v.Time}
+		access, err := bucket.Authorize(v, "/data/sky", []command.Operation{command.Read}, now+60*minute)
+		if err != nil || access.Until != now+30*minute {
+			t.Errorf("got %d minutes and %v, want 30", (access.Until-now)/minute, err)
+		}
+	})
 }
 
 func TestLoansFollowGrantsAndDenials(t *testing.T) {

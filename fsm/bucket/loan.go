@@ -135,7 +135,8 @@ func Authorize(v *command.Reading, dataset string, operations []command.Operatio
 		return Access{}, err
 	}
 	placement, err := placementOf(v, p)
-	return Access{placement, acl.AllowedUntil(v, &v.Caller, p, operations, v.Time, limit)}, err
+	until := acl.AllowedUntil(v, &v.Caller, p, operations, v.Time, limit)
+	return Access{placement, acl.MemberUntil(v, &v.Caller, nil, loanNeeds(p, operations), until)}, err
 }
 
 // RecordLoan authorizes a loan again and records it. The server reveals the key only if it succeeds.
