@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
 	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"
@@ -55,10 +56,16 @@ func answerKeyOf(tx *command.Tx, c *statev1.Command) answerKey {
 	if principal == nil {
 		return answerKeyByPath(c)
 	}
-	return answerKeyByNode(principal, c.RequestId)
+	return answerKeyByNode(tx, &tx.Caller, principal, c.RequestId)
 }
 
-func answerKeyByNode(principal *tree.Node, requestID string) answerKey {
+func answerKeyByNode(r kv.Reader, caller *command.Caller, principal *tree.Node, requestID string) answerKey {
+	// A limited key must not get its owner's answers, and its refusals must not become hers.
+	if identity.LimitsOf(r, caller) != nil {
+		b := kv.AppendString(make([]byte, 0, 128), caller.Key) // no path looks like a key's id
+		sum := sha256.Sum256(append(b, requestID...))
+		return answerKey(sum[:len(answerKey{})])
+	}
 	b := kv.AppendString(make([]byte, 0, 128), "") // no path is empty, so this cannot collide with answerKeyByPath
 	b = kv.AppendUint64Key(b, principal.Born)
 	sum := sha256.Sum256(append(b, requestID...))
