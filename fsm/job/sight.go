@@ -1,14 +1,10 @@
 package job
 
 import (
-	"cmp"
-
 	"acquired/fsm/acl"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/kv"
-	"acquired/fsm/path"
-	"acquired/fsm/tree"
 	"acquired/proto/fault"
 )
 
@@ -55,8 +51,7 @@ func seeRef(r kv.Reader, caller *command.Caller, now int64, text string) (j reco
 }
 
 func sightOf(r kv.Reader, caller *command.Caller, now int64, j *record, o *order) (as sight) {
-	// A removed project's namesake does not own its jobs.
-	if limits := identity.LimitsOf(r, caller); limits.HasPaths() && (!limits.Covers(r, o.home()) || o.project != "" && !o.hasProject(r)) {
+	if !o.isWithin(r, identity.LimitsOf(r, caller)) {
 		return sight{}
 	}
 	may := func(needs ...command.Need) bool { return acl.Any(r, caller, now, needs...) == nil }
@@ -73,9 +68,6 @@ func sightOf(r kv.Reader, caller *command.Caller, now int64, j *record, o *order
 	}
 	return as
 }
-
-// home returns the path that a limited access key must cover to submit or see the job.
-func (o *order) home() path.Path { return cmp.Or(o.project, o.queue, tree.Queues) }
 
 // mayCancel: who pays must be able to stop paying.
 func (as *sight) mayCancel(tx *command.Tx, j *record) bool {

@@ -219,12 +219,11 @@ func prepare(r kv.Reader, now int64, hooks []command.Hooks, caller *command.Call
 	who, limits := personOf(r, caller), identity.LimitsOf(r, caller)
 	for i, spec := range specs {
 		d := &draft{isProbe: isQuote && spec.GetSize() == nil}
-		d.order, err = parseOrder(spec)
-		if err == nil && !limits.Covers(r, d.order.home()) {
-			err = fault.In("name the job's project", limits.Refusal(r, d.order.home()))
+		if d.order, err = parseOrder(spec); err == nil {
+			d.order.who = who
+			err = d.order.checkWithin(r, limits)
 		}
 		if err == nil {
-			d.order.who = who
 			d.order.after, err = resolveDependencies(r, caller, now, spec.After, drafts)
 		}
 		if err == nil {

@@ -1,0 +1,33 @@
+package job
+
+import (
+	"cmp"
+
+	"acquired/fsm/internal/keylimit"
+	"acquired/fsm/kv"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/proto/fault"
+)
+
+// home returns the path that a limited access key must cover to submit or see the job.
+func (o *order) home() path.Path { return cmp.Or(o.project, o.queue, tree.Queues) }
+
+// isWithin reports whether a stored job is within the limits. A removed project's namesake does not own its jobs.
+func (o *order) isWithin(r kv.Reader, limits *keylimit.Limits) bool {
+	return !limits.HasPaths() || limits.Covers(r, o.home()) && (o.project == "" || o.hasProject(r))
+}
+
+// checkWithin refuses a new job that is outside the limits, or has the name of a job that is.
+func (o *order) checkWithin(r kv.Reader, limits *keylimit.Limits) error {
+	if !limits.HasPaths() {
+		return nil
+	}
+	if !limits.Covers(r, o.home()) {
+		return fault.In("a job without a project belongs to its queue", limits.Refusal(r, o.home()))
+	}
+	if earlier, exists := named(r, o); exists && !earlier.isWithin(r, limits) {
+		return fault.Conflict.New("another of your jobs already has the name %q: choose another name", o.name)
+	}
+	return nil
+}
