@@ -134,10 +134,10 @@ func TestLimitsFollowTheNodeAndTheOwner(t *testing.T) {
 		want("/data/set/part", true, "/data/set")
 		s.cluster.Change(&pb.Change{Change: &pb.Change_Move{Move: &pb.MoveNode{Path: "/data/set", Name: "new"}}})
 		s.cluster.Make("/data/set/part")
-		want("/data/set/part", false, "/data/new")
-		want("/data/new/part", true, "/data/new")
+		want("/data/set/part", false, "/data/set (moved)")
+		want("/data/new/part", true, "/data/set (moved)")
 		s.cluster.Clause("/data/new/part", "Write", "/role/itsec")
-		want("/data/new/part", false, "/data/new")
+		want("/data/new/part", false, "/data/set (moved)")
 		s.cluster.Change(servertest.Remove("/data/new/part"), servertest.Remove("/data/new"))
 		s.cluster.Make("/data/new/part")
 		want("/data/new/part", false, "/data/set (removed)")
@@ -192,5 +192,50 @@ func TestExpiringKeys(t *testing.T) {
 		}
 		want(s.ownKey, 0, first, second, third)
 		want(newAccessKey(t, s.operator, rosa), time.Now().AddDate(1, 0, 0).UnixNano(), first, third, late)
+	})
+}
+
+func TestLimitedKeyHasItsOwnRequestIDs(t *testing.T) {
+	testKeySite(t, func(t *testing.T, s *keySite) {
+		owner, forLab := s.as(s.ownKey), s.as(s.keyUnder(s.lab.project))
+		submit := func(c *client.Client, id, project string) (string, error) {
+			spec := &pb.JobSpec{Queue: "/queue/q", Project: project, Command: []string{"true"}}
+			res, err := c.Job.Submit(client.WithRequestID(t.Context(), id), &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{spec}})
+			if err != nil {
+				return "", err
+			}
+			return res.Jobs[0].Id, nil
+		}
+		s.wantAnswer("the owner", served)(submit(owner, "one", s.zeta.project))
+		s.wantAnswer("the key after her", outsideLimits)(submit(forLab, "one", s.zeta.project))
+		s.wantAnswer("the key", outsideLimits)(submit(forLab, "two", s.zeta.project))
+		s.wantAnswer("the owner after it", served)(submit(owner, "two", s.zeta.project))
+		first, _ := submit(forLab, "three", s.lab.project)
+		if again, err := submit(forLab, "three", s.lab.project); err != nil || again != first {
+			t.Errorf("a retry got job %s and %v, want job %s", again, err, first)
+		}
+	})
+}
+
+func TestWhatALimitedKeyCan(t *testing.T) {
+	testKeySite(t, func(t *testing.T, s *keySite) {
+		s.cluster.Make("/data/set/a", "/data/set/b", "/data/set-2")
+		c := s.as(s.keyUnder(s.lab.project, "/data/set/b", "/data/set", s.lab.account))
+		for under, want := range map[string][]string{
+			"":            {s.lab.account, "/data/set", "/data/set/a", "/data/set/b", s.lab.drive, s.lab.project},
+			"/data/set/a": {"/data/set/a"},
+			"/queue":      nil,
+		} {
+			var got []string
+			req := &pb.WhatCanRequest{Operation: "View", Under: under, Limit: 1}
+			for more := true; more; more = req.Cursor != "" {
+				res, err := c.Acl.WhatCan(t.Context(), req)
+				succeeds(t)(res, err)
+				got, req.Cursor = append(got, res.Paths...), res.Cursor
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("under %q: got %q, want %q", under, got, want)
+			}
+		}
 	})
 }

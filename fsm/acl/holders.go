@@ -101,7 +101,9 @@ func principalAt(r kv.Reader, now int64, n *tree.Node) subject {
 // hasOwnRules reports whether a grant or denial that applies to a path names the subject itself.
 func (s *subject) hasOwnRules(p path.Path) (found bool) {
 	for _, t := range permission.Tables {
-		s.eachRule(t, p, func(rule *permission.Rule) { found = found || !rule.Subject.IsGroup() && operationsOf(rule, s.now) != 0 })
+		s.eachRule(t, p, func(rule *permission.Rule) {
+			found = found || !rule.Subject.IsGroup() && operationsOf(rule, s.now) != 0
+		})
 	}
 	return found
 }

@@ -33,21 +33,61 @@ func answerWhatCan(v *command.Reading, req *pb.WhatCanRequest) (*pb.WhatCanRespo
 	if err != nil {
 		return nil, err
 	}
-	found := q.searchClauses(v, o, &page, func() []path.Path {
+	roles := func() []path.Path {
 		if req.Principal == "" {
 			return identity.CallerRoles(v, &v.Caller, v.Time)
 		}
 		return identity.HeldRoles(v, q.about.principal, v.Time)
-	})
-	if !permission.Grants.Empty(v) && !q.about.isAuditor() && tree.Find(v, page.under) != nil {
-		granted := grantedSearch{question: &q, operation: o, page: &page, found: found}
-		granted.run()
-		found = granted.found
 	}
-	for _, p := range found {
+	search := q.search
+	if q.limits.HasPaths() {
+		search = q.searchWithinLimits
+	}
+	for _, p := range search(v, o, &page, roles) {
 		page.add(p)
 	}
 	return &pb.WhatCanResponse{Paths: page.lines, Cursor: page.cursor}, nil
+}
+
+// search returns the first allowed paths: one more than fit on the page.
+func (q *question) search(v *command.Reading, o command.Operation, page *pathPage, roles func() []path.Path) []path.Path {
+	found := q.searchClauses(v, o, page, roles)
+	if permission.Grants.Empty(v) || q.about.isAuditor() || tree.Find(v, page.under) == nil {
+		return found
+	}
+	granted := grantedSearch{question: q, operation: o, page: page, found: found}
+	granted.run()
+	return granted.found
+}
+
+// searchWithinLimits is search for an access key that is limited to paths. Under equal clauses it does not
+// get equal answers, so each of its subtrees is searched without the limits.
+func (q *question) searchWithinLimits(v *command.Reading, o command.Operation, page *pathPage, roles func() []path.Path) (found []path.Path) {
+	unlimited := question{about: q.about}
+	unlimited.about.limits = nil
+	if q.asker != nil {
+		unlimited.asker = new(*q.asker)
+		unlimited.asker.limits = nil
+	}
+	for _, top := range q.limits.Tops(v) {
+		if top.Covers(page.under) {
+			top = page.under
+		} else if !page.under.Covers(top) {
+			continue
+		}
+		part := pathPage{under: top, limit: page.limit + 1} // the top itself may be outside the limits
+		if page.after >= top {
+			part.after = page.after
+		}
+		for _, p := range unlimited.search(v, o, &part, roles) {
+			if allowed, _ := q.check(o, p); allowed {
+				found = append(found, p)
+			}
+		}
+	}
+	slices.Sort(found)
+	found = slices.Compact(found)
+	return found[:min(len(found), page.limit+1)]
 }
 
 // searchClauses returns the first allowed paths that need no grant: one more than fit on the page.

@@ -20,7 +20,7 @@ func (k *AccessKey) Limits() *keylimit.Limits { return k.limits }
 
 // LimitsOf returns the limits of the access key that the caller shows, or nil. It charges no work, so
 // commands of earlier formats cost what they did. A limited key obtains no other credential of the
-// cluster, so no other caller has limits.
+// cluster, so no other caller has limits. Standing must have accepted the caller, because a removed key has none.
 func LimitsOf(r kv.Reader, caller *command.Caller) (limits *keylimit.Limits) {
 	if caller == nil || caller.Method != command.ByAccessKey {
 		return nil

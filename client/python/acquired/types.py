@@ -3169,7 +3169,9 @@ class AccessKey:
     """The only service for which the key works, if it is limited to one."""
     read_only: bool = False
     under: t.List[str] = dc.field(default_factory=builtins.list)
-    """The current paths to which the key is limited. One that no longer exists ends with " (removed)"."""
+    """The paths to which the key was limited. " (moved)" or " (removed)" follows one that has changed
+    since.
+    """
     principal: str = ""
     """The owner. Only ExpiringAccessKeys sets it."""
 

@@ -66,7 +66,7 @@ var listAccessKeysVerb = cli.Verb{
 	Use:      "list [PRINCIPAL]",
 	Short:    "List your access keys, or those of a principal",
 	Everyday: true,
-	Shows:    "id created expires project resource read_only under",
+	Shows:    "id created_unix_nanos expires_unix_nanos project resource read_only under",
 	Example:  "  acquired identity access-key list /user/alice",
 }
 
@@ -84,7 +84,7 @@ var accessKeyVerbs = []cli.Verb{
 		Use:     "expiring",
 		Short:   "List the keys that expire soon, of everyone that you administer",
 		Flags:   map[string]string{"before": "list the keys that expire before this time" + datehelp.Instant + " (default: +30d)"},
-		Shows:   "principal id expires project resource read_only under",
+		Shows:   "principal id expires_unix_nanos project resource read_only under",
 		Example: "  acquired identity access-key expiring --before +7d",
 	},
 	{

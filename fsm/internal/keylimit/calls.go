@@ -26,6 +26,7 @@ var calls = map[string]fitness{
 	"acl.check_many":      keepsToPaths,
 	"acl.check_stream":    reads | keepsToPaths,
 	"acl.watch":           reads,
+	"acl.what_can":        keepsToPaths,
 	"history.record_read": reads,
 
 	"identity.authenticate": reads | keepsToPaths,
@@ -71,6 +72,7 @@ var calls = map[string]fitness{
 	"usage.report":     keepsToPaths,
 	"usage.reserve":    keepsToPaths,
 	"usage.slurm_jobs": reads,
+	"usage.statement":  keepsToPaths,
 	"usage.submit":     keepsToPaths,
 
 	"ledger.account":   keepsToPaths,
@@ -79,8 +81,11 @@ var calls = map[string]fitness{
 	"ledger.document":  reads,
 	"ledger.statement": keepsToPaths,
 	"ledger.transfer":  keepsToPaths,
+	"ledger.verify":    reads,
 
+	"cluster.doctor":  reads,
 	"cluster.members": reads,
+	"cluster.paused":  reads,
 	"cluster.status":  reads,
 }
 

@@ -41,17 +41,35 @@ func (l *Limits) Covers(r kv.Reader, p path.Path) bool {
 	}
 	return slices.ContainsFunc(l.Under, func(ref tree.Ref) bool {
 		top := ref.Find(r)
-		return top != nil && (top.Path.Covers(p) || isDriveOf(top.Path, p))
+		if top == nil {
+			return false
+		}
+		drives, isProject := drivesOf(top.Path)
+		return top.Path.Covers(p) || isProject && p != drives && drives.Covers(p)
 	})
 }
 
-// isDriveOf reports whether p is among the drives of a project or its subprojects.
-func isDriveOf(project, p path.Path) bool {
-	if !tree.Projects.Covers(project) {
-		return false
+// Tops returns paths at or below which is everything that the limits cover.
+func (l *Limits) Tops(r kv.Reader) (tops []path.Path) {
+	for _, ref := range l.Under {
+		top := ref.Find(r)
+		if top == nil {
+			continue
+		}
+		tops = append(tops, top.Path)
+		if drives, isProject := drivesOf(top.Path); isProject {
+			tops = append(tops, drives)
+		}
 	}
-	drives := tree.Drives + project[len(tree.Projects):]
-	return p != drives && drives.Covers(p)
+	return tops
+}
+
+// drivesOf returns the directory with the drives of a project and its subprojects.
+func drivesOf(project path.Path) (drives path.Path, isProject bool) {
+	if !tree.Projects.Covers(project) {
+		return "", false
+	}
+	return tree.Drives + project[len(tree.Projects):], true
 }
 
 // Allows reports whether the limits leave the key an operation on a path. A read-only key loses only
@@ -84,17 +102,20 @@ func (l *Limits) Refusal(r kv.Reader, p path.Path) error {
 	return refusal("%s is outside the limits of the access key, which works only under %s", p, strings.Join(l.Paths(r), ", "))
 }
 
-// Paths returns the current paths of the limits, for display.
+// Paths returns the limits for display. A node that has moved keeps its first path there, because the
+// reader may be unable to View the new one.
 func (l *Limits) Paths(r kv.Reader) (paths []string) {
 	if l == nil {
 		return nil
 	}
 	for _, ref := range l.Under {
-		if top := ref.Find(r); top != nil {
-			paths = append(paths, string(top.Path))
-		} else {
-			paths = append(paths, string(ref.Path)+" (removed)")
+		text := string(ref.Path)
+		if top := ref.Find(r); top == nil {
+			text += " (removed)"
+		} else if top.Path != ref.Path {
+			text += " (moved)"
 		}
+		paths = append(paths, text)
 	}
 	return paths
 }

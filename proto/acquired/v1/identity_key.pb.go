@@ -33,7 +33,7 @@ type AccessKey struct {
 	// The only service for which the key works, if it is limited to one.
 	Resource string `protobuf:"bytes,5,opt,name=resource,proto3" json:"resource,omitempty"`
 	ReadOnly bool   `protobuf:"varint,6,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
-	// The current paths to which the key is limited. One that no longer exists ends with " (removed)".
+	// The paths to which the key was limited. " (moved)" or " (removed)" follows one that has changed since.
 	Under []string `protobuf:"bytes,7,rep,name=under,proto3" json:"under,omitempty"`
 	// The owner. Only ExpiringAccessKeys sets it.
 	Principal     string `protobuf:"bytes,8,opt,name=principal,proto3" json:"principal,omitempty"`
