@@ -49,7 +49,7 @@ func (c *changer) annotate(req *pb.Annotate) (written tree.Header, err error) {
 		written, err = tree.PutText(c.tx, n.Path, tree.Text{Header: header, Tag: a.Tag, Text: a.GetText()}, req.IfVersion)
 		c.warnOfTag(a.Tag)
 		if err == nil {
-			err = c.checkContactInUse(n, a, written)
+			c.noteContact(n, a, written)
 		}
 	}
 	if err != nil {

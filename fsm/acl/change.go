@@ -63,7 +63,7 @@ func (c *changer) makeAll(req *pb.ChangeRequest) (*pb.ChangeResponse, error) {
 	c.warns = c.tx.Format >= allowFormat && len(req.Changes) == 1
 	c.replacements = findReplacements(c.tx, req.Changes)
 	for i, one := range req.Changes {
-		c.grantedBy, c.warnings, c.permissions = "", nil, 0
+		c.position, c.grantedBy, c.warnings, c.permissions = i, "", nil, 0
 		header, err := c.make(one)
 		if err != nil {
 			return nil, within(i, len(req.Changes), err)
@@ -71,6 +71,9 @@ func (c *changer) makeAll(req *pb.ChangeRequest) (*pb.ChangeResponse, error) {
 		res.Changed[i] = &pb.Changed{
 			Unique: header.Unique, Version: header.Version, GrantedBy: c.grantedBy, Warning: strings.Join(c.warnings, "; "), Permissions: c.permissions,
 		}
+	}
+	if err := c.checkContactsInUse(len(req.Changes)); err != nil {
+		return nil, err
 	}
 	if req.Demo != nil {
 		identity.SetDemo(c.tx, *req.Demo)
@@ -94,6 +97,10 @@ type changer struct {
 	force bool
 	// lost is told of what may leave something that nobody administers.
 	lost *losses
+	// position is that of the current change in its request.
+	position int
+	// newContacts are checked after the last change.
+	newContacts []newContact
 	// grantedBy is the identity source that gave the role which the current change revokes.
 	grantedBy string
 	// replacements are those of the whole request.

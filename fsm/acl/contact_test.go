@@ -58,9 +58,18 @@ func TestAddressCanStartWhenTheOldOneEnds(t *testing.T) {
 	old.EndUnixNanos = m.Position().Time + int64(time.Hour)
 	must(t, m.Operator, annotated("/user/bo", old))
 	next.StartUnixNanos = old.EndUnixNanos - 1
-	wantRefusal(t, m, m.Operator, fault.Conflict, "already has", annotated("/user/bo", next))
+	wantWarning(t, m.Operator, "this email annotation is not used until the present one expires", annotated("/user/bo", next))
 	next.StartUnixNanos = old.EndUnixNanos
 	wantWarning(t, m.Operator, "", annotated("/user/bo", next))
+}
+
+func TestAddressCanBeReplacedInOneRequest(t *testing.T) {
+	t.Parallel()
+	m := fsmtest.New(t)
+	m.Upgrade()
+	m.Leaf("/user/bo")
+	must(t, m.Operator, annotated("/user/bo", contactNote("email", "old", 0)))
+	must(t, m.Operator, annotated("/user/bo", contactNote("email", "new", 0)), unannotate("/user/bo", "email", 1))
 }
 
 func TestFormat6AcceptsASecondAddress(t *testing.T) {
