@@ -87,8 +87,9 @@ func NewTransaction(conn grpc.ClientConnInterface) *Transaction {
 // details "step" and "command" name it. As with any write, a second call runs the steps again, unless both
 // have the same WithRequestID.
 //
-// If a step has a permanent id that was used before, such as that of a transfer, no other step takes effect.
-// Commit then either succeeds and sets [Transaction.Repeated], or fails with the detail "repeated_step".
+// If a step's permanent id, such as that of a transfer, shows that it was done before, only steps with a new
+// id can take effect. If there are none, Commit either succeeds and sets [Transaction.Repeated], or fails with
+// the detail "repeated_step".
 // This requires format 7.
 func (tx *Transaction) Commit(ctx context.Context, options ...grpc.CallOption) error {
 	return tx.send(ctx, &pb.TransactRequest{Steps: tx.steps}, options)

@@ -3,6 +3,7 @@ package fsm
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"google.golang.org/protobuf/proto"
@@ -14,17 +15,19 @@ import (
 	"acquired/proto/fault"
 )
 
-// A repeatTracker enforces that, if a step has an id that was used before the transaction, no other step
-// changes anything. Below repeat.Format it records nothing.
+// A repeatTracker enforces that, if a step was done before the transaction, no other step changes anything,
+// unless it has a new id of its own. Below repeat.Format it records nothing.
 type repeatTracker struct {
 	// seen has the ids of the steps so far. A later step finds them too, which is no sign of a repeat.
 	seen    map[repeat.ID]bool
 	repeats []repeatedStep
-	// effects are the positions of the steps that changed the state.
+	// effects are the positions of the steps without a new id that changed the state.
 	effects []int
+	// hasNewID is set if some step has one, so that the transaction is no mere repeat.
+	hasNewID bool
 }
 
-// A repeatedStep is a step with an id that was used before the transaction.
+// A repeatedStep is a step with an id that was used before the transaction, and without a new one.
 type repeatedStep struct {
 	position int
 	id       repeat.ID
@@ -39,21 +42,25 @@ func (r *repeatTracker) add(tx *command.Tx, position, mark int, req, response pr
 		r.seen = make(map[repeat.ID]bool)
 	}
 	uses, isRepeat := repeat.Uses(req, response), false
+	isNew := slices.ContainsFunc(uses, repeat.Use.IsNew)
+	r.hasNewID = r.hasNewID || isNew
 	for _, use := range uses {
-		if use.Existed && !r.seen[use.ID] && !isRepeat {
+		if use.Existed && !r.seen[use.ID] && !isRepeat && !isNew {
 			isRepeat = true
 			r.repeats = append(r.repeats, repeatedStep{position, use.ID})
 		}
 		r.seen[use.ID] = true
 	}
-	// A step without a new id does nothing twice, even if it writes, as prepaid usage does to collect a debt.
-	if !repeat.AllExisted(uses) && tx.DiffersSince(mark) {
+	// A step that finds all its ids does nothing twice, even if it writes, as prepaid usage does to collect a debt.
+	if !isNew && !repeat.AllDone(uses) && tx.DiffersSince(mark) {
 		r.effects = append(r.effects, position)
 	}
 }
 
 // isRepeat reports whether a step was done before, and none has done anything new.
-func (r *repeatTracker) isRepeat() bool { return len(r.repeats) > 0 && len(r.effects) == 0 }
+func (r *repeatTracker) isRepeat() bool {
+	return len(r.repeats) > 0 && len(r.effects) == 0 && !r.hasNewID
+}
 
 // forbiddenEffect returns the first step that changed the state although another was done before.
 func (r *repeatTracker) forbiddenEffect() (position int, ok bool) {
@@ -67,14 +74,14 @@ func (r *repeatTracker) forbiddenEffect() (position int, ok bool) {
 	return 0, false
 }
 
-// lookAhead runs the steps with ids that follow a refused one, to find out whether one was done before. The
+// lookAhead runs the steps with ids that follow a refused one, to find out whether they were done before. The
 // first delivery of an order is often the cause of the refusal, for example by spending the money. The
 // caller must undo the steps.
 func (r *repeatTracker) lookAhead(tx *command.Tx, steps []*anypb.Any, refused int, refusal error) {
 	if tx.Format < repeat.Format || errors.Is(refusal, fault.Unavailable) {
 		return
 	}
-	for i := refused + 1; i < len(steps) && len(r.repeats) == 0; i++ {
+	for i := refused + 1; i < len(steps); i++ {
 		d, step, err := decodeStep(steps[i])
 		if err != nil || !repeat.HasIDs(step) {
 			continue
@@ -97,9 +104,13 @@ func (r *repeatTracker) explain(refusal error) error {
 	if len(r.repeats) > 1 && f.Details["step"] == strconv.Itoa(repeated.position) {
 		repeated = r.repeats[1]
 	}
-	f = f.With("repeated_step", strconv.Itoa(repeated.position))
-	f.Message += fmt.Sprintf("; step %d was done before (%s)", repeated.position, repeated.id)
-	return f
+	explained := &fault.Fault{Kind: f.Kind, Details: f.Details}
+	explained.Message = fmt.Sprintf("%s; step %d was done before (%s)", f.Message, repeated.position, repeated.id)
+	if r.hasNewID { // programs take the detail to mean that nothing is left to do
+		explained.Message += ", but another step has a new id: send the new work without the old"
+		return explained
+	}
+	return explained.With("repeated_step", strconv.Itoa(repeated.position))
 }
 
 // refuseEffect describes the refusal of a step that has succeeded, but must not take effect.

@@ -153,6 +153,11 @@ func TestTransactionRecognizesEveryKindOfID(t *testing.T) {
 			return &pb.OpRequest{Steps: []*pb.Step{{Step: &pb.Step_Guard{Guard: guard}}, ledgerStep("order")}}
 		},
 		"usage": func(c *txCentre) proto.Message { return &pb.SubmitUsageRequest{Records: c.usageRecords("a")} },
+		"failed usage": func(c *txCentre) proto.Message {
+			records := c.usageRecords("a")
+			records[0].Plan = "none"
+			return &pb.SubmitUsageRequest{Records: records}
+		},
 		"prepaid usage": func(c *txCentre) proto.Message {
 			return &pb.SubmitUsageRequest{Records: c.usageRecords("a"), OnlyIfFunded: true}
 		},
@@ -226,25 +231,37 @@ func TestTransactionWithOldAndNewIDs(t *testing.T) {
 	t.Parallel()
 	c := newShop(t)
 	c.mustTransact(paymentStep("old"), &pb.ImportUsageRequest{Records: c.usageRecords("old")})
-	mixed := &pb.TransferRequest{Transfers: slices.Concat(paymentStep("new").Transfers, paymentStep("old").Transfers)}
-	for _, steps := range [][]proto.Message{
-		{paymentStep("old"), paymentStep("new")},
-		{paymentStep("old"), mixed},
-		{mixed, c.allocationStep()},
-		{claimStep("new", ledgerStep("old")), c.allocationStep()},
-	} {
-		_, err := c.sendAgain(c.transaction(steps...))
-		c.wantRepeatRefused(err, 1, fault.Conflict, 0)
+	mixed := func(id string) *pb.TransferRequest {
+		return &pb.TransferRequest{Transfers: slices.Concat(paymentStep(id).Transfers, paymentStep("old").Transfers)}
 	}
-	_, err := c.sendAgain(c.transaction(paymentStep("new"), createStep("/user/boss"), paymentStep("new")))
+	_, err := c.sendAgain(c.transaction(claimStep("new", ledgerStep("old")), c.allocationStep()))
+	c.wantRepeatRefused(err, 1, fault.Conflict, 0)
+
+	// The caller must not take this refusal for a sign that its new payment was made.
+	_, err = c.sendAgain(c.transaction(paymentStep("old"), c.allocationStep(), paymentStep("new")))
+	c.wantRefusal(err, 1, fault.Conflict, "another step has a new id")
+	if repeatedStep(err) != "" {
+		t.Errorf("got %#v, want a refusal without a repeated step", err)
+	}
+	_, err = c.sendAgain(c.transaction(paymentStep("new"), createStep("/user/boss"), paymentStep("new")))
 	if !errors.Is(err, fault.Exists) || repeatedStep(err) != "" {
 		t.Errorf("got %#v, want a refusal without a repeated step", err)
 	}
-	if c.mustTransact(mixed).Repeated {
-		t.Error("a list with a new transfer is reported as repeated")
+	// A feed that resends its last records does nothing twice.
+	for _, steps := range [][]proto.Message{
+		{paymentStep("old"), paymentStep("a")},
+		{paymentStep("old"), mixed("b")},
+		{mixed("c"), c.allocationStep()},
+		{&pb.SubmitUsageRequest{Records: c.usageRecords("old", "d")}, c.allocationStep()},
+		{&pb.ImportUsageRequest{Records: c.usageRecords("old", "e")}, c.allocationStep()},
+	} {
+		if c.mustTransact(steps...).Repeated {
+			t.Errorf("%v has a new id, and is reported as repeated", steps)
+		}
+		if res, err := c.sendAgain(c.transaction(steps...)); !res.GetRepeated() && repeatedStep(err) == "" {
+			t.Errorf("%v again: got %v, %v; want a repeat", steps, res, err)
+		}
 	}
-	// The preview of an import relies on this.
-	c.mustTransact(&pb.ImportUsageRequest{Records: c.usageRecords("old", "new")}, c.allocationStep())
 }
 
 func TestTransactionReleasesAnExpiredSale(t *testing.T) {
@@ -265,10 +282,10 @@ func TestTransactionRepeatedAtFormat6TakesEffectAgain(t *testing.T) {
 		&pb.OpenAccountRequest{Path: "/account/bank", Asset: "USD", Overdraft: ledger.Unlimited},
 		&pb.OpenAccountRequest{Path: "/account/revenue", Asset: "USD"}, paymentStep("order"),
 	)
-	if c.mustTransact(paymentStep("order"), paymentStep("fee")).Repeated || c.mustTransact(paymentStep("order")).Repeated {
+	if c.mustTransact(paymentStep("order"), &pb.CreateAssetRequest{Code: "EUR", Scale: 2}).Repeated || c.mustTransact(paymentStep("order")).Repeated {
 		t.Error("a response of format 6 has a field of format 7")
 	}
 	c.Upgrade()
-	_, err := c.sendAgain(c.transaction(paymentStep("order"), paymentStep("tip")))
+	_, err := c.sendAgain(c.transaction(paymentStep("order"), &pb.CreateAssetRequest{Code: "GBP", Scale: 2}))
 	c.wantRepeatRefused(err, 1, fault.Conflict, 0)
 }

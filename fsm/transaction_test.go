@@ -203,27 +203,39 @@ func foundItsID(result fsm.Result) bool {
 	case *pb.TransferResponse:
 		return len(res.Existing) > 0
 	case *pb.SubmitUsageResponse:
-		return res.Results[0].State == "duplicate"
+		return res.Results[0].State == "duplicate" || res.Results[0].Retried
 	}
 	return false
 }
 
-// forbiddenEffect returns the first command that changes the state although another one was done before
-// them all, or -1. The results are those of the commands in order.
+func usedNewID(result fsm.Result) bool {
+	switch res := result.Response.(type) {
+	case *pb.TransferResponse:
+		return res.Created > 0
+	case *pb.SubmitUsageResponse:
+		return !foundItsID(result)
+	}
+	return false
+}
+
+// forbiddenEffect returns the first command without a new id that changes the state although another one
+// was done before them all, or -1. The results are those of the commands in order.
 func (c *txCentre) forbiddenEffect(before fsmtest.Backup, commands []*statev1.Command, results []fsm.Result) int {
-	isRepeat := false
+	var repeats []int
 	for i, result := range results {
 		if foundItsID(result) {
-			_, alone := c.instead(before, commands[i])
-			isRepeat = isRepeat || foundItsID(alone[0])
+			if _, alone := c.instead(before, commands[i]); foundItsID(alone[0]) {
+				repeats = append(repeats, i)
+			}
 		}
 	}
-	if !isRepeat {
-		return -1
-	}
-	unchanged, _ := c.instead(before)
 	for i := range commands {
-		if after, _ := c.instead(before, commands[:i+1]...); after.Position().Hash != unchanged.Position().Hash {
+		if !slices.ContainsFunc(repeats, func(other int) bool { return other != i }) {
+			continue
+		}
+		earlier, _ := c.instead(before, commands[:i]...)
+		later, _ := c.instead(before, commands[:i+1]...)
+		if later.Position().Hash != earlier.Position().Hash && !usedNewID(results[i]) {
 			return i
 		}
 	}

@@ -111,7 +111,7 @@ class Client(Services):
         """Runs requests from acquired.types in order, all or nothing, and returns their typed responses.
 
         If one is refused, it raises a Fault whose details["step"] counts from 0. A dry run keeps nothing.
-        If a step's permanent id was used before, no other step takes effect: either the list that it returns
+        If all permanent ids of its steps were used before, nothing takes effect: either the list that it returns
         has repeated set, or the Fault has details["repeated_step"].
         """
         packed = [_transaction.pack(step) for step in steps]

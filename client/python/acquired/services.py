@@ -666,9 +666,10 @@ class BatchService(Service):
         """Transact runs commands in order, all or nothing. Each step sees the changes of those before it, and
         has its usual permissions and audit line. They share one request id and one budget of work. If a step
         is refused, even in part, the call fails with that step's fault. Its details "step" (from 0) and
-        "command" name the step. Requires format 6. From format 7, if a step has a permanent id that was used
-        before, such as that of a transfer, no other step may change anything. If one would, the call fails
-        as "conflict". This and any other refusal of such a transaction has the detail "repeated_step".
+        "command" name the step. Requires format 6. From format 7, if a permanent id, such as that of a
+        transfer, shows that a step was done before, no step without a new id may change anything. If one
+        would, the call fails as "conflict". This and any other refusal of such a transaction has the detail
+        "repeated_step", unless it has a new id.
 
         steps: The request messages of 1 to 100 calls, 1 MiB in all. In JSON, a step is the call's request
         with its type: {"@type": "acquired.v1.OpenAccountRequest", "path": "/account/a", "asset": "EUR"}.

@@ -7679,6 +7679,8 @@ class UsageResult:
     """The first record with this id had other contents. It stays in force."""
     first_index: int = 0
     """The log index at which the first record was counted."""
+    retried: bool = False
+    """A record with this id had failed before, and was tried again. Requires format 7."""
 
 
 @dc.dataclass

@@ -28,9 +28,15 @@ func (id ID) String() string { return id.kind + " " + fault.Quote(id.name) }
 // A Use is an id in a request that succeeded.
 type Use struct {
 	ID ID
-	// Existed is set if the command found the id, and so did not do that work again.
+	// Existed is set if the command found the id.
 	Existed bool
+	// mayRecur is set if the id does not keep the work from being done again. A job need not have a name,
+	// and loses it when it is deleted. A failed usage record is tried again.
+	mayRecur bool
 }
+
+// IsNew reports whether the work is certain to be done for the first time.
+func (u Use) IsNew() bool { return !u.Existed && !u.mayRecur }
 
 // HasIDs reports whether Uses can return anything for a request.
 func HasIDs(request proto.Message) bool {
@@ -52,14 +58,14 @@ func Uses(request, response proto.Message) []Use {
 	case *pb.SubmitUsageRequest:
 		return ofUsage(req.Records, response.(*pb.SubmitUsageResponse))
 	case *pb.ImportUsageRequest:
-		return ofImport(req, response.(*pb.SubmitUsageResponse))
+		return ofUsage(req.Records, response.(*pb.SubmitUsageResponse))
 	case *pb.FinishRequest:
 		return ofSale(response.(*pb.FinishResponse))
 	case *pb.SubmitJobsRequest:
 		return ofJobs(response.(*pb.SubmitJobsResponse))
 	case *pb.CompleteJobRequest:
 		id := ID{kind: "run of job", name: req.Id, scope: [2]string{strconv.FormatUint(req.Token, 10)}}
-		return []Use{{id, response.(*pb.CompleteJobResponse).Existing}}
+		return []Use{{ID: id, Existed: response.(*pb.CompleteJobResponse).Existing}}
 	case *pb.PlaceClaimsRequest:
 		return ofClaims(req, response.(*pb.PlaceClaimsResponse))
 	}
@@ -89,7 +95,7 @@ func ofLedgerSteps(steps []*pb.Step, existed bool) (uses []Use) {
 		message := step.ProtoReflect()
 		field := message.WhichOneof(message.Descriptor().Oneofs().ByName("step"))
 		body := message.Get(field).Message().Interface().(interface{ GetId() string })
-		uses = append(uses, Use{ledgerID(body.GetId()), existed})
+		uses = append(uses, Use{ID: ledgerID(body.GetId()), Existed: existed})
 	}
 	return uses
 }
@@ -97,18 +103,10 @@ func ofLedgerSteps(steps []*pb.Step, existed bool) (uses []Use) {
 func ofUsage(records []*pb.UsageRecord, res *pb.SubmitUsageResponse) (uses []Use) {
 	for i, record := range records {
 		id := ID{kind: "usage record", name: record.Id, scope: [2]string{record.Resource, record.Source}}
-		uses = append(uses, Use{id, res.Results[i].State == "duplicate"})
+		result := res.Results[i]
+		uses = append(uses, Use{ID: id, Existed: result.State == "duplicate" || result.Retried, mayRecur: result.Retried})
 	}
 	return uses
-}
-
-// ofImport ignores the duplicates in an import that has new records too, because imported files often overlap.
-func ofImport(req *pb.ImportUsageRequest, res *pb.SubmitUsageResponse) []Use {
-	uses := ofUsage(req.Records, res)
-	if AllExisted(uses) {
-		return uses
-	}
-	return slices.DeleteFunc(uses, func(use Use) bool { return use.Existed })
 }
 
 // ofSale does not count a sale that has expired, because no call has ended it.
@@ -116,24 +114,26 @@ func ofSale(res *pb.FinishResponse) []Use {
 	if res.Sale.State == "expired" {
 		return nil
 	}
-	return []Use{{ID{kind: "sale", name: res.Sale.Id}, res.Repeated}}
+	return []Use{{ID: ID{kind: "sale", name: res.Sale.Id}, Existed: res.Repeated}}
 }
 
 func ofJobs(res *pb.SubmitJobsResponse) (uses []Use) {
 	for _, job := range res.Jobs {
-		uses = append(uses, Use{ID{kind: "job", name: job.Id}, job.Existing})
+		uses = append(uses, Use{ID: ID{kind: "job", name: job.Id}, Existed: job.Existing, mayRecur: !job.Existing})
 	}
 	return uses
 }
 
 func ofClaims(req *pb.PlaceClaimsRequest, res *pb.PlaceClaimsResponse) (uses []Use) {
 	for i, claim := range res.Claims {
-		uses = append(uses, Use{ID{kind: "claim", name: claim.Id}, i < int(res.Existing)})
+		// A new claim is no new order if it was paid for before.
+		existed := i < int(res.Existing)
+		uses = append(uses, Use{ID: ID{kind: "claim", name: claim.Id}, Existed: existed, mayRecur: !existed && res.PaidBefore})
 	}
 	return append(uses, ofLedgerSteps(req.Pay, res.PaidBefore)...)
 }
 
-// AllExisted reports whether there are ids, and none of them is new.
-func AllExisted(uses []Use) bool {
-	return len(uses) > 0 && !slices.ContainsFunc(uses, func(use Use) bool { return !use.Existed })
+// AllDone reports whether there are ids, and each has kept its work from being done again.
+func AllDone(uses []Use) bool {
+	return len(uses) > 0 && !slices.ContainsFunc(uses, func(use Use) bool { return !use.Existed || use.mayRecur })
 }

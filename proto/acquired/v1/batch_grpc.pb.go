@@ -42,9 +42,9 @@ type BatchClient interface {
 	// If a step is refused, even in part, the call fails with that step's fault. Its details "step"
 	// (from 0) and "command" name the step. Requires format 6.
 	//
-	// From format 7, if a step has a permanent id that was used before, such as that of a transfer, no
-	// other step may change anything. If one would, the call fails as "conflict". This and any other
-	// refusal of such a transaction has the detail "repeated_step".
+	// From format 7, if a permanent id, such as that of a transfer, shows that a step was done before, no
+	// step without a new id may change anything. If one would, the call fails as "conflict". This and any other
+	// refusal of such a transaction has the detail "repeated_step", unless it has a new id.
 	Transact(ctx context.Context, in *TransactRequest, opts ...grpc.CallOption) (*TransactResponse, error)
 }
 
@@ -104,9 +104,9 @@ type BatchServer interface {
 	// If a step is refused, even in part, the call fails with that step's fault. Its details "step"
 	// (from 0) and "command" name the step. Requires format 6.
 	//
-	// From format 7, if a step has a permanent id that was used before, such as that of a transfer, no
-	// other step may change anything. If one would, the call fails as "conflict". This and any other
-	// refusal of such a transaction has the detail "repeated_step".
+	// From format 7, if a permanent id, such as that of a transfer, shows that a step was done before, no
+	// step without a new id may change anything. If one would, the call fails as "conflict". This and any other
+	// refusal of such a transaction has the detail "repeated_step", unless it has a new id.
 	Transact(context.Context, *TransactRequest) (*TransactResponse, error)
 	mustEmbedUnimplementedBatchServer()
 }

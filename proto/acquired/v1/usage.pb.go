@@ -415,7 +415,9 @@ type UsageResult struct {
 	// The first record with this id had other contents. It stays in force.
 	Differs bool `protobuf:"varint,3,opt,name=differs,proto3" json:"differs,omitempty"`
 	// The log index at which the first record was counted.
-	FirstIndex    uint64 `protobuf:"varint,4,opt,name=first_index,json=firstIndex,proto3" json:"first_index,omitempty"`
+	FirstIndex uint64 `protobuf:"varint,4,opt,name=first_index,json=firstIndex,proto3" json:"first_index,omitempty"`
+	// A record with this id had failed before, and was tried again. Requires format 7.
+	Retried       bool `protobuf:"varint,5,opt,name=retried,proto3" json:"retried,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -476,6 +478,13 @@ func (x *UsageResult) GetFirstIndex() uint64 {
 		return x.FirstIndex
 	}
 	return 0
+}
+
+func (x *UsageResult) GetRetried() bool {
+	if x != nil {
+		return x.Retried
+	}
+	return false
 }
 
 type AllowRequest struct {
@@ -2861,13 +2870,14 @@ const file_acquired_v1_usage_proto_rawDesc = "" +
 	"\x05label\x18\x03 \x01(\v2\x18.acquired.v1.ImportLabelR\x05label\"_\n" +
 	"\x13SubmitUsageResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.acquired.v1.UsageResultR\aresults\x12\x14\n" +
-	"\x05index\x18\x02 \x01(\x04R\x05index\"\x88\x01\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\"\xa8\x01\n" +
 	"\vUsageResult\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x1c\n" +
 	"\x06reason\x18\x02 \x01(\tB\x04\x80\xa6&\x01R\x06reason\x12\x1e\n" +
 	"\adiffers\x18\x03 \x01(\bB\x04\x80\xa6&\x01R\adiffers\x12%\n" +
 	"\vfirst_index\x18\x04 \x01(\x04B\x04\x80\xa6&\x01R\n" +
-	"firstIndex\"\xfd\x03\n" +
+	"firstIndex\x12\x1e\n" +
+	"\aretried\x18\x05 \x01(\bB\x04\x80\xa6&\x01R\aretried\"\xfd\x03\n" +
 	"\fAllowRequest\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x12\n" +
 	"\x04plan\x18\x02 \x01(\tR\x04plan\x12\x18\n" +

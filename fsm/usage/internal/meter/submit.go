@@ -5,6 +5,7 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/internal/admission"
+	"acquired/fsm/internal/repeat"
 	"acquired/fsm/internal/userlimit"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
@@ -144,8 +145,10 @@ func (batch *Batch) Submit(s *SubmittedRecord, options CountOptions) (*pb.UsageR
 		return result, nil
 	}
 	before, again := failuresSeen.Find(batch.tx, key)
+	retried := again && batch.tx.Format >= repeat.Format
 	switch {
 	case reason == "" && again:
+		result.Retried = retried
 		Failures.Delete(batch.tx.Tx, before.ID)
 		failedLimit.Release(batch.tx, before.ID)
 		return result, countFailed(batch.tx, n.Born, -1)
@@ -153,7 +156,7 @@ func (batch *Batch) Submit(s *SubmittedRecord, options CountOptions) (*pb.UsageR
 		return result, nil
 	case again: // it now has the contents of this call, so it belongs to its import or to none
 		Failures.Put(batch.tx.Tx, FailedRecord{before.ID, key, before.When, reason, s.withoutErasedName(batch.tx), options.origin.ID})
-		return &pb.UsageResult{State: outcomeFailed, Reason: reason}, nil
+		return &pb.UsageResult{State: outcomeFailed, Reason: reason, Retried: retried}, nil
 	}
 	id := batch.tx.NewID()
 	if err := failedLimit.Charge(batch.tx, userlimit.User(tree.RefTo(batch.tx, batch.tx.Caller.Principal)), id); err != nil {
