@@ -1,3 +1,5 @@
+//go:build !quick
+
 package server_test
 
 import (
@@ -42,6 +44,12 @@ func TestKeyForAProjectDoesItsWork(t *testing.T) {
 		s.wantAnswer("another payer", outsideLimits)(submit(&pb.JobSpec{Project: s.lab.project, Payer: s.zeta.account}))
 		s.wantAnswer("an input in zeta", answer{fault.NotFound, "within the limits"})(submit(&pb.JobSpec{Project: s.lab.project, Inputs: []string{s.zeta.file}}))
 		ok(c.Job.Cancel(ctx, &pb.CancelJobsRequest{Ids: []string{s.lab.job}}))
+		ok(c.Job.Retry(ctx, &pb.RetryJobsRequest{Ids: []string{s.lab.job}}))
+		spec := &pb.JobSpec{Queue: "/queue/q", Project: s.lab.project, Command: []string{"true"}, Output: s.zeta.drive}
+		owners, err := s.as(s.ownKey).Job.Submit(ctx, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{spec}})
+		ok(owners, err)
+		ok(c.Job.Cancel(ctx, &pb.CancelJobsRequest{Ids: []string{owners.Jobs[0].Id}}))
+		s.wantAnswer("retrying a job that writes to zeta", outsideLimits)(c.Job.Retry(ctx, &pb.RetryJobsRequest{Ids: []string{owners.Jobs[0].Id}}))
 		if res, err := c.Usage.Report(ctx, &pb.UsageReportRequest{Project: s.lab.project}); len(res.GetRows()) == 0 {
 			t.Errorf("the usage of lab: got %v and %v, want rows", res, err)
 		}

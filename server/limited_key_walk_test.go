@@ -1,3 +1,5 @@
+//go:build !quick
+
 package server_test
 
 import (
@@ -5,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -67,6 +70,8 @@ type attempt struct {
 	request proto.Message
 	// twin is the request with something that does not exist in place of zeta's, or nil if it has nothing of zeta.
 	twin proto.Message
+	// asTwin rewrites a response that repeats the request to the one that the twin should get.
+	asTwin *strings.Replacer
 }
 
 func (a attempt) String() string { return fmt.Sprintf("%s %s with %v", a.call.Name, a.way, a.request) }
@@ -101,7 +106,7 @@ func (w *keyWalk) escapes() (found []string) {
 		} else {
 			copied = !a.call.Read
 			other, err := w.send(a.call, a.way, a.twin)
-			escaped = escaped || err != nil || a.call.Read && strings.ReplaceAll(fmt.Sprint(res), "zeta", "void") != strings.ReplaceAll(fmt.Sprint(other), "zeta", "void")
+			escaped = escaped || err != nil || a.call.Read && a.asTwin.Replace(fmt.Sprint(res)) != a.asTwin.Replace(fmt.Sprint(other))
 		}
 		if escaped {
 			found = append(found, fmt.Sprintf("%v: %.300v", a, fmt.Sprint(res)))
@@ -169,7 +174,10 @@ func (w *keyWalk) vary(example attempt, succeeded func(attempt, proto.Message)) 
 			if missing == text {
 				missing += "999"
 			}
-			_ = try(attempt{example.call, example.way, withText(example.request, slot, text), withText(example.request, slot, missing)})
+			variant := example
+			variant.request, variant.twin = withText(example.request, slot, text), withText(example.request, slot, missing)
+			variant.asTwin = strings.NewReplacer(strconv.Quote(text), strconv.Quote(missing))
+			_ = try(variant)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"acquired/fsm/calendar"
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/kv"
@@ -16,8 +17,7 @@ import (
 // This query of the service Identity is here because it checks permissions for each key.
 var _ = command.DefineQuery(&Commands, "identity.expiring_access_keys", mayListExpiringKeys, listExpiringKeys)
 
-// defaultKeyNotice is 30 days, in nanoseconds.
-const defaultKeyNotice = 30 * 24 * 60 * 60 * 1e9
+const defaultKeyNotice = 30 * calendar.Day
 
 func mayListExpiringKeys(r kv.Reader, req *pb.ExpiringAccessKeysRequest) ([]command.Need, error) {
 	if req.BeforeUnixNanos < 0 {

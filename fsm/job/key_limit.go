@@ -24,10 +24,26 @@ func (o *order) checkWithin(r kv.Reader, limits *keylimit.Limits) error {
 		return nil
 	}
 	if !limits.Covers(r, o.home()) {
-		return fault.In("a job without a project belongs to its queue", limits.Refusal(r, o.home()))
+		return fault.In("name the job's project, or it counts as its queue's", limits.Refusal(r, o.home()))
 	}
 	if earlier, exists := named(r, o); exists && !earlier.isWithin(r, limits) {
 		return fault.Conflict.New("another of your jobs already has the name %q: choose another name", o.name)
+	}
+	return nil
+}
+
+// checkRetryWithin refuses to run a job again if its files, datasets or payer are outside the limits.
+func (o *order) checkRetryWithin(r kv.Reader, limits *keylimit.Limits) error {
+	if !limits.HasPaths() {
+		return nil
+	}
+	if o.isTask() {
+		o = new(mustOrder(r, o.array))
+	}
+	for _, p := range append([]path.Path{o.payer}, o.uses...) {
+		if p != "" && !limits.Covers(r, p) {
+			return limits.Refusal(r, p)
+		}
 	}
 	return nil
 }

@@ -12,12 +12,14 @@ import (
 	"acquired/fsm/audit"
 	"acquired/fsm/calendar"
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
 	"acquired/fsm/internal/facts"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage"
+	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -174,6 +176,9 @@ func (c *fieldCoverage) differ(r kv.Reader, a, b reflect.Value) (differ bool) {
 
 // rareSettings makes the records that no other scenario has, and lets some of them end by themselves.
 func rareSettings(w *world) {
+	prepare(w, cluster, identity.PutRootKey, &statev1.PutRootKeyRequest{Id: "root"})
+	prepare(w, cluster, identity.PutSeed, &statev1.PutSeedRequest{Id: 7, Sealed: []byte{2}, RootKey: "root"})
+	prepare(w, operator, identity.CreateAccessKey, &pb.CreateAccessKeyRequest{Principal: "/user/rosa", ReadOnly: true, Under: []string{physics}})
 	prepare(w, operator, project.Change, &pb.ChangeProjectRequest{Path: physics, Fields: []*pb.ProjectField{{Name: "department", Value: "Physics"}}})
 	prepare(w, operator, usage.SetMemberCap, &pb.SetMemberCapRequest{Project: physics, Member: "/user/rosa", Amount: "5", Asset: "USD"})
 	prepare(w, operator, project.AddMember, &pb.AddMemberRequest{Project: physics, Principal: "/user/root", EndUnixNanos: w.now + calendar.Day})

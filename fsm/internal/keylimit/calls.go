@@ -34,7 +34,9 @@ var calls = map[string]fitness{
 	"identity.whoami":       keepsToPaths,
 	"people.record_export":  reads,
 
+	"claim.limits":     keepsToPaths,
 	"project.describe": keepsToPaths,
+	"project.payers":   keepsToPaths,
 	"project.projects": keepsToPaths,
 
 	"drive.abandon":     keepsToPaths,
@@ -60,6 +62,8 @@ var calls = map[string]fitness{
 	"job.follow": reads | keepsToPaths,
 	"job.list":   keepsToPaths,
 	"job.output": keepsToPaths,
+	"job.queues": keepsToPaths,
+	"job.retry":  keepsToPaths,
 	"job.quote":  keepsToPaths,
 	"job.show":   keepsToPaths,
 	"job.submit": keepsToPaths,
@@ -71,7 +75,7 @@ var calls = map[string]fitness{
 	"usage.records":    keepsToPaths,
 	"usage.report":     keepsToPaths,
 	"usage.reserve":    keepsToPaths,
-	"usage.slurm_jobs": reads,
+	"usage.slurm_jobs": reads | keepsToPaths,
 	"usage.statement":  keepsToPaths,
 	"usage.submit":     keepsToPaths,
 
