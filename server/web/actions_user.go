@@ -89,7 +89,7 @@ var userActions = map[string]action{
 			ofPrincipal,
 			{
 				field: "under", label: "Limit to", optional: true,
-				help: "Projects or drives, separated by commas, such as /project/lab or /drive/lab/raw. Without any, the key reaches everything that its owner can.",
+				help: "Projects or whole drives, separated by commas, such as /project/lab or /drive/lab/raw. Without any, the key reaches everything that its owner can.",
 			},
 			{field: "read_only", label: "Read-only", optional: true},
 			accessKeyExpiry,

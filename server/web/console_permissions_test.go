@@ -108,7 +108,7 @@ func TestADrivesPageNamesItsReaders(t *testing.T) {
 		// A drive's clauses are not defaults.
 		form := mia.followLink(managers, "Grant access")
 		form.says(t, "choose Share on a folder")
-		mia.submit(form, "to", "sam", "operations", "Read").says(t, "Granted Read to sam.", "does not give Read by itself", "!Gained")
+		mia.submit(form, "to", "sam", "operations", "Read").says(t, "Granted Read to sam.", "does not give access by itself", "!Gained")
 
 		check(t)(cluster.Operator().Identity.Disable(t.Context(), &pb.DisableRequest{Principal: "/user/ann"}))
 		mia.get(drivePermissions).says(t, "ann (disabled)")

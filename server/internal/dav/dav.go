@@ -104,7 +104,7 @@ func (q *request) serve() error {
 	case !known:
 		return refusal(http.StatusMethodNotAllowed, "WebDAV has no method %.20q", q.r.Method)
 	case method.writes && q.ReadOnly:
-		return fault.Denied.New("this folder is read-only")
+		return fault.Denied.New("this link or credential is read-only")
 	case q.r.Method == http.MethodDelete && q.FailedPuts.isCleanup(q.r):
 		return fault.Conflict.New("the failed upload stored nothing, so the file is kept: delete it again if you mean to")
 	}
