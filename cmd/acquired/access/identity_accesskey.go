@@ -47,6 +47,7 @@ ssh or single sign-on login from the last 10 minutes.`,
   acquired identity access-key create --for /resource/llm --project lab`,
 	Says: "Created an access key for {principal}. Its secret is shown only once.\nid\t{id}\nsecret\t{secret}",
 	SaysWith: map[string]string{
+		"under": "Created an access key for {principal} that works only under {under}. Its secret is shown only once.\nid\t{id}\nsecret\t{secret}",
 		"resource": "Created an access key for {principal} that works only for {resource}. Its secret is shown only once.\n" +
 			"id\t{id}\nsecret\t{secret}\nAPI key\t{id}:{secret}",
 	},
@@ -125,6 +126,9 @@ func createAccessKeyCommand(g *cli.Globals) *cobra.Command {
 		}
 		expandName(service, "/resource")
 		expandName(cmd.Flags().Lookup("project"), "/project")
+		if cmd.Flags().Changed("project") && !service.Changed && !cmd.Flags().Changed("under") {
+			cli.Warn(cmd, "--project is only the key's default, and the key reaches all of its owner's projects: to limit it, add --under")
+		}
 		return nil
 	})
 	defaultToCaller(g, cmd, &req.Principal)

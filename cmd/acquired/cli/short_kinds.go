@@ -125,7 +125,7 @@ var nameRules = []nameRule{
 	{"source", "", "--member", projectName.in(afterKey)},
 	{"identity", "", "--require-role", nameKind{directory: "/", lookup: byAudience}},
 	{"client", "", "--groups", roleName},
-	{"identity", "", "--adopt", anyName},
+	{"identity", "", "--adopt --under", anyName},
 	{"identity", "", "--for", resourceName},
 	{"claim quota", "", "--for", personName},
 
