@@ -48,6 +48,9 @@ def fill_people() -> None:
     in_twos("acl/simulate", change=removal, principals_under=ADMIN, paths_under="/data", operations=["View"])
     call("permission/grant", path="/data/" + NAMES[0], operations=["Share"], to=USERS)
     in_twos("permission/list", path="/data")
+    for user in USERS:
+        call("identity/create-access-key", principal=user, expires_unix_nanos=NOW + 10**15)
+    in_twos("identity/expiring-access-keys")
     in_twos("identity/principals", "people/search", under="/user/few")
     in_twos("project/members", "history/members", project=LAB)
     requests["history/review"] = {"path": PROJECTS[0], "limit": 4}
