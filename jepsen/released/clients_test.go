@@ -110,7 +110,27 @@ func testDumpAndLoad(t *testing.T, old, today terminal, format uint32) {
 
 	// The dump is complete: it brings the clause back, even if its command line cannot parse it.
 	old.must(t, "acquired acl load data.json --merge")
+	// It takes over the number of the removed clause, so it must not have that one's version.
+	removed, restored := archiveShareClause(t, before), archiveShareClause(t, exportTree(t, today))
+	if restored.Version <= removed.Version {
+		t.Errorf("the restored clause has version %d, want more than %d", restored.Version, removed.Version)
+	}
+	removed.Version = restored.Version
 	wantUnchanged("restoring a clause from a dump")
+}
+
+// archiveShareClause returns the clause for Share on /data/archive.
+func archiveShareClause(t *testing.T, tree []*pb.ExportedNode) *pb.Annotation {
+	t.Helper()
+	for _, n := range tree {
+		for _, a := range n.Annotations {
+			if n.Node.Path == "/data/archive" && a.GetClause().GetOperation() == "Share" {
+				return a
+			}
+		}
+	}
+	t.Fatal("/data/archive has no clause for Share")
+	return nil
 }
 
 // yesFlag returns the flag that skips the confirmation of `acl load`, if the command line has one.

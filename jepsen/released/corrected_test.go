@@ -19,8 +19,15 @@ func (x terminal) corrected(t *testing.T, session string, e exchange) string {
 	if settlesLateSale(session, e) && x.format(t) >= 6 {
 		answer = `{"settled": 0, "due": 0}` // the sale was paid when it finished
 	}
+	if e.command == roleWithReusedNumber && x.format(t) >= 7 {
+		answer = strings.Replace(answer, `"version": 1`, `"version": 3`, 1)
+	}
 	return x.underRulesOfFormat6(t, session, e.command, answer)
 }
+
+// roleWithReusedNumber gives a role the number that two removed roles have had in turn. With version 1 again,
+// a stale edit of one of those would hit it.
+const roleWithReusedNumber = "acquired role grant /role/reviewer /user/vera -o json"
 
 // settlesLateSale reports whether the release collected the cost of an expired sale in this exchange.
 func settlesLateSale(session string, e exchange) bool {
