@@ -24,7 +24,7 @@
 //   - Changing the tree: change.go, node.go, move.go, annotate.go, default_mark.go, allow.go, rules.go,
 //     delegate.go, role_sets.go, own_ssh_key.go, contact.go, unix_name.go, warning.go
 //   - Grants and denials: grant*.go, restore.go
-//   - Keeping an administrator for every node: losses.go, survey.go
+//   - Keeping an administrator for every node: losses*.go, survey.go
 //   - Nodes and permissions that other domains manage: kept.go, exclusive.go, oversight.go
 //   - Questions about access: check.go, explain.go, whoami.go, whocan.go, holders.go, whatcan*.go,
 //     demand.go, past.go

@@ -2,12 +2,10 @@ package acl
 
 import (
 	"errors"
-	"iter"
 	"slices"
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/permission"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
 )
@@ -37,6 +35,10 @@ type losses struct {
 	principals bool
 	// reviewed counts what was looked at.
 	reviewed int
+	// crowded are the directories that were noted in place of their many grants. That is enough to show
+	// that nothing is lost there, but not to find what is. With needsEveryGrant there are none.
+	crowded         []path.Path
+	needsEveryGrant bool
 }
 
 func newLosses() *losses {
@@ -115,28 +117,6 @@ func (l *losses) clause(p path.Path, o command.Operation) {
 func (l *losses) permissions(p path.Path, operations []command.Operation) {
 	for _, o := range operations {
 		l.clause(p, o)
-	}
-}
-
-// grantsOf notes that a principal is about to be removed or to lose a role, with which its own grants may
-// become useless.
-func (l *losses) grantsOf(tx *command.Tx, p path.Path) {
-	if permission.Grants.Empty(tx) {
-		return
-	}
-	for at := range administrativeGrants(tx, tree.RefTo(tx, p).Born) {
-		l.clause(at, command.Admin)
-	}
-}
-
-// administrativeGrants gives the paths on which a subject has a grant of Admin or View.
-func administrativeGrants(tx *command.Tx, subject uint64) iter.Seq[path.Path] {
-	return func(yield func(path.Path) bool) {
-		for grant := range permission.Grants.Naming(tx, subject) {
-			if grant.Has(tx.Time, command.View, command.Admin) && !yield(grant.At.Path) {
-				return
-			}
-		}
 	}
 }
 
@@ -221,9 +201,26 @@ func keepAdministrators(tx *command.Tx, force bool, do func(*losses) error) erro
 	if force {
 		return do(nil)
 	}
-	l, entry := newLosses(), *tx.Entry
-	var suspects []path.Path
-	err := tx.Step(func() (err error) {
+	l := newLosses()
+	suspects, err := l.try(tx, do)
+	if slices.ContainsFunc(suspects, l.isCrowded) {
+		l = newLosses()
+		l.needsEveryGrant = true
+		suspects, err = l.try(tx, do)
+	}
+	if err != errReview {
+		return err
+	}
+	if err := checkAdministered(tx, suspects); err != nil {
+		return err
+	}
+	return do(nil)
+}
+
+// try makes the changes. If there are suspects, it takes the changes back and returns errReview.
+func (l *losses) try(tx *command.Tx, do func(*losses) error) (suspects []path.Path, err error) {
+	entry := *tx.Entry
+	err = tx.Step(func() (err error) {
 		if err := do(l); err != nil {
 			return err
 		}
@@ -232,12 +229,8 @@ func keepAdministrators(tx *command.Tx, force bool, do func(*losses) error) erro
 		}
 		return err
 	})
-	if err != errReview {
-		return err
+	if err == errReview {
+		*tx.Entry = entry // what was made is gone
 	}
-	*tx.Entry = entry // what was made is gone
-	if err := checkAdministered(tx, suspects); err != nil {
-		return err
-	}
-	return do(nil)
+	return suspects, err
 }

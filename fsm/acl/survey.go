@@ -113,20 +113,6 @@ func (s *survey) tops() (tops []path.Path) {
 	return uncovered(append(tops, s.grantedToLosers()...))
 }
 
-// grantedToLosers gives the paths on which those who lost a role may have had Admin or View as part of a group.
-func (s *survey) grantedToLosers() (paths []path.Path) {
-	if permission.Grants.Empty(s.tx) {
-		return nil
-	}
-	paths = slices.Collect(administrativeGrants(s.tx, permission.Everyone.Born))
-	for _, role := range s.lost.roles {
-		if n := tree.Find(s.tx, role); n != nil {
-			paths = slices.AppendSeq(paths, administrativeGrants(s.tx, n.Born))
-		}
-	}
-	return paths
-}
-
 // replaced says whether it is easily found that some principal holds all that those
 // held who lost a role: then it can do all that they could.
 func (s *survey) replaced() bool {
@@ -159,12 +145,7 @@ func (s *survey) review(p path.Path) {
 		return
 	}
 	// Grants only add administrators, so their nodes need a look of their own only now.
-	for below := range permission.Grants.PathsBelow(s.tx, p) {
-		if !s.granted[below] {
-			s.granted[below] = true
-			s.review(below)
-		}
-	}
+	s.reviewGrantsBelow(p)
 	for n := range tree.Children(s.tx, p, "") {
 		origin := s.lost.origin(n.Path)
 		if origin == "" {

@@ -132,6 +132,20 @@ func (t *Table) PathsBelow(r kv.Reader, p path.Path) iter.Seq[path.Path] {
 	}
 }
 
+// FirstPath returns the first path from start and before end that has rules, or "".
+func (t *Table) FirstPath(r kv.Reader, start, end path.Path) path.Path {
+	if t.Empty(r) {
+		return ""
+	}
+	for m := range t.marks.Between(r, start, end) {
+		return m.At.Path
+	}
+	return ""
+}
+
+// After returns a bound that sorts between a path and all later ones.
+func After(p path.Path) path.Path { return p + afterRules }
+
 // RangeBelow returns bounds between which the descendants of a path sort, and no other path.
 func RangeBelow(p path.Path) (start, end path.Path) {
 	stem := path.Path(strings.TrimSuffix(string(p), "/"))
