@@ -34,6 +34,11 @@ func (c *changer) annotate(req *pb.Annotate) (written tree.Header, err error) {
 			return written, err
 		}
 	}
+	if a.Tag == tree.TagTwoPeople {
+		if err := c.mayRequireTwoPeople(n.Path); err != nil {
+			return written, err
+		}
+	}
 	header := tree.Header{Unique: a.Unique, Start: a.StartUnixNanos, End: a.EndUnixNanos}
 	switch content := a.Content.(type) {
 	case *pb.Annotation_Clause:

@@ -156,6 +156,9 @@ func (c *changer) grant(req *pb.GrantPermissionRequest) error {
 	if err := c.mayGrantTo(change.subjects, p, end); err != nil {
 		return err
 	}
+	if err := c.caller().checkSecondBelow(p); err != nil {
+		return err
+	}
 	c.warnOfEach(&change, c.replacedEnd(end))
 	if err := c.add(permission.Grants, &change, end); err != nil {
 		return err
@@ -190,6 +193,9 @@ func (c *changer) revoke(req *pb.RevokePermissionRequest) error {
 	c.lost.permissions(change.at.Path, change.operations)
 	c.takeAway(permission.Grants, &change)
 	c.warnOfEach(&change, c.remainingAccess)
+	if c.permissions == 0 { // it may have been meant to undo a denial
+		c.warnOfEach(&change, c.remainingDenial)
+	}
 	return nil
 }
 
@@ -209,6 +215,9 @@ func (c *changer) deny(req *pb.DenyPermissionRequest) error {
 	if slices.ContainsFunc(change.subjects, permission.Node.IsGroup) {
 		return errDeniesGroup()
 	}
+	if end := EndOfPermission(c.tx, &c.tx.Caller, command.Admin, change.at.Path); end != 0 {
+		return fault.Conflict.New("your Admin permission on %s ends at %s, and a denial has no end: ask somebody without an end date", change.at.Path, calendar.Format(end))
+	}
 	if err := cmp.Or(c.checkNotOverseers(&change), c.checkNotSuperiors(&change)); err != nil {
 		return err
 	}
@@ -217,6 +226,7 @@ func (c *changer) deny(req *pb.DenyPermissionRequest) error {
 		return err
 	}
 	c.warnOfEach(&change, c.remainingAsAuditor)
+	c.warnOfEach(&change, remainingMembership)
 	return nil
 }
 

@@ -183,7 +183,7 @@ func (c *changer) replacedEnd(end int64) warner {
 	}
 }
 
-// remainingDenial names a denial further up, after one was removed.
+// remainingDenial names a denial that still applies.
 func (c *changer) remainingDenial(who *subject, name string, o command.Operation, p path.Path) string {
 	if at := who.denialOf(o, p); at != "" {
 		return fmt.Sprintf("%s is still denied %s by a denial on %s", name, o, at)
@@ -201,4 +201,12 @@ func (c *changer) remainingAsAuditor(who *subject, name string, o command.Operat
 		return fmt.Sprintf("%s keeps %s on %s as an auditor", name, o, p)
 	}
 	return fmt.Sprintf("%s keeps %s on %s despite the denial", name, o, p)
+}
+
+// remainingMembership says that a denial on a project does not end a membership.
+func remainingMembership(who *subject, name string, _ command.Operation, p path.Path) string {
+	if !tree.IsProject(p) || !who.holds(memberRoleOf(p)) {
+		return ""
+	}
+	return fmt.Sprintf("%s is still a member of %s, and can use its funds and quotas: end that with `acquired project member rm`", name, p)
 }

@@ -130,7 +130,8 @@ func (c *changer) mayMove(p, directory path.Path) error {
 	return c.checkKeepsProvider(p, directory)
 }
 
-// mayBringRules requires for the rules of a moved node what writing them in its new directory would.
+// mayBringRules requires Admin on the new directory if a moved node has rules, and refuses those that would
+// shut out the administrators above it.
 func (c *changer) mayBringRules(p, directory path.Path) error {
 	clauses := rulesOn(c.tx, p, tree.Clauses(c.tx, p))
 	if len(clauses) == 0 && !permission.IsMarked(c.tx, p) && !c.hasText(p, tree.TagTwoPeople) {
@@ -142,6 +143,11 @@ func (c *changer) mayBringRules(p, directory path.Path) error {
 	}
 	for _, clause := range clauses {
 		if err := c.checkNotByGrantAlone(directory, clause.Operation); err != nil {
+			return err
+		}
+	}
+	if c.hasText(p, tree.TagTwoPeople) {
+		if err := c.mayRequireTwoPeople(directory); err != nil {
 			return err
 		}
 	}
@@ -186,6 +192,9 @@ func (c *changer) mayLeave(p, ancestor path.Path) error {
 	}
 	for _, clause := range left {
 		if err := c.mayAlterClause(clause); err != nil {
+			return err
+		}
+		if err := c.checkNotByGrantAlone(ancestor, clause.Operation); err != nil {
 			return err
 		}
 	}

@@ -97,15 +97,29 @@ func (c *changer) checkNotSuperiors(change *permissionChange) error {
 // checkNotByGrantAlone is checkNotSuperiors for clauses. Somebody who has Admin only through a grant may not
 // add, change or remove one for View or Admin.
 func (c *changer) checkNotByGrantAlone(p path.Path, o command.Operation) error {
-	if o != command.View && o != command.Admin || permission.Grants.Empty(c.tx) {
-		return nil
-	}
-	who := c.caller()
-	if who.operator || who.supposing != nil || who.closure.May(command.Admin, rightsAt(c.tx, p, c.tx.Time)) {
+	if o != command.View && o != command.Admin || !c.isAdminByGrantAlone(p) {
 		return nil
 	}
 	return fault.Denied.New("you administer %s only through a grant, so you cannot change its clauses for %s, which could shut out those who gave it: "+
 		"use a grant, restrict Read or Write, or ask them", p, o).With("path", string(p))
+}
+
+// mayRequireTwoPeople refuses a two-person rule from somebody whose grant it would protect from being revoked.
+func (c *changer) mayRequireTwoPeople(p path.Path) error {
+	if !c.isAdminByGrantAlone(p) {
+		return nil
+	}
+	return fault.Denied.New("you administer %s only through a grant, so you cannot add a two-person rule, which would also bind those who gave it: ask them", p).
+		With("path", string(p))
+}
+
+// isAdminByGrantAlone reports whether a caller who has Admin on a path lacks it under the clauses.
+func (c *changer) isAdminByGrantAlone(p path.Path) bool {
+	if permission.Grants.Empty(c.tx) {
+		return false
+	}
+	who := c.caller()
+	return !who.operator && who.supposing == nil && !who.closure.May(command.Admin, rightsAt(c.tx, p, c.tx.Time))
 }
 
 // History decides who may read records about nodes that may have been removed since. A node that

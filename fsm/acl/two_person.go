@@ -51,6 +51,18 @@ func (s *subject) checkSecondOfChanged(need command.Need) error {
 	return s.checkSecondFor(guarded, need.Operation, need.Path)
 }
 
+// checkSecondBelow applies the two-person rules below a path to a grant on it, which would pass their defaults.
+func (s *subject) checkSecondBelow(p path.Path) error {
+	guarded := tree.TwoPeopleBelow(s.r, p, s.now)
+	if guarded == "" {
+		return nil
+	}
+	if !s.mayView(guarded) {
+		guarded = p
+	}
+	return s.checkSecondFor(guarded, command.Admin, p)
+}
+
 // checkSecondFor is checkSecond once the node that carries the rule is known.
 func (s *subject) checkSecondFor(guarded path.Path, o command.Operation, p path.Path) error {
 	if s.operator || s.supposing != nil {

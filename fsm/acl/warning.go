@@ -35,6 +35,9 @@ func (c *changer) warnOfClause(p path.Path, before []tree.Clause, unique uint64)
 	}
 	for _, r := range is.where(isChanged) {
 		unmet := is.unmetBy(r.Sets, r.Operation, max(c.tx.Time, r.Start))
+		if permission.Grants.AppliesTo(c.tx, p) { // a grant may take the place of the defaults
+			unmet = unmet.where(func(other rule) bool { return !other.Default })
+		}
 		if len(unmet) > 0 {
 			warnings = append(warnings, fmt.Sprintf("this clause alone does not give %s, which also requires %s", r.Operation, c.describeRule(unmet[0])))
 		}

@@ -74,6 +74,27 @@ func TwoPeople(r kv.Reader, p path.Path, now int64) path.Path {
 	}
 }
 
+// TwoPeopleBelow returns the first descendant of a path that demands two people, or "".
+func TwoPeopleBelow(r kv.Reader, p path.Path, now int64) path.Path {
+	if twoPeople.Empty(r) {
+		return ""
+	}
+	for t := range twoPeople.WithTextPrefix(r, descendantPrefix(p)) {
+		if t.path != p && demandsTwo(r, t.path, now) {
+			return t.path
+		}
+	}
+	return ""
+}
+
+// descendantPrefix is the start of the keys of a path's descendants.
+type descendantPrefix path.Path
+
+// AppendKey implements kv.Key.
+func (p descendantPrefix) AppendKey(b []byte) []byte {
+	return append(b, strings.TrimSuffix(string(p), "/")+"/"...)
+}
+
 func demandsTwo(r kv.Reader, p path.Path, now int64) bool {
 	for t := range twoPeople.Scan(r, p, nil, false) {
 		for _, one := range t.all {
