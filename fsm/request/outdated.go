@@ -75,6 +75,9 @@ func targetsOf(tx *command.Tx, req proto.Message) targets {
 }
 
 func treeChanges(req proto.Message) []*pb.Change {
+	if grant, ok := req.(*pb.GrantPermissionRequest); ok {
+		return []*pb.Change{{Change: &pb.Change_Grant{Grant: grant}}}
+	}
 	change, _ := req.(*pb.ChangeRequest)
 	return change.GetChanges()
 }
@@ -176,6 +179,10 @@ func (r *request) outdated(tx *command.Tx, req proto.Message, include func(path.
 		p := annotationIn(c).path
 		if end := c.GetAnnotate().GetAnnotation().GetEndUnixNanos(); end > r.asked && end <= tx.Time && p != "" && include(p) {
 			return "the end time of the annotation for " + string(p) + " has passed", p
+		}
+		granted, err := path.Parse(c.GetGrant().GetPath())
+		if end := c.GetGrant().GetEndUnixNanos(); end > r.asked && end <= tx.Time && err == nil && include(granted) {
+			return "the end time of the grant on " + string(granted) + " has passed", granted
 		}
 	}
 	if p := r.grownSubtree(tx, req); p != "" {

@@ -61,6 +61,10 @@ func TestOutdatedRequests(t *testing.T) {
 		"the target is gone":    {func(int64) *pb.Change { return removeTree("/data/lab/run") }, func(w *world) { w.Remove("/data/lab/run") }},
 		"the directory grew":    {func(int64) *pb.Change { return removeTree("/data/lab") }, func(w *world) { w.Leaf("/data/lab/new") }},
 		"the grant has run out": {func(now int64) *pb.Change { return grantStaff(now + hour) }, func(w *world) { w.Wait(hour) }},
+		"the permission has run out": {func(now int64) *pb.Change {
+			grant := &pb.GrantPermissionRequest{Path: "/data/lab", Operations: []string{"Read"}, To: []string{"/user/cy"}, EndUnixNanos: now + hour}
+			return &pb.Change{Change: &pb.Change_Grant{Grant: grant}}
+		}, func(w *world) { w.Wait(hour) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -314,7 +314,11 @@ func (r *review) addPlace(at place, after path.Path) {
 
 // limitToAccount makes a grant expire no later than the principal's account, as that stood at a moment.
 func (r *review) limitToAccount(grant *pb.RoleGrant, principal path.Path, at kv.Moment) {
-	end := identity.EndOf(r.past.At(at), principal)
+	limitEnd(grant, identity.EndOf(r.past.At(at), principal))
+}
+
+// limitEnd makes a grant end no later than end, where 0 is never.
+func limitEnd(grant *pb.RoleGrant, end int64) {
 	if end != 0 && (grant.EndUnixNanos == 0 || end < grant.EndUnixNanos) {
 		grant.EndUnixNanos = end
 	}

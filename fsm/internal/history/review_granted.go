@@ -76,9 +76,10 @@ func (r *review) describeGrant(row *pb.AccessReviewRow, why reason, at kv.Moment
 	origin := r.permissionOrigin(then, &pb.PermissionEntry{Path: why.grantAt, To: why.grantTo, Operation: row.Operations[0], EndUnixNanos: why.grantEnd})
 	row.Permission = &pb.PermissionEntry{Path: why.grantAt, To: r.subjectName(then, why.grantTo), EndUnixNanos: why.grantEnd}
 	if why.role == "" {
-		row.Grant = &pb.RoleGrant{EndUnixNanos: why.grantEnd, Granted: origin}
+		row.Grant = &pb.RoleGrant{Granted: origin}
 		r.limitToAccount(row.Grant, path.Path(row.Principal), at)
 	}
+	limitEnd(row.Grant, why.grantEnd)
 	if !origin.BeforeHistory && origin.UnixNanos >= row.SinceUnixNanos { // the later of the two gave the access
 		row.SinceUnixNanos, row.Grant.Granted = origin.UnixNanos, origin
 	}
