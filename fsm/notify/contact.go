@@ -133,6 +133,9 @@ func digestText(wanted bool) string {
 
 // replaceText makes next the only annotation with its tag. An empty text leaves none.
 func replaceText(tx *command.Tx, p path.Path, next tree.Text) error {
+	if tx.Format >= keepTextFormat && isOnlyText(tx, p, next) {
+		return nil
+	}
 	tag := next.Tag
 	for _, text := range tree.Texts(tx, p) {
 		if text.Tag != tag || text.Ended(tx.Time) {
@@ -151,6 +154,24 @@ func replaceText(tx *command.Tx, p path.Path, next tree.Text) error {
 		tree.NoteAnnotation(tx, tree.Annotated, p, tag, written.Unique)
 	}
 	return err
+}
+
+// keepTextFormat is the first format in which setting the same text again changes nothing, as a step of a
+// repeated transaction must.
+const keepTextFormat = 7
+
+// isOnlyText reports whether the path already has what replaceText would leave.
+func isOnlyText(tx *command.Tx, p path.Path, next tree.Text) (found bool) {
+	for _, text := range tree.Texts(tx, p) {
+		if text.Tag != next.Tag {
+			continue
+		}
+		if text.Text != next.Text || text.Unique != cmp.Or(next.Unique, 1) || text.Start != 0 || text.End != 0 {
+			return false
+		}
+		found = true
+	}
+	return found
 }
 
 func noteContact(req *pb.SetContactRequest) *command.Note {
