@@ -113,8 +113,8 @@ func decideTransaction(tx *command.Tx, req *pb.TransactRequest, body []byte) (re
 		if t.refusal == nil {
 			t.refusal = interruptedStep(t.position, req.Steps[t.position], result.Err)
 		}
-		t.refusal.audited = mustBeFault(Transact.Name, t.repeats.explain(t.refusal.audited))
-		result.Err = t.repeats.explain(t.refusal.visible)
+		t.refusal.audited = mustBeFault(Transact.Name, t.repeats.explain(t.refusal.audited, req.Steps))
+		result.Err = t.repeats.explain(t.refusal.visible, req.Steps)
 	}
 	if t.needsAuditLine(req.DryRun) {
 		t.auditUndone(tx, req.DryRun)

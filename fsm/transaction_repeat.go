@@ -25,9 +25,11 @@ type repeatTracker struct {
 	effects []int
 	// hasNewID is set if some step has one, so that the transaction is no mere repeat.
 	hasNewID bool
+	// succeeded are the positions of the steps that were added.
+	succeeded []int
 }
 
-// A repeatedStep is a step with an id that was used before the transaction, and without a new one.
+// A repeatedStep is a step with an id that was used before the transaction.
 type repeatedStep struct {
 	position int
 	id       repeat.ID
@@ -41,11 +43,13 @@ func (r *repeatTracker) add(tx *command.Tx, position, mark int, req, response pr
 	if r.seen == nil {
 		r.seen = make(map[repeat.ID]bool)
 	}
+	r.succeeded = append(r.succeeded, position)
 	uses, isRepeat := repeat.Uses(req, response), false
 	isNew := slices.ContainsFunc(uses, repeat.Use.IsNew)
 	r.hasNewID = r.hasNewID || isNew
+	continuesFeed := isNew && repeat.IsFeed(req)
 	for _, use := range uses {
-		if use.Existed && !r.seen[use.ID] && !isRepeat && !isNew {
+		if use.Existed && !r.seen[use.ID] && !isRepeat && !continuesFeed {
 			isRepeat = true
 			r.repeats = append(r.repeats, repeatedStep{position, use.ID})
 		}
@@ -96,7 +100,7 @@ func (r *repeatTracker) lookAhead(tx *command.Tx, steps []*anypb.Any, refused in
 }
 
 // explain adds to a refusal which step was done before, if any. It prefers another step to the refused one.
-func (r *repeatTracker) explain(refusal error) error {
+func (r *repeatTracker) explain(refusal error, steps []*anypb.Any) error {
 	if len(r.repeats) == 0 {
 		return refusal
 	}
@@ -106,11 +110,28 @@ func (r *repeatTracker) explain(refusal error) error {
 	}
 	explained := &fault.Fault{Kind: f.Kind, Details: f.Details}
 	explained.Message = fmt.Sprintf("%s; step %d was done before (%s)", f.Message, repeated.position, repeated.id)
-	if r.hasNewID { // programs take the detail to mean that nothing is left to do
-		explained.Message += ", but another step has a new id: send the new work without the old"
+	// Programs take the detail to mean that nothing is left to do.
+	if r.hasNewID {
+		explained.Message += ", but the transaction also has a new id: send the new work without the old"
+		return explained
+	}
+	if r.hasUnknownIDs(steps) {
 		return explained
 	}
 	return explained.With("repeated_step", strconv.Itoa(repeated.position))
+}
+
+// hasUnknownIDs reports whether a step that was refused, or never ran, may have a new id.
+func (r *repeatTracker) hasUnknownIDs(steps []*anypb.Any) bool {
+	for position, packed := range steps {
+		if slices.Contains(r.succeeded, position) {
+			continue
+		}
+		if _, step, err := decodeStep(packed); err != nil || repeat.MayHaveNewIDs(step) {
+			return true
+		}
+	}
+	return false
 }
 
 // refuseEffect describes the refusal of a step that has succeeded, but must not take effect.

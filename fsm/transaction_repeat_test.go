@@ -45,6 +45,16 @@ func claimStep(id string, pay ...*pb.Step) *pb.PlaceClaimsRequest {
 	return &pb.PlaceClaimsRequest{Project: "/project/p0", Ids: []string{id}, Items: []*pb.ClaimItem{{Resource: "/resource/hpc", Amount: 1}}, Pay: pay}
 }
 
+// partialClaimStep places as many of 20 claims as the quota allows.
+func partialClaimStep(prefix string) *pb.PlaceClaimsRequest {
+	step := claimStep(prefix)
+	step.AtLeast = 1
+	for i := range 19 {
+		step.Ids = append(step.Ids, prefix+"-"+strconv.Itoa(i))
+	}
+	return step
+}
+
 func ledgerStep(id string) *pb.Step {
 	return &pb.Step{Step: &pb.Step_Transfer{Transfer: paymentStep(id).Transfers[0]}}
 }
@@ -98,8 +108,15 @@ func TestTransactionSentTwiceLeavesTheStateOfSendingItOnce(t *testing.T) {
 	for seed := range uint64(4) {
 		c, random := newTxCentre(t), rand.New(rand.NewPCG(seed, 1))
 		var done []*pb.TransactRequest
+		var claims int
 		for order := range 150 {
 			steps := randomSteps(random, c.Position().Time)
+			if random.IntN(4) == 0 {
+				steps = append(steps, partialClaimStep("vm"+strconv.Itoa(order)))
+				claims++
+			}
+			// The quota grows, so that a later delivery could place the claims that the first could not.
+			c.mustTransact(&pb.SetLimitRequest{Project: "/project/p0", Resource: "/resource/hpc", Total: strconv.Itoa(claims)})
 			steps = slices.Insert(steps, random.IntN(len(steps)+1), proto.Message(paymentStep("order-"+strconv.Itoa(order))))
 			req := c.transaction(steps...)
 			if _, err := fsmtest.Do(c.clerk, fsm.Transact, req); err != nil {
@@ -215,6 +232,7 @@ func TestTransactionRepeatedWithStepsThatChangeNothing(t *testing.T) {
 	c.Leaf("/data/set")
 	steps := []proto.Message{
 		paymentStep("order"),
+		&pb.SetContactRequest{Principal: "/user/boss", Email: new("boss@example.org"), DisplayName: new("Boss")},
 		&pb.GrantPermissionRequest{Path: "/data/set", Operations: []string{"Read"}, To: []string{"/user/boss"}},
 		&pb.SetLimitRequest{Project: "/project/p0", Resource: "/resource/hpc", Total: "5"},
 	}
@@ -224,7 +242,7 @@ func TestTransactionRepeatedWithStepsThatChangeNothing(t *testing.T) {
 	}
 	c.mustTransact(&pb.SetLimitRequest{Project: "/project/p0", Resource: "/resource/hpc", Total: "2"})
 	_, err := c.sendAgain(c.transaction(steps...))
-	c.wantRepeatRefused(err, 2, fault.Conflict, 0)
+	c.wantRepeatRefused(err, 3, fault.Conflict, 0)
 }
 
 func TestTransactionWithOldAndNewIDs(t *testing.T) {
@@ -237,21 +255,27 @@ func TestTransactionWithOldAndNewIDs(t *testing.T) {
 	_, err := c.sendAgain(c.transaction(claimStep("new", ledgerStep("old")), c.allocationStep()))
 	c.wantRepeatRefused(err, 1, fault.Conflict, 0)
 
-	// The caller must not take this refusal for a sign that its new payment was made.
-	_, err = c.sendAgain(c.transaction(paymentStep("old"), c.allocationStep(), paymentStep("new")))
-	c.wantRefusal(err, 1, fault.Conflict, "another step has a new id")
-	if repeatedStep(err) != "" {
-		t.Errorf("got %#v, want a refusal without a repeated step", err)
-	}
-	_, err = c.sendAgain(c.transaction(paymentStep("new"), createStep("/user/boss"), paymentStep("new")))
-	if !errors.Is(err, fault.Exists) || repeatedStep(err) != "" {
-		t.Errorf("got %#v, want a refusal without a repeated step", err)
+	// The caller must not take these refusals for a sign that its new payment was made.
+	unfunded := transferStep("new", "/account/revenue", "/account/bank", "1000000")
+	for _, refused := range []struct {
+		kind  fault.Kind
+		steps []proto.Message
+	}{
+		{fault.Conflict, []proto.Message{paymentStep("old"), c.allocationStep(), paymentStep("new")}},
+		{fault.Conflict, []proto.Message{mixed("new"), c.allocationStep()}},
+		{fault.Exists, []proto.Message{paymentStep("new"), createStep("/user/boss"), paymentStep("new")}},
+		{fault.Exists, []proto.Message{paymentStep("old"), createStep("/user/boss"), unfunded}},
+		{fault.Insufficient, []proto.Message{paymentStep("old"), unfunded}},
+		{fault.Insufficient, []proto.Message{unfunded, paymentStep("old")}},
+	} {
+		if _, err := c.sendAgain(c.transaction(refused.steps...)); !errors.Is(err, refused.kind) || repeatedStep(err) != "" {
+			t.Errorf("%v: got %#v, want %s without a repeated step", refused.steps, err, refused.kind)
+		}
 	}
 	// A feed that resends its last records does nothing twice.
 	for _, steps := range [][]proto.Message{
 		{paymentStep("old"), paymentStep("a")},
 		{paymentStep("old"), mixed("b")},
-		{mixed("c"), c.allocationStep()},
 		{&pb.SubmitUsageRequest{Records: c.usageRecords("old", "d")}, c.allocationStep()},
 		{&pb.ImportUsageRequest{Records: c.usageRecords("old", "e")}, c.allocationStep()},
 	} {

@@ -48,6 +48,22 @@ func HasIDs(request proto.Message) bool {
 	return false
 }
 
+// MayHaveNewIDs reports whether a request can have an id for which IsNew is true.
+func MayHaveNewIDs(request proto.Message) bool {
+	_, submitsJobs := request.(*pb.SubmitJobsRequest)
+	return HasIDs(request) && !submitsJobs
+}
+
+// IsFeed reports whether a request is a list of usage records. Feeds routinely send their last records again
+// beside new ones.
+func IsFeed(request proto.Message) bool {
+	switch request.(type) {
+	case *pb.SubmitUsageRequest, *pb.ImportUsageRequest:
+		return true
+	}
+	return false
+}
+
 // Uses returns the ids of a request in order, given its response. No part of it may have been refused.
 func Uses(request, response proto.Message) []Use {
 	switch req := request.(type) {
@@ -126,9 +142,9 @@ func ofJobs(res *pb.SubmitJobsResponse) (uses []Use) {
 
 func ofClaims(req *pb.PlaceClaimsRequest, res *pb.PlaceClaimsResponse) (uses []Use) {
 	for i, claim := range res.Claims {
-		// A new claim is no new order if it was paid for before.
+		// A new claim is no new order if it was paid for before, or is what an earlier delivery left unplaced.
 		existed := i < int(res.Existing)
-		uses = append(uses, Use{ID: ID{kind: "claim", name: claim.Id}, Existed: existed, mayRecur: !existed && res.PaidBefore})
+		uses = append(uses, Use{ID: ID{kind: "claim", name: claim.Id}, Existed: existed, mayRecur: !existed && (res.PaidBefore || res.Existing > 0)})
 	}
 	return append(uses, ofLedgerSteps(req.Pay, res.PaidBefore)...)
 }
