@@ -48,8 +48,10 @@ func TestKeyForAProjectDoesItsWork(t *testing.T) {
 		spec := &pb.JobSpec{Queue: "/queue/q", Project: s.lab.project, Command: []string{"true"}, Output: s.zeta.drive}
 		owners, err := s.as(s.ownKey).Job.Submit(ctx, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{spec}})
 		ok(owners, err)
-		ok(c.Job.Cancel(ctx, &pb.CancelJobsRequest{Ids: []string{owners.Jobs[0].Id}}))
-		s.wantAnswer("retrying a job that writes to zeta", outsideLimits)(c.Job.Retry(ctx, &pb.RetryJobsRequest{Ids: []string{owners.Jobs[0].Id}}))
+		ok(s.operator.Job.Cancel(ctx, &pb.CancelJobsRequest{Ids: []string{owners.Jobs[0].Id}}))
+		hidden := answer{fault.NotFound, "no job"}
+		s.wantAnswer("showing a job that writes to zeta", hidden)(c.Job.Show(ctx, &pb.ShowJobRequest{Id: owners.Jobs[0].Id}))
+		s.wantAnswer("retrying it", hidden)(c.Job.Retry(ctx, &pb.RetryJobsRequest{Ids: []string{owners.Jobs[0].Id}}))
 		if res, err := c.Usage.Report(ctx, &pb.UsageReportRequest{Project: s.lab.project}); len(res.GetRows()) == 0 {
 			t.Errorf("the usage of lab: got %v and %v, want rows", res, err)
 		}
@@ -149,6 +151,40 @@ func TestLimitsFollowTheNodeAndTheOwner(t *testing.T) {
 		s.cluster.Change(servertest.Remove("/data/new/part"), servertest.Remove("/data/new"))
 		s.cluster.Make("/data/new/part")
 		want("/data/new/part", false, "/data/set (removed)")
+	})
+}
+
+func TestJobOfALimitedKeyMissesTheNamesakeOfItsDrive(t *testing.T) {
+	testKeySite(t, func(t *testing.T, s *keySite) {
+		const drive = "/drive/lab/raw"
+		ok, ctx, owner := succeeds(t), t.Context(), s.as(s.ownKey)
+		ok(owner.Job.Cancel(ctx, &pb.CancelJobsRequest{Ids: []string{s.lab.job, s.zeta.job}}))
+		ok(owner.Drive.Create(ctx, &pb.CreateDriveRequest{Path: drive}))
+		spec := &pb.JobSpec{Queue: "/queue/q", Command: []string{"true"}, Inputs: []string{drive}}
+		ok(s.as(s.keyUnder(drive, spec.Queue)).Job.Submit(ctx, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{spec}}))
+		size := &pb.JobSize{CoreThousandths: 1000}
+		joined, err := s.operator.Job.Join(ctx, &pb.JoinWorkersRequest{Queues: []string{spec.Queue}, Size: size, Host: "node"})
+		ok(joined, err)
+		taken, err := s.operator.Job.Take(ctx, &pb.TakeJobsRequest{Worker: joined.Worker, Free: size})
+		ok(taken, err)
+		input := &pb.ListFilesRequest{Path: taken.Jobs[0].Inputs[0].Share}
+		ok(s.operator.Drive.List(ctx, input))
+
+		ok(owner.Drive.Remove(ctx, &pb.RemoveDriveRequest{Path: drive}))
+		ok(owner.Drive.Create(ctx, &pb.CreateDriveRequest{Path: drive}))
+		s.wantAnswer("the input in the new drive", answer{fault.NotFound, ""})(s.operator.Drive.List(ctx, input))
+	})
+}
+
+func TestExplainNamesTheLimitOfAKey(t *testing.T) {
+	testKeySite(t, func(t *testing.T, s *keySite) {
+		c := s.as(s.key(&pb.CreateAccessKeyRequest{ReadOnly: true}))
+		for operation, want := range map[string]string{"Read": "allowed", "Write": "key-limit", "Admin": "key-limit"} {
+			res, err := c.Acl.Explain(t.Context(), &pb.ExplainRequest{Operation: operation, Path: s.lab.dataset})
+			if res.GetReason() != want || res.Allowed != (want == "allowed") {
+				t.Errorf("%s: got %v and %v, want the reason %s", operation, res, err, want)
+			}
+		}
 	})
 }
 

@@ -81,10 +81,12 @@ func (q *question) check(o command.Operation, p path.Path) (allowed, visible boo
 		return false, false
 	}
 	allowed, visible = q.about.check(o, p)
-	if q.about.limits.IsReadOnly() && o != command.View && o != command.Read && o != command.Audit {
-		return false, visible
-	}
-	return allowed, visible
+	return allowed && !q.exceedsReadOnlyKey(o), visible
+}
+
+// exceedsReadOnlyKey reports whether a read-only access key asks if it may itself make a change.
+func (q *question) exceedsReadOnlyKey(o command.Operation) bool {
+	return q.about.limits.IsReadOnly() && o != command.View && o != command.Read && o != command.Audit
 }
 
 func answerCheck(v *command.Reading, req *pb.CheckRequest) (*pb.CheckResponse, error) {

@@ -28,6 +28,7 @@ const (
 	reasonDenied   = "denied"
 	reasonOperator = "operator"
 	reasonDisabled = "disabled"
+	reasonKeyLimit = "key-limit"
 )
 
 // mayExplain: who may ask about the principal, and may View the path.
@@ -60,7 +61,11 @@ func answerExplain(v *command.Reading, req *pb.ExplainRequest) (*pb.ExplainRespo
 		return nil, command.NotFound(p)
 	}
 	asker := callerOf(v)
-	return q.about.explanation(&asker, o, p), nil
+	res := q.about.explanation(&asker, o, p)
+	if q.exceedsReadOnlyKey(o) {
+		res.Allowed, res.Reason, res.Operation = false, reasonKeyLimit, o.String()
+	}
+	return res, nil
 }
 
 // explanation is the answer of Explain about the subject, as the asker may see it.

@@ -134,6 +134,9 @@ func runShare(r kv.Reader, caller *command.Caller, now int64, id command.ID) (s 
 	if o.isTask() {
 		o = mustOrder(r, o.array)
 	}
+	if o.keepsToDrives && o.hasReplacedDrive(r) {
+		return s, false
+	}
 	switch n := int(id.Counter - command.FirstRunShare); {
 	case n == outputShare:
 		s.Path, s.Write = o.output, true

@@ -2,6 +2,7 @@ package job
 
 import (
 	"cmp"
+	"slices"
 
 	"acquired/fsm/internal/keylimit"
 	"acquired/fsm/kv"
@@ -13,9 +14,18 @@ import (
 // home returns the path that a limited access key must cover to submit or see the job.
 func (o *order) home() path.Path { return cmp.Or(o.project, o.queue, tree.Queues) }
 
-// isWithin reports whether a stored job is within the limits. A removed project's namesake does not own its jobs.
+// isWithin reports whether a stored job is within the limits, with its files, datasets and payer, which its
+// log can reveal. A removed project's namesake does not own its jobs.
 func (o *order) isWithin(r kv.Reader, limits *keylimit.Limits) bool {
-	return !limits.HasPaths() || limits.Covers(r, o.home()) && (o.project == "" || o.hasProject(r))
+	if !limits.HasPaths() {
+		return true
+	}
+	for _, p := range append([]path.Path{o.home(), o.payer}, o.uses...) {
+		if p != "" && !limits.Covers(r, p) {
+			return false
+		}
+	}
+	return o.project == "" || o.hasProject(r)
 }
 
 // checkWithin refuses a new job that is outside the limits, or has the name of a job that is.
@@ -32,18 +42,9 @@ func (o *order) checkWithin(r kv.Reader, limits *keylimit.Limits) error {
 	return nil
 }
 
-// checkRetryWithin refuses to run a job again if its files, datasets or payer are outside the limits.
-func (o *order) checkRetryWithin(r kv.Reader, limits *keylimit.Limits) error {
-	if !limits.HasPaths() {
-		return nil
-	}
-	if o.isTask() {
-		o = new(mustOrder(r, o.array))
-	}
-	for _, p := range append([]path.Path{o.payer}, o.uses...) {
-		if p != "" && !limits.Covers(r, p) {
-			return limits.Refusal(r, p)
-		}
-	}
-	return nil
+// hasReplacedDrive reports whether a drive of the job was removed after its submission.
+func (o *order) hasReplacedDrive(r kv.Reader) bool {
+	return slices.ContainsFunc(o.uses, func(p path.Path) bool {
+		return tree.Drives.Covers(p) && tree.RefAsOf(r, p, o.id.Index).Born == 0
+	})
 }

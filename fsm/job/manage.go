@@ -4,7 +4,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/command"
-	"acquired/fsm/identity"
 	"acquired/fsm/kv"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -96,9 +95,6 @@ func retry(tx *command.Tx, req *pb.RetryJobsRequest) (*pb.RetryJobsResponse, err
 			return fault.Conflict.New("job %s is %s, and has not ended", j.id.String(), stateNames[j.state]).With("job", j.id.String())
 		case j.owes(tx):
 			return fault.Conflict.New("job %s is not paid yet", j.id.String()).With("job", j.id.String())
-		}
-		if err := o.checkRetryWithin(tx, identity.LimitsOf(tx, &tx.Caller)); err != nil {
-			return err
 		}
 		if err := j.checkRetryable(tx, o); err != nil {
 			return err

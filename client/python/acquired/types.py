@@ -220,8 +220,9 @@ class ExplainResponse:
     visible: bool = False
     reason: str = ""
     """"allowed"; "not-found"; "no-clause" (no clause covers the operation); "clause" (at least one is not
-    met); "denied" (a denial names the principal); "operator" (operators may do everything); or
-    "disabled" (the principal may do nothing, whatever the clauses say).
+    met); "denied" (a denial names the principal); "operator" (operators may do everything); "disabled"
+    (the principal may do nothing, whatever the clauses say); or "key-limit" (the caller's access key is
+    read-only).
     """
     clauses: t.List[ExplainedClause] = dc.field(default_factory=builtins.list)
     """From the root down. If View is denied, its clauses come first."""

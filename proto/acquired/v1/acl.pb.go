@@ -1297,8 +1297,9 @@ type ExplainResponse struct {
 	Allowed bool                   `protobuf:"varint,1,opt,name=allowed,proto3" json:"allowed,omitempty"`
 	Visible bool                   `protobuf:"varint,2,opt,name=visible,proto3" json:"visible,omitempty"`
 	// "allowed"; "not-found"; "no-clause" (no clause covers the operation); "clause" (at least one is
-	// not met); "denied" (a denial names the principal); "operator" (operators may do everything); or
-	// "disabled" (the principal may do nothing, whatever the clauses say).
+	// not met); "denied" (a denial names the principal); "operator" (operators may do everything);
+	// "disabled" (the principal may do nothing, whatever the clauses say); or "key-limit" (the caller's
+	// access key is read-only).
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// From the root down. If View is denied, its clauses come first.
 	Clauses []*ExplainedClause `protobuf:"bytes,4,rep,name=clauses,proto3" json:"clauses,omitempty"`

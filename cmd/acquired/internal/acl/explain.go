@@ -23,7 +23,7 @@ type explanation struct {
 	Path      string `json:"path"`
 	Allowed   bool   `json:"allowed"`
 	Visible   bool   `json:"visible"`
-	// Reason is "allowed", "not-found", "no-clause", "clause", "denied", "operator" or "disabled".
+	// Reason is "allowed", "not-found", "no-clause", "clause", "denied", "operator", "disabled" or "key-limit".
 	Reason string `json:"reason"`
 	// Refused is the operation that is refused: View, when the path is not
 	// visible. Empty when nothing is.
@@ -86,6 +86,8 @@ func (e explanation) because() string {
 		return "operators may do everything"
 	case "disabled":
 		return "the account is disabled, whatever the clauses say"
+	case "key-limit":
+		return "the access key is read-only"
 	case "not-found":
 		return "there is nothing that may be seen there"
 	case "no-clause":
