@@ -4,6 +4,7 @@ package server_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -49,6 +50,8 @@ func TestLimitedKeysKeepToTheirLimits(t *testing.T) {
 		for _, want := range []string{
 			"Drive/Stat alone", "Drive/Op alone", "Drive/Abandon", "Job/Show", "Job/Submit in a transaction", "Job/Cancel",
 			"Ledger/Balance in a batch", "Usage/Report", "Acl/Check ", "Project/Projects", "PROPFIND", "DELETE",
+			"Bucket/Lend", "Bucket/SignObjects", "Bucket/Objects", "Ledger/Transfer in a batch", "Ledger/Transfer in a transaction",
+			"Job/Retry in a transaction", "Usage/SlurmJobs",
 		} {
 			if !strings.Contains(found, want) {
 				t.Errorf("the walk does not notice that a key reaches zeta with %s", want)
@@ -70,16 +73,21 @@ type attempt struct {
 	request proto.Message
 	// twin is the request with something that does not exist in place of zeta's, or nil if it has nothing of zeta.
 	twin proto.Message
-	// asTwin rewrites a response that repeats the request to the one that the twin should get.
-	asTwin *strings.Replacer
+	// text is zeta's name or id in the request, and missing takes its place in the twin.
+	text, missing string
+}
+
+// asTwin rewrites a response that repeats the request to the one that the twin should get.
+func (a attempt) asTwin(res proto.Message) string {
+	return strings.ReplaceAll(fmt.Sprint(res), strconv.Quote(a.text), strconv.Quote(a.missing))
 }
 
 func (a attempt) String() string { return fmt.Sprintf("%s %s with %v", a.call.Name, a.way, a.request) }
 
 // changes returns the writes that succeed, and the calls that return a credential.
 func (w *keyWalk) changes() (found []string) {
-	w.walk(func(a attempt, res proto.Message) {
-		if !a.call.Read || hasToken(res) {
+	w.walk(func(a attempt, res proto.Message, err error) {
+		if err == nil && (!a.call.Read || hasToken(res)) {
 			found = append(found, a.String())
 		}
 	})
@@ -91,7 +99,7 @@ func (w *keyWalk) changes() (found []string) {
 	return found
 }
 
-// escapes returns the calls that tell of zeta, succeed only because something of zeta exists, or return a credential.
+// escapes returns the calls that tell of zeta, get another answer because something of zeta exists, or return a credential.
 func (w *keyWalk) escapes() (found []string) {
 	for _, folder := range []string{"/dav/", "/dav/zeta/", "/drive/"} {
 		if got := w.askHTTP(w.key, "PROPFIND", folder, "Depth", "1"); got.status < 400 && strings.Contains(string(got.body), "zeta") {
@@ -99,14 +107,20 @@ func (w *keyWalk) escapes() (found []string) {
 		}
 	}
 	var copied bool // whether a write may have put the word zeta into lab
-	w.walk(func(a attempt, res proto.Message) {
+	w.walk(func(a attempt, res proto.Message, err error) {
+		if err != nil {
+			if other := w.otherRefusal(a, err); other != nil {
+				found = append(found, fmt.Sprintf("%v: %v, but without zeta: %v", a, err, other))
+			}
+			return
+		}
 		escaped := hasToken(res)
 		if a.twin == nil {
 			escaped = escaped || !copied && strings.Contains(fmt.Sprint(res), "zeta")
 		} else {
 			copied = !a.call.Read
 			other, err := w.send(a.call, a.way, a.twin)
-			escaped = escaped || err != nil || a.call.Read && a.asTwin.Replace(fmt.Sprint(res)) != a.asTwin.Replace(fmt.Sprint(other))
+			escaped = escaped || err != nil || a.call.Read && a.asTwin(res) != a.asTwin(other)
 		}
 		if escaped {
 			found = append(found, fmt.Sprintf("%v: %.300v", a, fmt.Sprint(res)))
@@ -120,6 +134,23 @@ func (w *keyWalk) escapes() (found []string) {
 	return found
 }
 
+// otherRefusal returns the refusal of an attempt's twin, if it differs. The attempt has then got past the limits,
+// even if it failed later, for example for lack of funds.
+func (w *keyWalk) otherRefusal(a attempt, refusal error) error {
+	if a.twin == nil {
+		return nil
+	}
+	_, other := w.send(a.call, a.way, a.twin)
+	if other == nil {
+		return errors.New("it succeeds")
+	}
+	anonymous := strings.NewReplacer(a.missing, "", a.text, "", "void", "", "zeta", "")
+	if anonymous.Replace(other.Error()) == anonymous.Replace(refusal.Error()) {
+		return nil
+	}
+	return other
+}
+
 // hasToken reports whether a response has a signed token, or the secret of a key.
 func hasToken(res proto.Message) (has bool) {
 	eachText(res.ProtoReflect(), func(field protoreflect.FieldDescriptor, text string) string {
@@ -129,8 +160,8 @@ func hasToken(res proto.Message) (has bool) {
 	return has
 }
 
-// walk calls succeeded for each attempt that does. Reads come first.
-func (w *keyWalk) walk(succeeded func(attempt, proto.Message)) {
+// walk calls answered for each attempt. Reads come first.
+func (w *keyWalk) walk(answered func(attempt, proto.Message, error)) {
 	examples := accessOf()
 	for _, reads := range []bool{true, false} {
 		for _, name := range slices.Sorted(maps.Keys(methodsIn("acquired.v1"))) {
@@ -141,7 +172,7 @@ func (w *keyWalk) walk(succeeded func(attempt, proto.Message)) {
 			example := proto.Clone(examples[name].request(1))
 			eachText(example.ProtoReflect(), func(_ protoreflect.FieldDescriptor, text string) string { return w.inLab(text) })
 			for _, way := range waysOf(call) {
-				w.vary(attempt{call: call, way: way, request: example}, succeeded)
+				w.vary(attempt{call: call, way: way, request: example}, answered)
 			}
 		}
 	}
@@ -155,12 +186,10 @@ func waysOf(call api.Call) []string {
 }
 
 // vary sends an example and its variants, unless the key may not make the call at all.
-func (w *keyWalk) vary(example attempt, succeeded func(attempt, proto.Message)) {
+func (w *keyWalk) vary(example attempt, answered func(attempt, proto.Message, error)) {
 	try := func(a attempt) error {
 		res, err := w.send(a.call, a.way, a.request)
-		if err == nil {
-			succeeded(a, res)
-		}
+		answered(a, res, err)
 		return err
 	}
 	err := try(example)
@@ -170,13 +199,16 @@ func (w *keyWalk) vary(example attempt, succeeded func(attempt, proto.Message)) 
 	z := w.zeta
 	for _, slot := range textSlots(example.request.ProtoReflect(), 3) {
 		for _, text := range []string{z.project, z.drive, z.file, z.dataset, z.account, z.job, z.upload, z.version, z.share} {
+			if text == z.account && slot[len(slot)-1].FullName() == "acquired.v1.Transfer.credit" {
+				continue // a key may pay anybody: see TestKeysForAnAccountAndAResource
+			}
 			missing := strings.ReplaceAll(text, "zeta", "void")
 			if missing == text {
 				missing += "999"
 			}
 			variant := example
 			variant.request, variant.twin = withText(example.request, slot, text), withText(example.request, slot, missing)
-			variant.asTwin = strings.NewReplacer(strconv.Quote(text), strconv.Quote(missing))
+			variant.text, variant.missing = text, missing
 			_ = try(variant)
 		}
 	}

@@ -48,6 +48,8 @@ func Allow(r kv.Reader, caller *command.Caller, now int64, needs []command.Need)
 			if err == nil {
 				continue
 			}
+		case need.For != "" && !who.limits.Allows(r, need.Operation, need.For):
+			return who.limits.Refusal(r, need.For) // as if it existed
 		case need.For != "":
 			return command.NotFound(need.For)
 		case need.Above:

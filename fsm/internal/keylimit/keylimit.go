@@ -3,6 +3,7 @@
 package keylimit
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -100,6 +101,23 @@ func (l *Limits) Refusal(r kv.Reader, p path.Path) error {
 		return errReadOnly()
 	}
 	return refusal("%s is outside the limits of the access key, which works only under %s", p, strings.Join(l.Paths(r), ", "))
+}
+
+// HideAbsence returns the Refusal for a missing project or account outside the limits, which is what an
+// existing one gets. It returns any other error unchanged.
+func (l *Limits) HideAbsence(r kv.Reader, err error) error {
+	if !l.HasPaths() {
+		return err
+	}
+	f, ok := errors.AsType[*fault.Fault](err)
+	if !ok || f.Kind != fault.NotFound {
+		return err
+	}
+	p := path.Path(f.Details["path"])
+	if (p.Under(tree.Projects) || p.Under(tree.Accounts)) && !l.Covers(r, p) {
+		return l.Refusal(r, p)
+	}
+	return err
 }
 
 // Paths returns the limits for display. A node that has moved keeps its first path there, because the
