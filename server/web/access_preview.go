@@ -29,17 +29,17 @@ func asAccessChange(req proto.Message) *pb.Change {
 
 func (a *action) changesAccess() bool { return asAccessChange(a.newRequest().Interface()) != nil }
 
-func (v *visit) previewAccess(req proto.Message) (*pb.PreviewPermissionsResponse, error) {
+func (v *visit) previewAccess(req proto.Message, quick bool) (*pb.PreviewPermissionsResponse, error) {
 	change := &pb.ChangeRequest{Changes: []*pb.Change{asAccessChange(req)}}
 	return v.permission.Preview(v.Context(), &pb.PreviewPermissionsRequest{
-		Proposal: &pb.PreviewPermissionsRequest_Change{Change: change}, Limit: previewedPrincipals,
+		Proposal: &pb.PreviewPermissionsRequest_Change{Change: change}, Limit: previewedPrincipals, Quick: quick,
 	})
 }
 
-// tryPreviewAccess returns nil if there is no preview. One that is too expensive must not prevent a
+// tryPreviewAccess returns nil if there is no preview. One that is too expensive must not delay a
 // revocation, and the call itself reports a refusal.
 func (v *visit) tryPreviewAccess(req proto.Message) *pb.PreviewPermissionsResponse {
-	preview, err := v.previewAccess(req)
+	preview, err := v.previewAccess(req, true)
 	if err != nil {
 		v.site.Log.Debug("preview a change of access", slog.Any("error", err))
 		return nil

@@ -23,7 +23,7 @@ func (f *form) CanPreview() bool {
 // showPreview shows the form again, with what submitting it would do.
 func (f *form) showPreview(v *visit, req proto.Message) (err error) {
 	if f.changesAccess() {
-		if f.AccessPreview, err = v.previewAccess(req); err != nil {
+		if f.AccessPreview, err = v.previewAccess(req, false); err != nil {
 			return err
 		}
 		return f.show(v, http.StatusOK)
