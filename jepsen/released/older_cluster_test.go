@@ -62,7 +62,7 @@ func TestUpgradeCheckNamesWhatApplies(t *testing.T) {
 	} {
 		old.must(t, "acquired "+command)
 	}
-	today.wantUpgradeNotes(t, "auditor", "work", "retention")
+	today.wantUpgradeNotes(t, "auditor", "defaults", "work", "retention")
 
 	for _, command := range []string{
 		"drive create /drive/a/data",
@@ -75,7 +75,7 @@ func TestUpgradeCheckNamesWhatApplies(t *testing.T) {
 	}
 	const record = `{"id":"1","project":"/project/unfunded","resource":"/resource/hpc","plan":"basic","instance":"i","end":%s,"measures":{"billing":3600}}`
 	old.must(t, "printf '"+record+"' $(date +%s) | acquired usage submit -")
-	topics := []string{"bills", "uploads", "job-scripts", "focus", "auditor", "work", "slurm", "renewals", "retention"}
+	topics := []string{"bills", "uploads", "job-scripts", "focus", "auditor", "defaults", "work", "slurm", "renewals", "retention"}
 	today.wantUpgradeNotes(t, topics...)
 	today.restart()
 	commands := today.wantUpgradeNotes(t, topics...)
@@ -97,10 +97,10 @@ func TestUpgradeCheckAtFormat4(t *testing.T) {
 	t.Parallel()
 	old, today := startRelease(t, 4)
 	old.must(t, "acquired job create-queue /queue/short")
-	today.wantUpgradeNotes(t, "retention")
+	today.wantUpgradeNotes(t, "defaults", "retention")
 	old.must(t, "acquired slurm init /resource/hpc --core-weight 1")
 	today.restart()
-	today.wantUpgradeNotes(t, "slurm", "retention")
+	today.wantUpgradeNotes(t, "defaults", "slurm", "retention")
 }
 
 func TestUpgradeCheckNamesWrongScales(t *testing.T) {
@@ -111,10 +111,10 @@ func TestUpgradeCheckNamesWrongScales(t *testing.T) {
 	old.must(t, "acquired resource create /resource/bench")
 	const setPrice = "acquired price set bench '400 EUR per 8-hour day' --metric days --revenue /account/income"
 	old.must(t, setPrice)
-	today.wantUpgradeNotes(t, "prices")
+	today.wantUpgradeNotes(t, "defaults", "prices")
 	today.wantOutput(t, "acquired cluster doctor 2>&1", "/resource/bench")
 	today.must(t, setPrice)
-	today.wantUpgradeNotes(t)
+	today.wantUpgradeNotes(t, "defaults")
 }
 
 func TestUpgradeFromFormat5(t *testing.T) { testUpgradeKeepsSettings(t, 5) }
@@ -133,7 +133,7 @@ func testUpgradeKeepsSettings(t *testing.T, format int) {
 	want := old.run(t, settings)
 	wantAsBefore := func(stage string) {
 		t.Helper()
-		today.wantUpgradeNotes(t)
+		today.wantUpgradeNotes(t, "defaults")
 		for _, x := range []terminal{old, today} {
 			x.wantOutput(t, "acquired user-limit list | grep '^work '", " 2000000")
 			if missing := lost(want, x.run(t, settings), true); missing != "" {

@@ -71,6 +71,10 @@ var upgradeChecks = []upgradeCheck{
 		text: "The access tree has no role for auditors. To add one",
 	},
 	{
+		topic: "defaults", when: afterUpgrade, commands: defaultsSteps,
+		text: "Grants only pass clauses that are marked as defaults. Unless one of these must bind everybody, mark them",
+	},
+	{
 		topic: "shared-users", when: afterUpgrade, formats: []uint32{3}, commands: sharedDirectorySteps,
 		text: "A provider shares its users with another source, and a name will no longer link it to a user who is in use. " +
 			"Put it again with --link CLAIM. To see its settings",

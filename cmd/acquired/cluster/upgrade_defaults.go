@@ -38,3 +38,16 @@ func defaultsStep(ctx context.Context, c *client.Client, afterProjectSteps bool)
 	}
 	return "acquired acl mark-default " + strings.Join(paths, " "), nil
 }
+
+// defaultsSteps is defaultsStep for upgrade --check.
+func defaultsSteps(ctx context.Context, c *client.Client) ([]string, error) {
+	earlier, err := projectSteps(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	step, err := defaultsStep(ctx, c, len(earlier) > 0)
+	if step == "" {
+		return nil, err
+	}
+	return []string{step}, nil
+}
