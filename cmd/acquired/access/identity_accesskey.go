@@ -22,6 +22,8 @@ import (
 	"acquired/server/signature"
 )
 
+const newKeyFields = "Its secret is shown only once.\nid\t{id}\nsecret\t{secret}[\nread-only\t{read_only}]"
+
 var createAccessKeyVerb = cli.Verb{
 	Method:   pb.Identity_CreateAccessKey_FullMethodName,
 	Use:      "create [PRINCIPAL]",
@@ -45,11 +47,10 @@ ssh or single sign-on login from the last 10 minutes.`,
   acquired identity access-key create --read-only
   acquired identity access-key create --under /drive/lab/raw --expires +1h
   acquired identity access-key create --for /resource/llm --project lab`,
-	Says: "Created an access key for {principal}. Its secret is shown only once.\nid\t{id}\nsecret\t{secret}",
+	Says: "Created an access key for {principal}. " + newKeyFields,
 	SaysWith: map[string]string{
-		"under": "Created an access key for {principal} that works only under {under}. Its secret is shown only once.\nid\t{id}\nsecret\t{secret}",
-		"resource": "Created an access key for {principal} that works only for {resource}. Its secret is shown only once.\n" +
-			"id\t{id}\nsecret\t{secret}\nAPI key\t{id}:{secret}",
+		"under":    "Created an access key for {principal} that works only under {under}. " + newKeyFields,
+		"resource": "Created an access key for {principal} that works only for {resource}. " + newKeyFields + "\nAPI key\t{id}:{secret}",
 	},
 	Flags: map[string]string{
 		"expires":      "when the key expires" + datehelp.End + " (default: never)",
@@ -74,7 +75,7 @@ var listAccessKeysVerb = cli.Verb{
 func hintCreateAccessKey(err error) error {
 	f, ok := errors.AsType[*fault.Fault](err)
 	if ok && f.Kind == fault.NotFound && strings.HasPrefix(f.Details["path"], "/drive/") {
-		return cli.WithHint(err, "--under takes a whole drive, not a folder in one; to list drives: acquired drive list")
+		return cli.WithHint(err, "--under takes one of the drives in `acquired drive list`, and no folder in a drive")
 	}
 	return cli.HintVisible(err)
 }

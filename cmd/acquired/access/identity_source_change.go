@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -130,6 +131,9 @@ func reportChangedSource(ctx context.Context, cmd *cobra.Command, cluster *clien
 		}
 		for _, warning := range sourceWarnings(ctx, cluster, status.Source, "") {
 			cli.Warn(cmd, warning)
+		}
+		if status.Source.Kind == "ldap" && len(answer.Changed) > 0 {
+			fmt.Fprintf(cmd.ErrOrStderr(), "note: preview the next sync with: acquired identity source sync %s --dry-run\n", name)
 		}
 	}
 	data := cli.Answer{Message: answer.ProtoReflect()}

@@ -107,7 +107,7 @@ func noneOwnHint(kind nameKind) string {
 	case accountName:
 		return "you own no account; for the funds of your projects: acquired allocation list"
 	case driveName:
-		return "you have no project with a drive; for what is shared with you: acquired drive shares"
+		return "you have no project with a drive; for other drives: acquired drive list; for what is shared with you: acquired drive shares"
 	}
 	return "you are not a member of a project; for those that you can see: acquired project list"
 }

@@ -65,7 +65,10 @@ func parseMove(from, to string) (*pb.MoveNode, error) {
 	if !strings.Contains(to, "/") {
 		return &pb.MoveNode{Path: from, Name: to}, nil
 	}
-	if !person.IsPath(to) || strings.HasSuffix(to, "/") {
+	if person.IsPath(to) && strings.HasSuffix(to, "/") {
+		return nil, cli.Usage("TO is the node's new path: to move it into %s, use %s", to, to+path.Base(from))
+	}
+	if !person.IsPath(to) {
 		return nil, cli.Usage("TO %q is neither a name nor the node's new full path", to)
 	}
 	source, err := cli.ParsePath(from)

@@ -3,6 +3,7 @@ package permission
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"acquired/client"
@@ -33,6 +34,14 @@ func findSubject(ctx context.Context, c *client.Client, name string) (string, er
 		_, err = c.Acl.Describe(ctx, &pb.DescribeRequest{Path: candidate})
 		if err == nil {
 			found = append(found, candidate)
+		} else if !errors.Is(err, fault.NotFound) {
+			return "", err
+		}
+	}
+	if !slices.Contains(found, "/user/"+name) {
+		user, err := cli.FindPerson(ctx, c, name) // in any directory, or by her address
+		if err == nil {
+			found = append(found, user)
 		} else if !errors.Is(err, fault.NotFound) {
 			return "", err
 		}
