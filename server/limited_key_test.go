@@ -161,7 +161,8 @@ func TestJobOfALimitedKeyMissesTheNamesakeOfItsDrive(t *testing.T) {
 		ok(owner.Job.Cancel(ctx, &pb.CancelJobsRequest{Ids: []string{s.lab.job, s.zeta.job}}))
 		ok(owner.Drive.Create(ctx, &pb.CreateDriveRequest{Path: drive}))
 		spec := &pb.JobSpec{Queue: "/queue/q", Command: []string{"true"}, Inputs: []string{drive}}
-		ok(s.as(s.keyUnder(drive, spec.Queue)).Job.Submit(ctx, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{spec}}))
+		limited := s.as(s.keyUnder(drive, spec.Queue))
+		ok(limited.Job.Submit(ctx, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{spec}}))
 		size := &pb.JobSize{CoreThousandths: 1000}
 		joined, err := s.operator.Job.Join(ctx, &pb.JoinWorkersRequest{Queues: []string{spec.Queue}, Size: size, Host: "node"})
 		ok(joined, err)
@@ -173,6 +174,7 @@ func TestJobOfALimitedKeyMissesTheNamesakeOfItsDrive(t *testing.T) {
 		ok(owner.Drive.Remove(ctx, &pb.RemoveDriveRequest{Path: drive}))
 		ok(owner.Drive.Create(ctx, &pb.CreateDriveRequest{Path: drive}))
 		s.wantAnswer("the input in the new drive", answer{fault.NotFound, ""})(s.operator.Drive.List(ctx, input))
+		ok(limited.Job.Cancel(ctx, &pb.CancelJobsRequest{Ids: []string{taken.Jobs[0].Id}}))
 	})
 }
 

@@ -188,7 +188,7 @@ func (j *record) createTask(tx *command.Tx, q *queue, of *order, number uint64) 
 	id := tx.NewID()
 	orders.Insert(tx.Tx, order{
 		id: id, who: of.who, queue: of.queue, shape: of.shape, limit: of.limit, priority: of.priority, tries: of.tries,
-		failWhenLost: of.failWhenLost, payer: of.payer, projectBorn: of.projectBorn, array: j.id, task: number,
+		failWhenLost: of.failWhenLost, payer: of.payer, projectBorn: of.projectBorn, array: j.id, task: number, limitedKey: of.limitedKey,
 	})
 	task := record{
 		id: id, queue: j.queue, share: j.share, price: j.price, tab: j.tab, payer: j.payer, most: j.most,

@@ -134,7 +134,7 @@ func runShare(r kv.Reader, caller *command.Caller, now int64, id command.ID) (s 
 	if o.isTask() {
 		o = mustOrder(r, o.array)
 	}
-	if o.keepsToDrives && o.hasReplacedDrive(r) {
+	if o.limitedKey != "" && o.hasReplacedDrive(r) {
 		return s, false
 	}
 	switch n := int(id.Counter - command.FirstRunShare); {

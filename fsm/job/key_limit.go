@@ -14,13 +14,17 @@ import (
 // home returns the path that a limited access key must cover to submit or see the job.
 func (o *order) home() path.Path { return cmp.Or(o.project, o.queue, tree.Queues) }
 
-// isWithin reports whether a stored job is within the limits, with its files, datasets and payer, which its
-// log can reveal. A removed project's namesake does not own its jobs.
-func (o *order) isWithin(r kv.Reader, limits *keylimit.Limits) bool {
+// isWithin reports whether a stored job is within the limits of a key, with its files, datasets and payer, which
+// its log can reveal. A removed project's namesake does not own its jobs.
+func (o *order) isWithin(r kv.Reader, limits *keylimit.Limits, key string) bool {
 	if !limits.HasPaths() {
 		return true
 	}
-	for _, p := range append([]path.Path{o.home(), o.payer}, o.uses...) {
+	paths := []path.Path{o.home(), o.payer}
+	if o.limitedKey != key { // the key's own jobs were checked at submission, and their data may have moved since
+		paths = append(paths, o.uses...)
+	}
+	for _, p := range paths {
 		if p != "" && !limits.Covers(r, p) {
 			return false
 		}
@@ -36,7 +40,7 @@ func (o *order) checkWithin(r kv.Reader, limits *keylimit.Limits) error {
 	if !limits.Covers(r, o.home()) {
 		return fault.In("name the job's project, or it counts as its queue's", limits.Refusal(r, o.home()))
 	}
-	if earlier, exists := named(r, o); exists && !earlier.isWithin(r, limits) {
+	if earlier, exists := named(r, o); exists && !earlier.isWithin(r, limits, o.limitedKey) {
 		return fault.Conflict.New("another of your jobs already has the name %q: choose another name", o.name)
 	}
 	return nil

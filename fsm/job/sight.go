@@ -51,7 +51,7 @@ func seeRef(r kv.Reader, caller *command.Caller, now int64, text string) (j reco
 }
 
 func sightOf(r kv.Reader, caller *command.Caller, now int64, j *record, o *order) (as sight) {
-	if !o.isWithin(r, identity.LimitsOf(r, caller)) {
+	if !o.isWithin(r, identity.LimitsOf(r, caller), caller.Key) {
 		return sight{}
 	}
 	may := func(needs ...command.Need) bool { return acl.Any(r, caller, now, needs...) == nil }

@@ -221,7 +221,9 @@ func prepare(r kv.Reader, now int64, hooks []command.Hooks, caller *command.Call
 		d := &draft{isProbe: isQuote && spec.GetSize() == nil}
 		if d.order, err = parseOrder(spec); err == nil {
 			d.order.who = who
-			d.order.keepsToDrives = limits.HasPaths()
+			if limits.HasPaths() {
+				d.order.limitedKey = caller.Key
+			}
 			err = d.order.checkWithin(r, limits)
 		}
 		if err == nil {

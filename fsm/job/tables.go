@@ -53,13 +53,13 @@ type order struct {
 	// array and task are set for a task: the id of its array, and its number.
 	array command.ID
 	task  uint64
-	// keepsToDrives is set if an access key that is limited to paths submitted the job. Like the key, its
-	// runs do not reach the namesake of a removed drive. Since format 7.
-	keepsToDrives bool
+	// limitedKey is the id of the access key that submitted the job, if that is limited to paths. Like the
+	// key, the runs then do not reach the namesake of a removed drive. Since format 7.
+	limitedKey string
 }
 
 func (o *order) fields(f kv.Fields) kv.Fields {
-	plain := o.indexes == "" && len(o.after) == 0 && !o.isTask() && !o.needsSetup() && !o.isBrokered() && !o.notify && !o.keepsToDrives
+	plain := o.indexes == "" && len(o.after) == 0 && !o.isTask() && !o.needsSetup() && !o.isBrokered() && !o.notify && o.limitedKey == ""
 	if f = f.With(o.id.Fields, o.who.fields, o.contents); f.End(o.projectBorn == 0 && plain) {
 		return f
 	}
@@ -68,10 +68,10 @@ func (o *order) fields(f kv.Fields) kv.Fields {
 	}
 	f = f.With(o.laterContents, o.array.Fields).Uint(&o.task)
 	f = kv.List(f, &o.tried, MaxProviders, func(n *uint64, f kv.Fields) kv.Fields { return f.Uint(n) })
-	if f.End(!o.keepsToDrives) {
+	if f.End(o.limitedKey == "") {
 		return f
 	}
-	return f.Bool(&o.keepsToDrives)
+	return f.Text(&o.limitedKey)
 }
 
 // laterContents continues contents with what format 3 added.
