@@ -89,7 +89,7 @@ func NewTransaction(conn grpc.ClientConnInterface) *Transaction {
 //
 // If a step's permanent id, such as that of a transfer, shows that it was done before, only steps with a new
 // id can take effect. If there are none, Commit either succeeds and sets [Transaction.Repeated], or fails with
-// the detail "repeated_step".
+// the detail "repeated_step". The refusal of a step with an id lacks that detail, because the id may be new.
 // This requires format 7.
 func (tx *Transaction) Commit(ctx context.Context, options ...grpc.CallOption) error {
 	return tx.send(ctx, &pb.TransactRequest{Steps: tx.steps}, options)

@@ -257,11 +257,15 @@ func TestTransactionWithOldAndNewIDs(t *testing.T) {
 
 	// The caller must not take these refusals for a sign that its new payment was made.
 	unfunded := transferStep("new", "/account/revenue", "/account/bank", "1000000")
+	twoClaims := claimStep("placed")
+	c.mustTransact(twoClaims)
+	twoClaims.Ids = append(twoClaims.Ids, "new")
 	for _, refused := range []struct {
 		kind  fault.Kind
 		steps []proto.Message
 	}{
 		{fault.Conflict, []proto.Message{paymentStep("old"), c.allocationStep(), paymentStep("new")}},
+		{fault.Conflict, []proto.Message{twoClaims, c.allocationStep()}},
 		{fault.Conflict, []proto.Message{mixed("new"), c.allocationStep()}},
 		{fault.Exists, []proto.Message{paymentStep("new"), createStep("/user/boss"), paymentStep("new")}},
 		{fault.Exists, []proto.Message{paymentStep("old"), createStep("/user/boss"), unfunded}},

@@ -141,10 +141,11 @@ func ofJobs(res *pb.SubmitJobsResponse) (uses []Use) {
 }
 
 func ofClaims(req *pb.PlaceClaimsRequest, res *pb.PlaceClaimsResponse) (uses []Use) {
+	mayBeRemainder := res.Existing > 0 && req.AtLeast > 0
 	for i, claim := range res.Claims {
 		// A new claim is no new order if it was paid for before, or is what an earlier delivery left unplaced.
 		existed := i < int(res.Existing)
-		uses = append(uses, Use{ID: ID{kind: "claim", name: claim.Id}, Existed: existed, mayRecur: !existed && (res.PaidBefore || res.Existing > 0)})
+		uses = append(uses, Use{ID: ID{kind: "claim", name: claim.Id}, Existed: existed, mayRecur: !existed && (res.PaidBefore || mayBeRemainder)})
 	}
 	return append(uses, ofLedgerSteps(req.Pay, res.PaidBefore)...)
 }
