@@ -248,6 +248,9 @@ func (c *changer) liftDenials(req *pb.DenyPermissionRequest) error {
 	if err := CheckGrantEnd(c.tx, command.Admin, change.at.Path, 0); err != nil {
 		return err
 	}
+	if err := c.caller().checkSecondBelow(change.at.Path); err != nil {
+		return err
+	}
 	c.takeAway(permission.Denials, &change)
 	c.warnOfEach(&change, c.remainingDenial)
 	return nil

@@ -65,10 +65,12 @@ func TestAGrantAboveATwoPersonRuleTakesTwo(t *testing.T) {
 	must(t, m.Operator, leafAt("/data/chem/set"), directoryAt("/data/che"), twoPeopleOn("/data/chem/set"))
 	grant := granting("/data/chem", "/user/eve", 0, "Read")
 	wantRefusal(t, m, admin, fault.Denied, "/data/chem/set takes two people", grant)
+	must(t, admin, denying("/data/chem", "/user/eve", false, "Write"))
+	wantRefusal(t, m, admin, fault.Denied, "/data/chem/set takes two people", denying("/data/chem", "/user/eve", true, "Write"))
 	must(t, admin, granting("/data/che", "/user/eve", 0, "Read"))
 
 	m.Clause("/data/chem/set", command.View, "/role/secret")
-	wantRefusal(t, m, admin, fault.Denied, "/data/chem takes two people", grant)
+	wantRefusal(t, m, admin, fault.Denied, "a hidden path below has a two-person rule: /data/chem takes two people", grant)
 	must(t, m.Operator, grant)
 	must(t, admin, revoking("/data/chem", "/user/eve", "Read"))
 }
@@ -105,4 +107,6 @@ func TestWarningsKnowGrantsDenialsAndMemberships(t *testing.T) {
 	wantWarning(t, m.Operator, "/user/ben is still denied Read by a denial on /data/lab", revoking("/data/lab", "/user/ben", "Read"))
 	// The grant takes the lab past the default on /data.
 	wantWarning(t, m.Operator, "", annotated("/data/lab/set", clauseNote("Write", 0, []string{"/role/admin", "/role/lab"})))
+	wantWarning(t, m.Operator, "this clause alone does not give Admin, which also requires meeting clause 3 for Admin on /data (/role/admin)",
+		annotated("/data/lab/set", clauseNote("Admin", 0, []string{"/role/admin", "/role/lab"})))
 }

@@ -51,16 +51,19 @@ func (s *subject) checkSecondOfChanged(need command.Need) error {
 	return s.checkSecondFor(guarded, need.Operation, need.Path)
 }
 
-// checkSecondBelow applies the two-person rules below a path to a grant on it, which would pass their defaults.
+// checkSecondBelow applies the two-person rules below a path to a change on it that gives access to them too.
 func (s *subject) checkSecondBelow(p path.Path) error {
 	guarded := tree.TwoPeopleBelow(s.r, p, s.now)
 	if guarded == "" {
 		return nil
 	}
-	if !s.mayView(guarded) {
-		guarded = p
+	if s.mayView(guarded) {
+		return s.checkSecondFor(guarded, command.Admin, p)
 	}
-	return s.checkSecondFor(guarded, command.Admin, p)
+	if err := s.checkSecondFor(p, command.Admin, p); err != nil {
+		return fault.In("a hidden path below has a two-person rule", err)
+	}
+	return nil
 }
 
 // checkSecondFor is checkSecond once the node that carries the rule is known.

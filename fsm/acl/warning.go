@@ -35,7 +35,7 @@ func (c *changer) warnOfClause(p path.Path, before []tree.Clause, unique uint64)
 	}
 	for _, r := range is.where(isChanged) {
 		unmet := is.unmetBy(r.Sets, r.Operation, max(c.tx.Time, r.Start))
-		if permission.Grants.AppliesTo(c.tx, p) { // a grant may take the place of the defaults
+		if c.isGrantedToGroup(r.Operation, p) { // that grant may take the place of the defaults
 			unmet = unmet.where(func(other rule) bool { return !other.Default })
 		}
 		if len(unmet) > 0 {
@@ -44,6 +44,16 @@ func (c *changer) warnOfClause(p path.Path, before []tree.Clause, unique uint64)
 	}
 	warnings = slices.DeleteFunc(warnings, func(w string) bool { return w == "" })
 	c.warnings = slices.Compact(warnings)
+}
+
+// isGrantedToGroup reports whether a grant to a role or to everyone covers an operation on a path.
+func (c *changer) isGrantedToGroup(o command.Operation, p path.Path) bool {
+	for grant := range permission.Grants.GroupsAbove(c.tx, p) {
+		if grant.Has(c.tx.Time, o) {
+			return true
+		}
+	}
+	return false
 }
 
 // lossWarning describes the first place at or below a path where somebody loses an operation, or returns "".
