@@ -9,21 +9,22 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/api"
 	"acquired/proto/fault"
+	"acquired/server"
 	"acquired/server/servertest"
 )
 
@@ -35,13 +36,19 @@ type plainCaller struct {
 	node    string
 	conn    *grpc.ClientConn
 	rest    *rester
+	// uninformed is the node that hears of no commits, or nil.
+	uninformed atomic.Pointer[string]
 }
 
 func asPlainCaller(t *testing.T, test func(*testing.T, *plainCaller)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		cluster := servertest.Start(t, servertest.Options{Configure: withHTTPS})
-		p := &plainCaller{t: t, cluster: cluster, node: followerOf(t, cluster, cluster.Operator())}
+		p := &plainCaller{t: t}
+		cluster := servertest.Start(t, servertest.Options{Configure: func(c *server.Config) {
+			withHTTPS(c)
+			c.WrapTransport = func(inner server.RaftTransport) server.RaftTransport { return commitHider{inner, &p.uninformed} }
+		}})
+		p.cluster, p.node = cluster, followerOf(t, cluster, cluster.Operator())
 		cluster.Principal(rosa)
 		cluster.Credential(rosa) // waits for the first keys
 		catchUp(t, cluster, p.node)
@@ -204,28 +211,33 @@ func (p *plainCaller) wantAnswerWithin(limit time.Duration, target string, heade
 
 const describeRoot = "/v1/acl/describe?path=/"
 
-// cutOffAfter leaves the node without a write that it has answered. That may need several attempts,
-// because a follower sometimes gets an entry together with its commit.
+// cutOffAfter leaves the node without a write that it has answered.
 func (p *plainCaller) cutOffAfter(write func()) {
-	ctx := metadata.AppendToOutgoingContext(p.t.Context(), "acquired-read", "any")
-	for isBehind := false; !isBehind; {
-		write()
-		synctest.Wait()
-		status, err := pb.NewClusterClient(p.conn).Status(ctx, &pb.StatusRequest{})
-		if err != nil {
-			p.t.Fatal(err)
-		}
-		isBehind = slices.ContainsFunc(status.Nodes, func(n *pb.NodeStatus) bool { return n.Applied > status.Index })
-	}
+	p.uninformed.Store(&p.node)
+	write()
 	p.cluster.Cut(p.node)
+	p.uninformed.Store(nil)
 	p.connect()
+}
+
+// commitHider sends one node the entries of the log, but does not tell it that they are committed.
+type commitHider struct {
+	server.RaftTransport
+	node *atomic.Pointer[string]
+}
+
+func (h commitHider) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, res *raft.AppendEntriesResponse) error {
+	sent := *req
+	if node := h.node.Load(); node != nil && *node == string(id) {
+		sent.LeaderCommitIndex = 0
+	}
+	return h.RaftTransport.AppendEntries(id, target, &sent, res)
 }
 
 // cutOffAfterWrite returns a path that the node has created for the caller, but lacks.
 func (p *plainCaller) cutOffAfterWrite() string {
-	path := "/data/last"
+	const path = "/data/last"
 	p.cutOffAfter(func() {
-		path += "x"
 		if err := p.create(path); err != nil {
 			p.t.Fatal(err)
 		}
