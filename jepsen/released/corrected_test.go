@@ -25,8 +25,8 @@ func (x terminal) corrected(t *testing.T, session string, e exchange) string {
 	return x.underRulesOfFormat6(t, session, e.command, answer)
 }
 
-// roleWithReusedNumber gives a role the number that two removed roles have had in turn. With version 1 again,
-// a stale edit of one of those would hit it.
+// roleWithReusedNumber is a command whose annotation reuses the number of a removed one. It starts at a
+// higher version, so that a stale edit of the removed annotation fails.
 const roleWithReusedNumber = "acquired role grant /role/reviewer /user/vera -o json"
 
 // settlesLateSale reports whether the release collected the cost of an expired sale in this exchange.
