@@ -26,7 +26,7 @@ func experiment(o *options) (history.Result, error) {
 	defer abort(nil)
 	fmt.Println(o.command)
 	recorder := history.NewRecorder()
-	config := testbed.Config{Nodes: o.nodes, Seed: o.seed, Program: o.program, ServiceProgram: o.service, Dir: o.dir, Now: recorder.Now, Crashed: abort}
+	config := testbed.Config{Nodes: o.nodes, Seed: o.seed, Program: o.program, ServiceProgram: o.service, SyncDelay: o.syncDelay, Dir: o.dir, Now: recorder.Now, Crashed: abort}
 	if o.upgrades() {
 		config.Program, config.Previous = o.previous, o.previous
 	}

@@ -30,6 +30,7 @@ var statuses = map[history.Result]int{history.Valid: 0, history.Invalid: 1, hist
 
 type options struct {
 	duration, patience time.Duration
+	syncDelay          time.Duration
 	seed               uint64
 	nodes              int
 	standby            bool
@@ -106,6 +107,7 @@ func parseFlags() (o *options, err error) {
 	flag.IntVar(&o.nodes, "nodes", 3, "number of voters, 3 or 5")
 	flag.BoolVar(&o.standby, "standby", true, "add a standby, which gets its share of the faults and calls")
 	flag.Float64Var(&o.rate, "rate", 200, "calls per second of all workloads together, at most")
+	flag.DurationVar(&o.syncDelay, "sync", 4*time.Millisecond, "time added to every sync of every node")
 	workloads := flag.String("workloads", "all", "comma-separated `names` of workloads")
 	faults := flag.String("faults", "all", "comma-separated `names` of faults")
 	flag.DurationVar(&o.patience, "patience", 3*time.Minute, "how long to wait for any single event, such as a recovery")
@@ -122,8 +124,8 @@ func parseFlags() (o *options, err error) {
 		return nil, fmt.Errorf("-nodes is %d, and must be 3 or 5", o.nodes)
 	case !(o.rate >= 1):
 		return nil, fmt.Errorf("-rate is %g, and must be at least 1", o.rate)
-	case o.duration < 0 || o.patience <= 0:
-		return nil, errors.New("-time must not be negative, and -patience must be positive")
+	case o.duration < 0 || o.syncDelay < 0 || o.patience <= 0:
+		return nil, errors.New("-time and -sync must not be negative, and -patience must be positive")
 	}
 	if o.workloads, err = choose("workload", *workloads, workload.All(), func(w workload.Workload) string { return w.Name }); err != nil {
 		return nil, err
@@ -142,7 +144,7 @@ func parseFlags() (o *options, err error) {
 		}
 	}
 	o.seed = cmp.Or(o.seed, 1+rand.Uint64N(1e9))
-	o.command = fmt.Sprintf("make test-faults TIME=%s SEED=%d NODES=%d STANDBY=%t RATE=%g WORKLOADS=%s FAULTS=%s", o.duration, o.seed, o.nodes, o.standby, o.rate, *workloads, *faults)
+	o.command = fmt.Sprintf("make test-faults TIME=%s SEED=%d NODES=%d STANDBY=%t RATE=%g SYNC=%s WORKLOADS=%s FAULTS=%s", o.duration, o.seed, o.nodes, o.standby, o.rate, o.syncDelay, *workloads, *faults)
 	o.dir, err = filepath.Abs(cmp.Or(o.dir, filepath.Join("dist", "jepsen", strconv.FormatUint(o.seed, 10))))
 	return o, err
 }

@@ -15,7 +15,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -36,6 +35,8 @@ type Config struct {
 	ServiceProgram string
 	// SharedFiles gives the nodes one directory for folder stores, which no fault touches.
 	SharedFiles bool
+	// SyncDelay is added to every sync of every node.
+	SyncDelay time.Duration
 	// Dir gets the logs of the nodes.
 	Dir string
 	// Now is the clock of the run.
@@ -92,11 +93,12 @@ type Cluster struct {
 
 // Start creates a cluster and starts its agents. It does not wait for them.
 func Start(config Config) (*Cluster, error) {
-	if !Isolated() {
-		return nil, errors.New("the testbed needs namespaces of its own")
+	network, err := NewNetwork(config.Seed, 0)
+	if err != nil {
+		return nil, err
 	}
 	c := &Cluster{
-		Network: newNetwork(config.Seed), program: config.Program, previous: config.Previous, scratch: filepath.Join(config.Dir, "scratch"),
+		Network: network, program: config.Program, previous: config.Previous, scratch: filepath.Join(config.Dir, "scratch"),
 		serviceProgram: config.ServiceProgram, logDir: config.Dir, sharedFiles: config.SharedFiles, now: config.Now, crashed: config.Crashed,
 	}
 	if err := os.MkdirAll(c.scratch, 0o700); err != nil {
@@ -106,9 +108,6 @@ func Start(config Config) (*Cluster, error) {
 		return nil, fmt.Errorf("mount %s: %w", c.scratch, err)
 	}
 	if err := os.Setenv("ACQUIRED_HOME", c.Path("home")); err != nil { // the command line writes there
-		return nil, err
-	}
-	if err := c.Network.attach(clientHost, os.Getpid()); err != nil {
 		return nil, err
 	}
 	var hosts []string
@@ -129,6 +128,7 @@ func Start(config Config) (*Cluster, error) {
 		}
 	}
 	for _, n := range c.Nodes {
+		n.Host.Syncs.Set(config.SyncDelay)
 		if err := n.Start(); err != nil {
 			return nil, err
 		}
@@ -162,13 +162,8 @@ func (c *Cluster) Standby() *Node {
 func (c *Cluster) addNode(number int, logDir string) (err error) {
 	id := "node" + strconv.Itoa(number)
 	n := &Node{ID: id, Number: number, Program: c.program, cluster: c, config: c.Path("cluster", id, "agent.yaml")}
-	holder := exec.Command("sleep", "infinity")
-	holder.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
-	if err := holder.Start(); err != nil {
-		return fmt.Errorf("create a network namespace: %w", err)
-	}
-	n.namespace = holder.Process.Pid
-	if err := c.Network.attach(number, n.namespace); err != nil {
+	n.Host, err = c.Network.AddHost(number)
+	if err != nil {
 		return err
 	}
 	if n.Disk, err = newDisk(c.Path(id)); err != nil {

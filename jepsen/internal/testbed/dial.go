@@ -48,7 +48,16 @@ func (c *Cluster) Authority() (cluster string, ca []byte) {
 	return file.Cluster, []byte(file.CA)
 }
 
-func (c *Cluster) dial(contextFile string, withCertificate bool) (conns Conns, err error) {
+func (c *Cluster) dial(contextFile string, withCertificate bool) (Conns, error) {
+	var addresses []string
+	for _, n := range c.Nodes {
+		addresses = append(addresses, n.Address())
+	}
+	return Dial(contextFile, addresses, withCertificate)
+}
+
+// Dial connects to each address, as a client of the cluster in the context file.
+func Dial(contextFile string, addresses []string, withCertificate bool) (conns Conns, err error) {
 	file, err := contextfile.Read(contextFile)
 	if err != nil {
 		return nil, err
@@ -66,8 +75,8 @@ func (c *Cluster) dial(contextFile string, withCertificate bool) (conns Conns, e
 		Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.5, MaxDelay: 500 * time.Millisecond},
 		MinConnectTimeout: time.Minute,
 	}
-	for _, n := range c.Nodes {
-		conn, err := grpc.NewClient("passthrough:///"+n.Address(), grpc.WithTransportCredentials(credentials.NewTLS(config)),
+	for _, address := range addresses {
+		conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(credentials.NewTLS(config)),
 			grpc.WithConnectParams(reconnect), grpc.WithDisableRetry(), grpc.WithNoProxy(),
 			grpc.WithStaticStreamWindowSize(1<<20), grpc.WithStaticConnWindowSize(1<<20))
 		if err != nil {

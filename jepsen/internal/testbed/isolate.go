@@ -15,7 +15,7 @@ func Available() error {
 	if os.Geteuid() != 0 {
 		return errors.New("network namespaces and loop devices require root")
 	}
-	for _, program := range []string{"ip", "nsenter", "mount", "mkfs.ext4"} {
+	for _, program := range []string{"ip", "mount", "mkfs.ext4"} {
 		if _, err := exec.LookPath(program); err != nil {
 			return fmt.Errorf("%s is not installed", program)
 		}

@@ -1,6 +1,7 @@
 package testbed
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -47,14 +48,39 @@ type Network struct {
 	random  *rand.Rand
 	devices map[int]*os.File
 	rules   map[*Rule]bool
+
+	latency   time.Duration
+	inTransit chan heldPacket // in the order in which they are due
 }
 
-func newNetwork(seed uint64) *Network {
-	return &Network{random: rand.New(rand.NewPCG(seed, 1)), devices: make(map[int]*os.File), rules: make(map[*Rule]bool)}
+// heldPacket is a packet that waits for the latency of the network.
+type heldPacket struct {
+	data []byte
+	to   *os.File
+	due  time.Time
 }
 
-// attach creates the device of a host in the network namespace of a process.
-func (n *Network) attach(host, pid int) error {
+// NewNetwork returns a network with the calling process as its client. Packets between hosts take at
+// least the latency, which does not reorder them.
+func NewNetwork(seed uint64, latency time.Duration) (*Network, error) {
+	if !Isolated() {
+		return nil, errors.New("the testbed needs namespaces of its own")
+	}
+	n := &Network{
+		random: rand.New(rand.NewPCG(seed, 1)), devices: make(map[int]*os.File), rules: make(map[*Rule]bool),
+		latency: latency, inTransit: make(chan heldPacket, 4096),
+	}
+	go func() {
+		for packet := range n.inTransit {
+			sleepUntil(packet.due)
+			_, _ = packet.to.Write(packet.data)
+		}
+	}()
+	return n, n.attach(clientHost)
+}
+
+// attach creates the device of a host in the network namespace of the calling thread.
+func (n *Network) attach(host int) error {
 	name := "host" + strconv.Itoa(host)
 	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -74,11 +100,8 @@ func (n *Network) attach(host, pid int) error {
 	n.devices[host] = device
 	n.mu.Unlock()
 	go n.route(host, device)
-	if _, err := run("ip", "link", "set", name, "netns", strconv.Itoa(pid)); err != nil {
-		return err
-	}
 	setup := fmt.Sprintf("ip link set lo up && ip address add %s/24 dev %s && ip link set %[2]s mtu %d up", hostAddress(host), name, mtu)
-	_, err = run("nsenter", "--net", "--target", strconv.Itoa(pid), "sh", "-c", setup)
+	_, err = run("sh", "-c", setup)
 	return err
 }
 
@@ -106,6 +129,10 @@ func (n *Network) route(from int, device *os.File) {
 				continue
 			}
 			held := append([]byte(nil), packet...)
+			if delay == n.latency {
+				n.inTransit <- heldPacket{held, to, time.Now().Add(delay)}
+				continue
+			}
 			time.AfterFunc(delay, func() { _, _ = to.Write(held) })
 		}
 	}
@@ -121,7 +148,7 @@ func (n *Network) decide(from, to int) (device *os.File, copies int, delay time.
 	if from == clientHost || to == clientHost {
 		return device, 1, 0
 	}
-	copies = 1
+	copies, delay = 1, n.latency
 	for rule := range n.rules {
 		if !rule.Match(from, to) {
 			continue

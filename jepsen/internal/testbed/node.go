@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -19,17 +18,17 @@ type Node struct {
 	ID string
 	// Number counts from 1.
 	Number int
+	Host   *Host
 	Disk   *Disk
 	// Program is the binary that Start runs.
 	Program string
 	// Standby is set for a member that must never vote.
 	Standby bool
 
-	cluster   *Cluster
-	config    string
-	namespace int // the pid of a process that keeps the network namespace alive
-	clock     *os.File
-	logFile   *os.File
+	cluster *Cluster
+	config  string
+	clock   *os.File
+	logFile *os.File
 
 	mu    sync.Mutex
 	agent *agent
@@ -57,7 +56,7 @@ func (n *Node) Start() error {
 	if n.Running() {
 		return nil
 	}
-	cmd := exec.Command("nsenter", "--net", "--target", strconv.Itoa(n.namespace), n.Program, "agent", "--config", n.config)
+	cmd := exec.Command(n.Program, "agent", "--config", n.config)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	cmd.ExtraFiles = append(make([]*os.File, clockFD-3), n.clock) // the first is descriptor 3
 	output, err := cmd.StderrPipe()
@@ -65,7 +64,7 @@ func (n *Node) Start() error {
 		return err
 	}
 	cmd.Stdout = cmd.Stderr
-	if err := cmd.Start(); err != nil {
+	if err := n.Host.Start(cmd); err != nil {
 		return fmt.Errorf("start %s: %w", n.ID, err)
 	}
 	a := &agent{process: cmd.Process, program: n.Program, exited: make(chan struct{})}
