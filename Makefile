@@ -133,10 +133,11 @@ TIME ?= 5m
 NODES ?= 3
 STANDBY ?= true
 RATE ?= 200
+SYNC ?= 4ms
 WORKLOADS ?= all
 FAULTS ?= all
-test-faults: ## inject mixed faults and check every answer; needs root: TIME SEED NODES STANDBY RATE WORKLOADS FAULTS
-	go run ./jepsen/run -time $(TIME) -nodes $(NODES) -standby=$(STANDBY) -rate $(RATE) -workloads $(WORKLOADS) -faults $(FAULTS) \
+test-faults: ## inject mixed faults and check every answer; needs root: TIME SEED NODES STANDBY RATE SYNC WORKLOADS FAULTS
+	go run ./jepsen/run -time $(TIME) -nodes $(NODES) -standby=$(STANDBY) -rate $(RATE) -sync $(SYNC) -workloads $(WORKLOADS) -faults $(FAULTS) \
 		$(if $(filter file,$(origin SEED)),,-seed $(SEED))
 
 test-fault-scenarios: ## the scenario tests of jepsen, with more rounds
@@ -183,7 +184,7 @@ fuzz: ## fuzz each target for FUZZTIME
 	sh .ci/fuzz $(FUZZTIME)
 
 ### Benchmarks
-.PHONY: bench bench-centre bench-etcd-postgres bench-spicedb bench-plots bench-file-transfers bench-restart
+.PHONY: bench bench-centre bench-etcd-postgres bench-machines bench-spicedb bench-plots bench-file-transfers bench-restart
 
 bench: ## benchmarks
 	go test -run '^$$' -bench . -benchmem ./...
@@ -194,18 +195,22 @@ bench-centre: build ## every page and everyday task on a centre with five millio
 	go test -count 1 -timeout 4h -v -run '^TestLargeCentre$$/($(PHASES))' ./jepsen/internal/centre -args -program $(CURDIR)/bin/acquired \
 		-data $(abspath $(CENTRE)) -jobs $(JOBS) -tasks '$(TASKS)' -profiles '$(abspath $(PROFILES))'
 
-bench-etcd-postgres: build ## the program beside etcd, which it builds, and Debian's postgresql
-	go -C jepsen/versus build -o ../../bin/etcd go.etcd.io/etcd/server/v3
+bench-etcd-postgres: build bin/etcd ## the program beside etcd, which it builds, and Debian's postgresql
 	cd jepsen/versus && go run . -acquired ../../bin/acquired -etcd $(CURDIR)/bin/etcd -to ../../docs/operate/performance && go run ./figures
+
+bench-machines: build bin/etcd ## the same with slow syncs and a network between the nodes; needs root: BENCH_FLAGS
+	cd jepsen/versus && go run . -machines -acquired $(CURDIR)/bin/acquired -etcd $(CURDIR)/bin/etcd $(BENCH_FLAGS)
 
 SPICEDB ?= bin/spicedb
 bench-spicedb: build $(SPICEDB) ## permission checks beside SpiceDB, which it builds, on Debian's postgresql: SPICEDB BENCH_FLAGS
 	cd jepsen/versus/spicedb && go run . -acquired $(CURDIR)/bin/acquired -spicedb $(abspath $(SPICEDB)) $(BENCH_FLAGS)
 
-# A temporary module gives SpiceDB the dependencies of its own release.
-bin/spicedb:
+# A temporary module gives each peer the dependencies of its own release.
+bin/etcd: PEER = go.etcd.io/etcd/server/v3@v3.7.4
+bin/spicedb: PEER = github.com/authzed/spicedb/cmd/spicedb@v1.56.2
+bin/etcd bin/spicedb:
 	module=$$(mktemp -d) && trap 'rm -r "$$module"' EXIT && cd "$$module" && go mod init peer && \
-		go get -tool github.com/authzed/spicedb/cmd/spicedb@v1.56.2 && go build -o $(CURDIR)/$@ github.com/authzed/spicedb/cmd/spicedb
+		go get -tool $(PEER) && go build -o $(CURDIR)/$@ tool
 
 bench-plots: build ## measure the program and draw the plots in docs/operate/performance
 	cd jepsen/versus && go run ./figures -acquired ../../bin/acquired

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"golang.org/x/sync/errgroup"
 
 	"acquired/jepsen/versus/internal/harness"
 )
@@ -17,6 +19,8 @@ type etcd struct {
 	*harness.Processes
 	// clients each have one connection to every node, and call the nodes in turn.
 	clients []*clientv3.Client
+	// nodes has a client for each single node.
+	nodes []*clientv3.Client
 	// barePut makes a write one put, instead of a transfer.
 	barePut bool
 }
@@ -44,13 +48,13 @@ func startEtcd(ctx context.Context, s settings, barePut bool) (peer, error) {
 
 func (e *etcd) begin(ctx context.Context, s settings) error {
 	var endpoints, members []string
-	address := func(port int) string { return fmt.Sprintf("http://127.0.0.1:%d", s.basePort+port) }
+	address := func(port int) string { return fmt.Sprintf("http://%s:%d", s.ip(port/2), s.basePort+port) }
 	for i := range 3 {
 		endpoints = append(endpoints, address(2*i))
 		members = append(members, fmt.Sprintf("n%d=%s", i, address(2*i+1)))
 	}
 	for i := range 3 {
-		if err := e.Start(ctx, s.etcd, "--name", fmt.Sprintf("n%d", i), "--data-dir", fmt.Sprintf("n%d", i),
+		if err := s.startNode(ctx, e.Processes, i, s.etcd, "--name", fmt.Sprintf("n%d", i), "--data-dir", fmt.Sprintf("n%d", i),
 			"--listen-client-urls", address(2*i), "--advertise-client-urls", address(2*i),
 			"--listen-peer-urls", address(2*i+1), "--initial-advertise-peer-urls", address(2*i+1),
 			"--initial-cluster", strings.Join(members, ",")); err != nil {
@@ -64,19 +68,40 @@ func (e *etcd) begin(ctx context.Context, s settings) error {
 		}
 		e.clients = append(e.clients, client)
 	}
-	return harness.Await(ctx, func(ctx context.Context) error {
-		for i := range accounts {
-			if err := put(ctx, e.clients[i%etcdClients], i, 0); err != nil {
-				return err
-			}
+	for _, endpoint := range endpoints {
+		client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, DialTimeout: 10 * time.Second})
+		if err != nil {
+			return err
 		}
-		return nil
+		e.nodes = append(e.nodes, client)
+	}
+	return harness.Await(ctx, func(ctx context.Context) error {
+		clients := slices.Concat(e.clients, e.nodes)
+		var group errgroup.Group
+		group.SetLimit(64)
+		for i := range accounts {
+			group.Go(func() error { return put(ctx, clients[i%len(clients)], i, 0) })
+		}
+		return group.Wait()
 	})
+}
+
+func (e *etcd) leader(ctx context.Context) (int, error) {
+	for i, node := range e.nodes {
+		status, err := node.Status(ctx, node.Endpoints()[0])
+		if err != nil {
+			return 0, err
+		}
+		if status.Leader == status.Header.MemberId {
+			return i, nil
+		}
+	}
+	return 0, errNoLeader
 }
 
 func (e *etcd) stop() error {
 	var err error
-	for _, client := range e.clients {
+	for _, client := range slices.Concat(e.clients, e.nodes) {
 		err = errors.Join(err, client.Close())
 	}
 	return errors.Join(err, e.Stop())
@@ -94,13 +119,19 @@ func (e *etcd) rate(ctx context.Context, work string, callers int, duration time
 	return harness.Drive(ctx, callers, duration, func(ctx context.Context, caller, n int) error {
 		account, other := pair(caller, n)
 		client := e.clients[caller%etcdClients]
-		if work == "write" && e.barePut {
-			return put(ctx, client, account, n)
+		if work == writeThenRead {
+			client = e.nodes[(caller+n)%len(e.nodes)]
 		}
-		if work == "write" {
+		write := func() error {
+			if e.barePut {
+				return put(ctx, client, account, n)
+			}
 			return etcdTransfer(ctx, client, fmt.Sprintf("%d:%d", caller, n), account, other)
 		}
-		_, err := client.Get(ctx, key(account))
-		return err
+		read := func() error {
+			_, err := client.Get(ctx, key(account))
+			return err
+		}
+		return perform(work, write, read)
 	})
 }

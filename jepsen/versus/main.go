@@ -2,6 +2,8 @@
 // turn. It prints calls a second, as medians over the rounds. acquired is measured twice: with one
 // plain gRPC call for each request, which is how etcd's client calls, and with its Go client.
 // Both call as an ordinary principal. Plain gRPC is also measured as an operator, who skips the access rules.
+//
+// With -machines, each node has its own network namespace, and syncs and packets are delayed.
 package main
 
 import (
@@ -19,6 +21,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"acquired/jepsen/internal/testbed"
 	"acquired/jepsen/versus/internal/harness"
 )
 
@@ -30,6 +33,12 @@ type settings struct {
 	duration                 time.Duration
 	basePort                 int
 	to                       string
+
+	machines bool
+	conditions
+	previous string
+	// hosts is nil on loopback.
+	hosts []*testbed.Host
 }
 
 // works are what callers do: write is a transfer, and read is a linearizable read of a balance.
@@ -72,8 +81,10 @@ func (s settings) contenders(work string) []contender {
 	return all
 }
 
+var defaultCallers = []int{1, 16, 256}
+
 func main() {
-	s := settings{callers: []int{1, 16, 256}}
+	s := settings{callers: defaultCallers}
 	flag.StringVar(&s.acquired, "acquired", "acquired", "the program of acquired")
 	flag.StringVar(&s.etcd, "etcd", "etcd", "the program of etcd")
 	flag.StringVar(&s.postgres, "postgres", "/usr/lib/postgresql/15/bin", "the folder with the programs of PostgreSQL, or empty to leave it out")
@@ -85,18 +96,47 @@ func main() {
 		s.callers, err = parseCallers(list)
 		return err
 	})
+	flag.BoolVar(&s.machines, "machines", false, "imitate separate machines; requires root, and absolute paths of programs")
+	flag.DurationVar(&s.sync, "sync", 4*time.Millisecond, "with -machines: time added to each sync")
+	flag.DurationVar(&s.roundTrip, "round-trip", time.Millisecond, "with -machines: time added to a round trip between nodes")
+	flag.DurationVar(&s.slowFor, "slow-for", time.Minute, "with -machines: how long the leader's disk is slow before the last row; 0 skips that row")
+	flag.StringVar(&s.previous, "previous", "", "with -machines: another build of acquired to compare with")
 	flag.Parse()
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt)
-	defer cancel()
-	rates, err := measure(ctx, s)
-	if err == nil && s.to != "" {
-		err = save(s, rates)
-	}
+	status, err := run(s)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "versus:", err)
-		os.Exit(1)
+		status = 1
+	}
+	os.Exit(status)
+}
+
+func run(s settings) (status int, err error) {
+	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer cancel()
+	switch {
+	case !s.machines:
+		return 0, compareOnLoopback(ctx, s)
+	case s.to != "" || !slices.Equal(s.callers, defaultCallers):
+		return 0, errors.New("-to and -callers cannot be combined with -machines")
+	case testbed.Isolated():
+		return 0, compareOnMachines(ctx, s, os.Stdout)
+	}
+	if err := testbed.Available(); err != nil {
+		return 0, err
+	}
+	return testbed.Isolate(os.Args[1:])
+}
+
+func compareOnLoopback(ctx context.Context, s settings) error {
+	rates, err := measure(ctx, s)
+	if err != nil {
+		return err
 	}
 	show(os.Stdout, s, rates)
+	if s.to == "" {
+		return nil
+	}
+	return save(s, rates)
 }
 
 func parseCallers(list string) (all []int, err error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -15,7 +16,7 @@ import (
 )
 
 // postgres is a primary with two standbys, one of which must have a write on its disk before it is
-// answered. Its clients use a socket in the folder, without TLS.
+// answered. It has no TLS, and on loopback it uses a socket in the folder.
 type postgres struct {
 	*harness.Processes
 	programs string
@@ -59,20 +60,32 @@ func (p *postgres) begin(ctx context.Context, s settings) (err error) {
 	if err := p.Run(ctx, p.program("initdb"), "-D", "n0", "-U", "bench", "-A", "trust"); err != nil {
 		return err
 	}
+	primary := p.Folder
+	if s.hosts != nil {
+		primary = s.ip(0)
+		const trustNeighbours = "host all,replication bench samenet trust\n"
+		if err := os.WriteFile(filepath.Join(p.Folder, "n0", "pg_hba.conf"), []byte(trustNeighbours), 0o600); err != nil {
+			return err
+		}
+	}
 	port := func(node int) string { return strconv.Itoa(s.basePort + node) }
 	for i := range 3 {
 		data := fmt.Sprintf("n%d", i)
 		if i > 0 {
-			if err := p.Run(ctx, p.program("pg_basebackup"), "-h", p.Folder, "-p", port(0), "-U", "bench", "-D", data, "-R", "-c", "fast"); err != nil {
+			if err := p.Run(ctx, p.program("pg_basebackup"), "-h", primary, "-p", port(0), "-U", "bench", "-D", data, "-R", "-c", "fast"); err != nil {
 				return err
 			}
 		}
-		if err := p.Start(ctx, p.program("postgres"), "-D", data, "-k", p.Folder, "-p", port(i),
-			"-c", "listen_addresses=", "-c", "max_connections=1100", "-c", "max_wal_size=4GB"); err != nil {
+		listen := ""
+		if s.hosts != nil {
+			listen = s.ip(i)
+		}
+		if err := s.startNode(ctx, p.Processes, i, p.program("postgres"), "-D", data, "-k", p.Folder, "-p", port(i),
+			"-c", "listen_addresses="+listen, "-c", "max_connections=1100", "-c", "max_wal_size=4GB"); err != nil {
 			return err
 		}
 		if i == 0 {
-			if err := p.connect(ctx, port(0), slices.Max(s.callers)); err != nil {
+			if err := p.connect(ctx, primary, port(0), slices.Max(s.callers)); err != nil {
 				return err
 			}
 		}
@@ -87,8 +100,8 @@ func (p *postgres) begin(ctx context.Context, s settings) (err error) {
 
 func (p *postgres) program(name string) string { return filepath.Join(p.programs, name) }
 
-func (p *postgres) connect(ctx context.Context, port string, callers int) error {
-	config, err := pgxpool.ParseConfig(fmt.Sprintf("host=%s port=%s user=bench dbname=postgres", p.Folder, port))
+func (p *postgres) connect(ctx context.Context, host, port string, callers int) error {
+	config, err := pgxpool.ParseConfig(fmt.Sprintf("host=%s port=%s user=bench dbname=postgres", host, port))
 	if err != nil {
 		return err
 	}
@@ -141,11 +154,14 @@ func (p *postgres) rate(ctx context.Context, work string, callers int, duration 
 	p.load++
 	return harness.Drive(ctx, callers, duration, func(ctx context.Context, caller, n int) error {
 		from, to := pair(caller, n)
-		if work == "write" {
+		write := func() error {
 			_, err := p.client.Exec(ctx, transferQuery, fmt.Sprintf("%d:%d:%d", p.load, caller, n), from, to)
 			return err
 		}
-		var balance int64
-		return p.client.QueryRow(ctx, balanceQuery, from).Scan(&balance)
+		read := func() error {
+			var balance int64
+			return p.client.QueryRow(ctx, balanceQuery, from).Scan(&balance)
+		}
+		return perform(work, write, read)
 	})
 }

@@ -49,8 +49,13 @@ func (p *Processes) Run(ctx context.Context, name string, args ...string) error 
 
 // Start starts a node.
 func (p *Processes) Start(ctx context.Context, name string, args ...string) error {
+	return p.StartWith(ctx, (*exec.Cmd).Start, name, args...)
+}
+
+// StartWith starts a node through a function, which decides where it runs.
+func (p *Processes) StartWith(ctx context.Context, start func(*exec.Cmd) error, name string, args ...string) error {
 	cmd := p.command(ctx, name, args...)
-	if err := cmd.Start(); err != nil {
+	if err := start(cmd); err != nil {
 		return err
 	}
 	p.running = append(p.running, cmd)

@@ -1,0 +1,146 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc/metadata"
+
+	"acquired/jepsen/internal/testbed"
+	"acquired/jepsen/versus/internal/harness"
+	pb "acquired/proto/acquired/v1"
+)
+
+// agents is acquired on separate hosts. An operator calls all nodes in turn, with plain gRPC.
+type agents struct {
+	*harness.Processes
+	conns     testbed.Conns
+	transfers atomic.Int64
+}
+
+var nodeIDs = []string{"node1", "node2", "node3"}
+
+func startAgents(program string) func(context.Context, settings) (peer, error) {
+	return func(ctx context.Context, s settings) (peer, error) {
+		nodes, err := harness.NewProcesses()
+		if err != nil {
+			return nil, err
+		}
+		a := &agents{Processes: nodes}
+		if err := a.begin(ctx, s, program); err != nil {
+			return nil, errors.Join(a.Explain("start", err), a.stop())
+		}
+		return a, nil
+	}
+}
+
+func (a *agents) begin(ctx context.Context, s settings, program string) error {
+	hosts := []string{s.ip(0), s.ip(1), s.ip(2)}
+	if err := a.Run(ctx, program, "cluster", "init", "cluster", "--host", strings.Join(hosts, ",")); err != nil {
+		return err
+	}
+	var addresses []string
+	for i, id := range nodeIDs {
+		if err := s.startNode(ctx, a.Processes, i, program, "agent", "--config", filepath.Join("cluster", id, "agent.yaml")); err != nil {
+			return err
+		}
+		addresses = append(addresses, hosts[i]+":7400")
+	}
+	var err error
+	a.conns, err = testbed.Dial(filepath.Join(a.Folder, "cluster", "operator.context"), slices.Repeat(addresses, etcdClients), true)
+	if err != nil {
+		return err
+	}
+	if err := harness.Await(ctx, a.verify); err != nil {
+		return err
+	}
+	return a.openAccounts(ctx)
+}
+
+func (a *agents) openAccounts(ctx context.Context) error {
+	ledger := pb.NewLedgerClient(a.conns[0])
+	if _, err := ledger.CreateAsset(ctx, &pb.CreateAssetRequest{Code: "X"}); err != nil {
+		return err
+	}
+	var group errgroup.Group
+	group.SetLimit(64)
+	for i := range accounts {
+		group.Go(func() error {
+			_, err := ledger.OpenAccount(ctx, &pb.OpenAccountRequest{Path: key(i), Asset: "X", Overdraft: "unlimited"})
+			return err
+		})
+	}
+	return group.Wait()
+}
+
+func withLatest(ctx context.Context) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, "acquired-read", "latest")
+}
+
+// verify checks that every node has each transfer exactly once.
+func (a *agents) verify(ctx context.Context) error {
+	want := strconv.FormatInt(a.transfers.Load(), 10)
+	for _, conn := range a.conns {
+		books, err := pb.NewLedgerClient(conn).TrialBalance(withLatest(ctx), &pb.TrialBalanceRequest{})
+		if err != nil {
+			return err
+		}
+		got := "0"
+		if len(books.Assets) > 0 {
+			got = books.Assets[0].DebitsPosted
+		}
+		if got != want {
+			return fmt.Errorf("%s has %s transfers, want %s", conn.Target(), got, want)
+		}
+	}
+	return nil
+}
+
+func (a *agents) rate(ctx context.Context, work string, callers int, duration time.Duration) (float64, error) {
+	rate, err := harness.Drive(ctx, callers, duration, func(ctx context.Context, caller, n int) error {
+		from, to := pair(caller, n)
+		firstConn := caller % etcdClients * len(nodeIDs)
+		ledger := pb.NewLedgerClient(a.conns[firstConn+(caller+n)%len(nodeIDs)])
+		write := func() error {
+			transfer := &pb.Transfer{Id: fmt.Sprint("bench:", a.transfers.Add(1)), Debit: key(from), Credit: key(to), Amount: "1"}
+			_, err := ledger.Transfer(ctx, &pb.TransferRequest{Transfers: []*pb.Transfer{transfer}})
+			return err
+		}
+		read := func() error {
+			_, err := ledger.Balance(withLatest(ctx), &pb.BalanceRequest{Path: key(from)})
+			return err
+		}
+		return perform(work, write, read)
+	})
+	if err != nil {
+		return 0, err
+	}
+	return rate, a.verify(ctx)
+}
+
+func (a *agents) leader(ctx context.Context) (int, error) {
+	status, err := pb.NewClusterClient(a.conns[0]).Status(ctx, &pb.StatusRequest{})
+	if err != nil {
+		return 0, err
+	}
+	if status.Leader == "" {
+		return 0, errNoLeader
+	}
+	return slices.Index(nodeIDs, status.Leader), nil
+}
+
+func (a *agents) stop() error {
+	var err error
+	for _, conn := range a.conns {
+		err = errors.Join(err, conn.Close())
+	}
+	return errors.Join(err, a.Stop())
+}

@@ -1,0 +1,165 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"runtime"
+	"text/tabwriter"
+	"time"
+
+	"acquired/jepsen/internal/testbed"
+	"acquired/jepsen/versus/internal/harness"
+)
+
+// conditions describe separate machines, which -machines imitates with network namespaces.
+type conditions struct {
+	sync, roundTrip time.Duration
+	// slowFor is how long the leader's disk is slow before the last row is measured.
+	slowFor time.Duration
+}
+
+// slowSync is the time of a sync on the slow disk.
+const slowSync = 100 * time.Millisecond
+
+var (
+	machineRows   = []row{{"write", 1}, {"write", 16}, {writeThenRead, 1}, {"read", 1}}
+	slowLeaderRow = row{"write, slow leader", 16}
+)
+
+var errNoLeader = errors.New("the cluster has no leader")
+
+// A leaderFinder is a peer that elects its leader.
+type leaderFinder interface {
+	// leader returns the number of the leading node, counted from 0.
+	leader(ctx context.Context) (int, error)
+}
+
+// compareOnMachines measures each contender under the conditions, and prints the table. The process
+// must have namespaces of its own.
+func compareOnMachines(ctx context.Context, s settings, w io.Writer) error {
+	// Threads that sleep for a packet or a sync must not keep the callers from running.
+	runtime.GOMAXPROCS(runtime.NumCPU() + 16)
+	network, err := testbed.NewNetwork(0, s.roundTrip/2)
+	if err != nil {
+		return err
+	}
+	for i := range 3 {
+		host, err := network.AddHost(i + 1)
+		if err != nil {
+			return err
+		}
+		s.hosts = append(s.hosts, host)
+	}
+	contenders := []contender{{"acquired", startAgents(s.acquired)}, etcdPut, etcdSame}
+	if s.previous != "" {
+		contenders = append(contenders, contender{"previous", startAgents(s.previous)})
+	}
+	if s.postgres != "" {
+		contenders = append(contenders, postgreSQL)
+	}
+	rates := make([]map[row][]float64, len(contenders))
+	for at := range rates {
+		rates[at] = make(map[row][]float64)
+	}
+	for round := range s.rounds {
+		for at, c := range contenders {
+			slowsLeader := round == s.rounds-1 && s.slowFor > 0 && c.name != etcdSame.name
+			if err := measureOnMachines(ctx, s, c, slowsLeader, rates[at]); err != nil {
+				return fmt.Errorf("%s: %w", c.name, err)
+			}
+		}
+	}
+	return showMachines(w, contenders, rates)
+}
+
+// measureOnMachines starts a cluster, and adds one round of measurements to rates.
+func measureOnMachines(ctx context.Context, s settings, c contender, slowsLeader bool, rates map[row][]float64) (err error) {
+	s.delaySyncs(0)
+	p, err := c.start(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		s.delaySyncs(0)
+		err = errors.Join(err, p.stop())
+	}()
+	s.delaySyncs(s.sync)
+	for _, r := range machineRows {
+		rate, err := p.rate(ctx, r.work, r.callers, s.duration)
+		if err != nil {
+			return fmt.Errorf("%s with %d callers: %w", r.work, r.callers, err)
+		}
+		rates[r] = append(rates[r], rate)
+	}
+	finder, electsLeader := p.(leaderFinder)
+	if !slowsLeader || !electsLeader {
+		return nil
+	}
+	leader, err := finder.leader(ctx)
+	if err != nil {
+		return err
+	}
+	s.hosts[leader].Syncs.Set(slowSync)
+	rates[slowLeaderRow], err = measureAfterLoad(ctx, s, p)
+	return err
+}
+
+// measureAfterLoad writes for s.slowFor, and then measures all rounds. No call may fail meanwhile.
+func measureAfterLoad(ctx context.Context, s settings, p peer) (rates []float64, err error) {
+	if _, err := p.rate(ctx, "write", slowLeaderRow.callers, s.slowFor); err != nil {
+		return nil, err
+	}
+	for range s.rounds {
+		rate, err := p.rate(ctx, "write", slowLeaderRow.callers, s.duration)
+		if err != nil {
+			return nil, err
+		}
+		rates = append(rates, rate)
+	}
+	return rates, nil
+}
+
+func (s settings) delaySyncs(delay time.Duration) {
+	for _, host := range s.hosts {
+		host.Syncs.Set(delay)
+	}
+}
+
+// ip returns the address of a node, counted from 0.
+func (s settings) ip(node int) string {
+	if s.hosts == nil {
+		return "127.0.0.1"
+	}
+	return s.hosts[node].IP
+}
+
+// startNode starts a node on its host, or else on loopback.
+func (s settings) startNode(ctx context.Context, nodes *harness.Processes, node int, program string, args ...string) error {
+	if s.hosts == nil {
+		return nodes.Start(ctx, program, args...)
+	}
+	return nodes.StartWith(ctx, s.hosts[node].Start, program, args...)
+}
+
+// showMachines prints the medians, each with the first contender's as a multiple of it.
+func showMachines(w io.Writer, contenders []contender, rates []map[row][]float64) error {
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprint(table, "per second\tcallers\t")
+	for _, c := range contenders {
+		fmt.Fprintf(table, "%s\t", c.name)
+	}
+	for _, r := range append(machineRows, slowLeaderRow) {
+		fmt.Fprintf(table, "\n%s\t%d\t", r.work, r.callers)
+		for _, measured := range rates {
+			if len(measured[r]) > 0 {
+				median := harness.Median(measured[r])
+				fmt.Fprintf(table, "%.0f (%.2f)", median, harness.Median(rates[0][r])/median)
+			}
+			fmt.Fprint(table, "\t")
+		}
+	}
+	fmt.Fprintln(table, "\nIn parentheses: acquired, as a multiple of that figure.")
+	return table.Flush()
+}
