@@ -22,6 +22,7 @@
 //
 //   - Opening the store, and migrating a log of format 1: logstore.go, folder.go.
 //   - Raft's LogStore and StableStore: log.go, stable.go, cache.go.
+//   - A leader's writes, which are synced in the background: background.go.
 //   - Segment files: segments.go, segment.go, frame.go, sync_*.go.
 //   - Crash recovery and corruption checks: replay.go, newest.go, seal.go, pages.go.
 //   - Failed and stalled writes: failure.go, write.go.

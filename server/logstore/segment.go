@@ -66,12 +66,12 @@ func (s *segment) remove(folder string) error {
 
 func segmentName(number uint64) string { return fmt.Sprintf("%016x", number) }
 
-// write puts the frame at the offset and returns when it is on disk.
+// write puts the frame at the offset. It does not sync it.
 func (s *segment) write(frame []byte, offset int64) error {
 	if _, err := s.file.WriteAt(frame, offset); err != nil {
 		// A limit on the size of files ends a write in the middle of a sector, as no crash does.
 		_, _ = s.file.WriteAt(make([]byte, len(frame)), offset)
 		return err
 	}
-	return syncData(s.file)
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -22,6 +23,7 @@ type segments struct {
 	spare  chan *segment // nil until one is being filled
 	// recordNewest, if set, is called after the first write to each segment.
 	recordNewest func(name string) error
+	beforeSync   func(file string, offset int64) error // see Config.BeforeSync
 
 	mu          sync.RWMutex // of what follows, which only the writer changes
 	files       []*segment   // the oldest first; none after Close
@@ -77,12 +79,27 @@ func (l *segments) GetLog(index uint64, log *raft.Log) error {
 }
 
 // StoreLogs stores sealed entries.
-func (l *segments) StoreLogs(logs []*raft.Log) error {
+func (l *segments) StoreLogs(logs []*raft.Log) error { return l.append(l.frameOf(logs)) }
+
+// storeLogsEarly is like StoreLogs, but makes the entries readable before the sync, and then calls readable.
+func (l *segments) storeLogsEarly(logs []*raft.Log, readable func()) error {
+	if err := l.writeFrame(l.frameOf(logs)); err != nil {
+		return err
+	}
+	offset := l.offset
+	if err := l.publishFrame(); err != nil {
+		return err
+	}
+	readable()
+	return l.syncFrame(offset)
+}
+
+func (l *segments) frameOf(logs []*raft.Log) []byte {
 	frame := beginFrame(l.frame, frameEntries)
 	for _, log := range logs {
 		frame = appendRecord(frame, log)
 	}
-	return l.append(frame)
+	return frame
 }
 
 func (l *segments) DeleteRange(min, max uint64) error {
@@ -93,8 +110,19 @@ func (l *segments) DeleteRange(min, max uint64) error {
 	return l.drop()
 }
 
-// append writes a frame without its end, and then does what it says.
+// append writes a frame without its end, syncs it, and then does what it says.
 func (l *segments) append(frame []byte) error {
+	if err := l.writeFrame(frame); err != nil {
+		return err
+	}
+	if err := l.syncFrame(l.offset); err != nil {
+		return err
+	}
+	return l.publishFrame()
+}
+
+// writeFrame completes the frame, keeps it in l.frame, and writes it at l.offset.
+func (l *segments) writeFrame(frame []byte) error {
 	if len(l.files) == 0 {
 		return errClosed
 	}
@@ -106,17 +134,31 @@ func (l *segments) append(frame []byte) error {
 			return err
 		}
 	}
-	if err := l.writing().write(frame, l.offset); err != nil {
-		return err
-	}
-	if l.offset == 0 && l.recordNewest != nil {
-		if err := l.recordNewest(l.writing().name); err != nil {
+	return l.writing().write(frame, l.offset)
+}
+
+// syncFrame makes the newest frame durable, which begins at the offset.
+func (l *segments) syncFrame(offset int64) error {
+	last := l.writing()
+	if l.beforeSync != nil {
+		if err := l.beforeSync(filepath.Join(l.folder, last.name), offset); err != nil {
 			return err
 		}
 	}
+	if err := syncData(last.file); err != nil {
+		return err
+	}
+	if offset == 0 && l.recordNewest != nil {
+		return l.recordNewest(last.name)
+	}
+	return nil
+}
+
+// publishFrame lets readers see the effect of the newest frame.
+func (l *segments) publishFrame() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.apply(frame[frameHead : size-1]); err != nil {
+	if err := l.apply(l.frame[frameHead : len(l.frame)-1]); err != nil {
 		return err
 	}
 	if l.spare == nil && l.offset > l.writing().size/2 {

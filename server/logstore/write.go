@@ -39,8 +39,7 @@ func (s *Store) write(operation string, entries, bytes int, transact func() erro
 
 // timed calls Fatal with the lock held: a write that waits for it is never tried.
 func (s *Store) timed(operation string, transact func() error) (time.Duration, error) {
-	s.writing.Lock()
-	defer s.writing.Unlock()
+	defer s.lockWrites()()
 	s.mustBeSound()
 
 	began := s.now()
@@ -50,4 +49,10 @@ func (s *Store) timed(operation string, transact func() error) (time.Duration, e
 		return 0, s.answerOrFail(operation, err)
 	}
 	return s.now().Sub(began), nil
+}
+
+// lockWrites waits for the write in progress. Unlike a mutex, a channel lets virtual time pass meanwhile.
+func (s *Store) lockWrites() (unlock func()) {
+	s.writing <- struct{}{}
+	return func() { <-s.writing }
 }
