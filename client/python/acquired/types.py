@@ -1826,6 +1826,8 @@ class DoctorResponse:
     """The voters that are low on disk space. While there is one, writes that add data are refused."""
     disk_min_free: int = 0
     """The free space below which this node is low on disk space, in bytes."""
+    slow_disk: str = ""
+    """Describes the node's disk if it is much slower than those of the other voters; otherwise empty."""
 
 
 @dc.dataclass

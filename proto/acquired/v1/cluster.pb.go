@@ -2291,7 +2291,9 @@ type DoctorResponse struct {
 	// The voters that are low on disk space. While there is one, writes that add data are refused.
 	LowDiskVoters []string `protobuf:"bytes,30,rep,name=low_disk_voters,json=lowDiskVoters,proto3" json:"low_disk_voters,omitempty"`
 	// The free space below which this node is low on disk space, in bytes.
-	DiskMinFree   uint64 `protobuf:"varint,31,opt,name=disk_min_free,json=diskMinFree,proto3" json:"disk_min_free,omitempty"`
+	DiskMinFree uint64 `protobuf:"varint,31,opt,name=disk_min_free,json=diskMinFree,proto3" json:"disk_min_free,omitempty"`
+	// Describes the node's disk if it is much slower than those of the other voters; otherwise empty.
+	SlowDisk      string `protobuf:"bytes,70,opt,name=slow_disk,json=slowDisk,proto3" json:"slow_disk,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2478,6 +2480,13 @@ func (x *DoctorResponse) GetDiskMinFree() uint64 {
 		return x.DiskMinFree
 	}
 	return 0
+}
+
+func (x *DoctorResponse) GetSlowDisk() string {
+	if x != nil {
+		return x.SlowDisk
+	}
+	return ""
 }
 
 type DebugRequest struct {
@@ -2739,7 +2748,7 @@ const file_acquired_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"superseded\x18\x04 \x01(\bR\n" +
 	"superseded\"\x0f\n" +
-	"\rDoctorRequest\"\xb4\a\n" +
+	"\rDoctorRequest\"\xd7\a\n" +
 	"\x0eDoctorResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1d\n" +
@@ -2767,7 +2776,8 @@ const file_acquired_v1_cluster_proto_rawDesc = "" +
 	"\fsealing_keys\x18\x15 \x03(\tR\vsealingKeys\x128\n" +
 	"\x18https_certificate_sha256\x18\x16 \x01(\tR\x16httpsCertificateSha256\x12&\n" +
 	"\x0flow_disk_voters\x18\x1e \x03(\tR\rlowDiskVoters\x12\"\n" +
-	"\rdisk_min_free\x18\x1f \x01(\x04R\vdiskMinFree\x1a;\n" +
+	"\rdisk_min_free\x18\x1f \x01(\x04R\vdiskMinFree\x12!\n" +
+	"\tslow_disk\x18F \x01(\tB\x04\x80\xa6&\x01R\bslowDisk\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"7\n" +

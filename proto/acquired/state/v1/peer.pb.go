@@ -370,7 +370,11 @@ type HelloResponse struct {
 	// Where REST clients reach it; empty if it has no HTTPS port.
 	HttpsUrl string `protobuf:"bytes,42,opt,name=https_url,json=httpsUrl,proto3" json:"https_url,omitempty"`
 	// Its data directory has less free space than its configured minimum.
-	DiskLow       bool `protobuf:"varint,30,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"`
+	DiskLow bool `protobuf:"varint,30,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"`
+	// The median of its newest writes to the log. Zero before the first, and from releases before format 7.
+	LogWriteMicroseconds uint64 `protobuf:"varint,70,opt,name=log_write_microseconds,json=logWriteMicroseconds,proto3" json:"log_write_microseconds,omitempty"`
+	// Its disk is much slower than those of the other voters.
+	DiskSlow      bool `protobuf:"varint,71,opt,name=disk_slow,json=diskSlow,proto3" json:"disk_slow,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -576,6 +580,20 @@ func (x *HelloResponse) GetHttpsUrl() string {
 func (x *HelloResponse) GetDiskLow() bool {
 	if x != nil {
 		return x.DiskLow
+	}
+	return false
+}
+
+func (x *HelloResponse) GetLogWriteMicroseconds() uint64 {
+	if x != nil {
+		return x.LogWriteMicroseconds
+	}
+	return 0
+}
+
+func (x *HelloResponse) GetDiskSlow() bool {
+	if x != nil {
+		return x.DiskSlow
 	}
 	return false
 }
@@ -1362,7 +1380,7 @@ const file_acquired_state_v1_peer_proto_rawDesc = "" +
 	"\ttook_over\x18\x05 \x01(\bR\btookOver\x12\x14\n" +
 	"\x05drill\x18\x06 \x01(\bR\x05drill\x12\x1c\n" +
 	"\taddresses\x18\a \x03(\tR\taddresses\x125\n" +
-	"\tsuccessor\x18\b \x01(\v2\x17.acquired.state.v1.SiteR\tsuccessor\"\xb5\x06\n" +
+	"\tsuccessor\x18\b \x01(\v2\x17.acquired.state.v1.SiteR\tsuccessor\"\x88\a\n" +
 	"\rHelloResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
@@ -1391,7 +1409,9 @@ const file_acquired_state_v1_peer_proto_rawDesc = "" +
 	"\astandby\x18( \x01(\bR\astandby\x12%\n" +
 	"\x0ecluster_format\x18) \x01(\rR\rclusterFormat\x12\x1b\n" +
 	"\thttps_url\x18* \x01(\tR\bhttpsUrl\x12\x19\n" +
-	"\bdisk_low\x18\x1e \x01(\bR\adiskLowB\x13\n" +
+	"\bdisk_low\x18\x1e \x01(\bR\adiskLow\x124\n" +
+	"\x16log_write_microseconds\x18F \x01(\x04R\x14logWriteMicroseconds\x12\x1b\n" +
+	"\tdisk_slow\x18G \x01(\bR\bdiskSlowB\x13\n" +
 	"\x11_age_milliseconds\"&\n" +
 	"\x10ReadIndexRequest\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\"=\n" +
