@@ -25,7 +25,7 @@ func (c *HTTPSConfig) crossOrigin() (func(http.Handler) http.Handler, error) {
 	return cors.New(cors.Options{
 		AllowedOrigins: c.AllowedOrigins,
 		AllowedMethods: []string{http.MethodGet, http.MethodHead, http.MethodPost},
-		AllowedHeaders: []string{"Authorization", "Content-Type", "Idempotency-Key", "Acquired-Generation", "Acquired-Read", "Acquired-Request-Fingerprint", "Acquired-Request-Id", "Acquired-Seen", "Acquired-Timeout"},
+		AllowedHeaders: []string{"Authorization", "Content-Type", "Idempotency-Key", "Acquired-Generation", "Acquired-Hold", "Acquired-Read", "Acquired-Request-Fingerprint", "Acquired-Request-Id", "Acquired-Seen", "Acquired-Timeout"},
 		ExposedHeaders: []string{"Acquired-Generation", "Acquired-Index", "Acquired-Request-Id", "Link", "Retry-After"},
 		MaxAge:         600,
 	}).Handler, nil

@@ -38,6 +38,7 @@ const (
 	headerIndex     = "acquired-index"
 	headerLag       = "acquired-lag-milliseconds"
 	headerMembers   = "acquired-members"
+	headerHold      = "acquired-hold"
 
 	headerFingerprint = "acquired-request-fingerprint"
 	headerIdempotency = "Idempotency-Key"
@@ -201,7 +202,7 @@ func peerOf(r *http.Request) *peer.Peer {
 
 func (h *Handler) headersOf(c *call, r *http.Request) (metadata.MD, error) {
 	headers := metadata.MD{}
-	for _, name := range [...]string{headerToken, headerRead, headerSeen, headerRequestID, headerFingerprint, headerMembers} {
+	for _, name := range [...]string{headerToken, headerRead, headerSeen, headerRequestID, headerFingerprint, headerMembers, headerHold} {
 		if values := r.Header.Values(name); len(values) > 0 {
 			headers[name] = values
 		}

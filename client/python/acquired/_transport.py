@@ -249,6 +249,7 @@ class Transport:
         self, connection: _Connection, method: str, path: str, body: bytes | BinaryIO | None, headers: Mapping[str, str], timeout: float
     ) -> http.client.HTTPResponse:
         sent = dict(headers)
+        sent["Acquired-Hold"] = "false"  # this client retries by itself, also on other nodes
         if self.authorization:
             sent["Authorization"] = self.authorization
         if self.read != "seen":

@@ -1,0 +1,59 @@
+package call
+
+import (
+	"context"
+	"errors"
+
+	"google.golang.org/grpc/metadata"
+
+	"acquired/proto/fault"
+)
+
+const (
+	// headerHold is "false" from a caller that fails over by itself.
+	headerHold = "acquired-hold"
+	// headerFormat changes the default of headerHold, because released Go clients send it.
+	headerFormat = "acquired-format"
+
+	detailLeaderChange = "leader_change"
+)
+
+// LeaderChange returns the Unavailable fault of a call that may succeed once a leader has taken over.
+func LeaderChange(outcome fault.Outcome, format string, args ...any) *fault.Fault {
+	return fault.Unserved(outcome, format, args...).With(detailLeaderChange, "true")
+}
+
+// IsLeaderChange reports whether err comes from LeaderChange, on this node or another.
+func IsLeaderChange(err error) bool {
+	f, ok := errors.AsType[*fault.Fault](err)
+	return ok && f.Details[detailLeaderChange] != ""
+}
+
+type noHoldKey struct{}
+
+// WithoutHold returns a context whose calls fail at once while the leader changes.
+func WithoutHold(ctx context.Context) context.Context {
+	return context.WithValue(ctx, noHoldKey{}, true)
+}
+
+// MayHold reports whether the node may hold the call of ctx while the leader changes.
+func MayHold(ctx context.Context) bool {
+	isForwarded := len(metadata.ValueFromIncomingContext(ctx, HeaderCaller)) > 0
+	if isForwarded || ctx.Value(noHoldKey{}) != nil || IsBackground(ctx) {
+		return false
+	}
+	if stated := metadata.ValueFromIncomingContext(ctx, headerHold); len(stated) > 0 {
+		return stated[0] == "true"
+	}
+	return len(metadata.ValueFromIncomingContext(ctx, headerFormat)) == 0
+}
+
+// CheckHoldHeader refuses a header acquired-hold that is neither true nor false.
+func CheckHoldHeader(ctx context.Context) error {
+	for _, stated := range metadata.ValueFromIncomingContext(ctx, headerHold) {
+		if stated != "true" && stated != "false" {
+			return fault.Invalid.New("header %s is %q: it must be true or false", headerHold, Truncate(stated))
+		}
+	}
+	return nil
+}
