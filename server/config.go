@@ -89,6 +89,9 @@ type Config struct {
 	DialFunc   func(ctx context.Context, address string) (net.Conn, error)
 	// WrapTransport lets a test delay, drop or repeat single Raft messages; nil is none.
 	WrapTransport func(RaftTransport) RaftTransport
+	// BeforeLogSync lets a test delay or fail the sync of a log file, which is not durable from the
+	// offset on; nil is none.
+	BeforeLogSync func(file string, offset int64) error
 }
 
 // minKeyRotation is the shortest Timing.KeyRotation.

@@ -36,7 +36,7 @@ type plainCaller struct {
 	node    string
 	conn    *grpc.ClientConn
 	rest    *rester
-	// uninformed is the node that hears of no commits, or nil.
+	// uninformed is the node that gets no entries, or nil.
 	uninformed atomic.Pointer[string]
 }
 
@@ -46,7 +46,7 @@ func asPlainCaller(t *testing.T, test func(*testing.T, *plainCaller)) {
 		p := &plainCaller{t: t}
 		cluster := servertest.Start(t, servertest.Options{Configure: func(c *server.Config) {
 			withHTTPS(c)
-			c.WrapTransport = func(inner server.RaftTransport) server.RaftTransport { return commitHider{inner, &p.uninformed} }
+			c.WrapTransport = func(inner server.RaftTransport) server.RaftTransport { return entryHider{inner, &p.uninformed} }
 		}})
 		p.cluster, p.node = cluster, followerOf(t, cluster, cluster.Operator())
 		cluster.Principal(rosa)
@@ -220,18 +220,17 @@ func (p *plainCaller) cutOffAfter(write func()) {
 	p.connect()
 }
 
-// commitHider sends one node the entries of the log, but does not tell it that they are committed.
-type commitHider struct {
+// entryHider keeps new entries from one node.
+type entryHider struct {
 	server.RaftTransport
 	node *atomic.Pointer[string]
 }
 
-func (h commitHider) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, res *raft.AppendEntriesResponse) error {
-	sent := *req
-	if node := h.node.Load(); node != nil && *node == string(id) {
-		sent.LeaderCommitIndex = 0
+func (h entryHider) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, res *raft.AppendEntriesResponse) error {
+	if node := h.node.Load(); node != nil && *node == string(id) && len(req.Entries) > 0 {
+		return errors.New("the entries are lost")
 	}
-	return h.RaftTransport.AppendEntries(id, target, &sent, res)
+	return h.RaftTransport.AppendEntries(id, target, req, res)
 }
 
 // cutOffAfterWrite returns a path that the node has created for the caller, but lacks.

@@ -37,7 +37,7 @@ func (n *Node) assemble() (logins *identityapi.API, err error) {
 	n.store = store.New(store.Config{
 		Node: c.Node, Cluster: c.Cluster, DataDir: c.DataDir, Version: n.version, InitialNodes: c.InitialNodes,
 		Credentials: c.Credentials, SealingKeys: c.KeyEncryptionKey.IDs(), Gossip: c.Gossip, Peers: c.Peers,
-		DialFunc: c.DialFunc, PeerDialOption: n.traceMade(), WrapTransport: c.WrapTransport,
+		DialFunc: c.DialFunc, PeerDialOption: n.traceMade(), WrapTransport: c.WrapTransport, BeforeLogSync: c.BeforeLogSync,
 		Timing: c.Timing, Limits: c.Limits, Clock: c.Clock, Fatal: c.Fatal, Left: c.Left,
 		Standby: c.Standby, History: c.History, HTTPSURL: n.advertisedRESTURL,
 		Hooks: store.Hooks{

@@ -24,9 +24,20 @@ const (
 	// These limit the size of an entry. A single larger command gets an entry to itself.
 	maxEntryCommands = 512
 	maxEntryBytes    = 512 << 10
-	// entriesInFlight lets the leader write one entry while its followers write
-	// the one before.
-	entriesInFlight = 2
+)
+
+// Pace says how eagerly a batcher sends. See docs/adr/0046.
+type Pace struct {
+	inFlight int
+	// maxGatherTime limits the wait for more commands when batches are slow, as they are during an election.
+	maxGatherTime time.Duration
+}
+
+var (
+	// ForLog fills log entries. Each costs a sync on every node, so it is worth waiting for more commands.
+	ForLog = Pace{inFlight: 2, maxGatherTime: 10 * time.Millisecond}
+	// ForLeader forwards commands promptly, because one that stays behind misses the leader's next entry.
+	ForLeader = Pace{inFlight: 8, maxGatherTime: time.Millisecond}
 )
 
 // A Batcher puts waiting commands into one log entry or, on a follower, into one call to the leader. A
@@ -67,9 +78,10 @@ const (
 
 // New starts a batcher that queues up to maxCommands and maxBytes, and passes each batch to send. Call
 // Stop and then Wait to shut it down.
-func New(maxCommands int, maxBytes int64, send func(*statev1.Entry) ([]fsm.Result, error)) *Batcher {
+func New(pace Pace, maxCommands int, maxBytes int64, send func(*statev1.Entry) ([]fsm.Result, error)) *Batcher {
 	b := &Batcher{
 		send:     send,
+		gatherer: gatherer{maxWait: pace.maxGatherTime},
 		queue:    make(chan *proposal, maxCommands),
 		maxBytes: maxBytes,
 		turn:     make(chan *proposal, 1),
@@ -77,7 +89,7 @@ func New(maxCommands int, maxBytes int64, send func(*statev1.Entry) ([]fsm.Resul
 	}
 	b.turn <- nil
 	// Workers are long-lived, because a new goroutine for each entry would have to grow its stack.
-	for range entriesInFlight {
+	for range pace.inFlight {
 		b.running.Go(b.runWorker)
 	}
 	return b

@@ -6,8 +6,6 @@ import (
 )
 
 const (
-	// maxGatherTime limits the wait when entries are slow, as they are during an election.
-	maxGatherTime = 3 * time.Millisecond
 	// An entry is sent once this many calls are waiting for each one that is still expected.
 	waitingPerExpected = 6
 	// entryTimeWeight is the inverse of the newest entry's weight in the moving average.
@@ -19,8 +17,10 @@ const (
 // are back or about the time of one entry has passed since their answers.
 //
 // It counts calls, and does not know who made them. A lone caller is the only one expected, so it
-// never waits. Neither do calls that arrive after a pause. The zero value is ready to use.
+// never waits. Neither do calls that arrive after a pause.
 type gatherer struct {
+	maxWait time.Duration
+
 	mu sync.Mutex
 	// expected is the number of callers that got a response and have not called again. It expires at
 	// deadline.
@@ -47,7 +47,7 @@ func (g *gatherer) recordResponses(calls int, took time.Duration) {
 	g.expected += calls
 	g.newest = calls
 	g.entryTime += (took - g.entryTime) / entryTimeWeight
-	g.deadline = now.Add(min(g.entryTime, maxGatherTime))
+	g.deadline = now.Add(min(g.entryTime, g.maxWait))
 }
 
 // recordArrival records that a call has queued all its commands. A full entry ends the wait at once.

@@ -21,7 +21,7 @@ const slowEntryTime = 2 * time.Millisecond
 
 func newSlowLog(t *testing.T) *slowLog {
 	log := new(slowLog)
-	log.Batcher = New(10_000, 1<<20, func(entry *statev1.Entry) ([]fsm.Result, error) {
+	log.Batcher = New(ForLog, 10_000, 1<<20, func(entry *statev1.Entry) ([]fsm.Result, error) {
 		time.Sleep(slowEntryTime)
 		log.mu.Lock()
 		defer log.mu.Unlock()
@@ -106,7 +106,7 @@ func TestACallAfterAPauseOrAFullEntryDoesNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := newSlowLog(t)
 		log.gatherer.recordResponses(64, slowEntryTime)
-		time.Sleep(maxGatherTime)
+		time.Sleep(ForLog.maxGatherTime)
 		if delay := log.call(t, 1); delay != 0 {
 			t.Errorf("a call after a pause waited %v", delay)
 		}

@@ -55,10 +55,10 @@ func (s *Server) translateResponse(ctx context.Context, req, res proto.Message) 
 	return compat.Export(page, format)
 }
 
-// serveUnary is forwardOrServe with the errors that older clients expect. Only the node that a client has
+// serveUnary is holdAndServe with the errors that older clients expect. Only the node that a client has
 // called sees its headers, so the leader leaves a forwarded call's answer as it is.
 func (s *Server) serveUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
-	res, err := s.forwardOrServe(ctx, req, info, handle)
+	res, err := s.holdAndServe(ctx, req, info, handle)
 	if err != nil || info.FullMethod != pb.Source_Sync_FullMethodName || call.Of(ctx).Forwarded {
 		return res, err
 	}

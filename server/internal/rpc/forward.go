@@ -100,11 +100,11 @@ func (s *Server) forwardWhole(ctx context.Context, c *call.Info, name string, re
 	}
 	res := new(emptypb.Empty) // holds any response, as unknown fields
 	var header, trailer metadata.MD
-	invoke := func(ctx context.Context) error {
-		return conn.Invoke(ctx, name, req, res, grpc.Header(&header), grpc.Trailer(&trailer))
+	invoke := func(ctx context.Context, option grpc.CallOption) error {
+		return conn.Invoke(ctx, name, req, res, option, grpc.Header(&header), grpc.Trailer(&trailer))
 	}
 	if s.methods[name].longRunning {
-		err = fault.FromGRPC(invoke(out))
+		err = store.CallLeaderUnwatched(out, leader, invoke)
 	} else {
 		err = s.store.CallLeader(out, leader, invoke)
 	}
@@ -132,8 +132,18 @@ func (s *Server) setLeaderHeader(ctx context.Context) {
 // SubmitAnywhere runs a command on behalf of the caller in ctx, for handlers that may run on a follower.
 // A follower sends it to the leader as a batch of one. Each use gets a new request id.
 func (s *Server) SubmitAnywhere(ctx context.Context, d *command.Definition, req proto.Message) error {
+	call.Of(ctx).RequestID = rand.Text()
+	var outcome writeOutcome
+	_ = s.store.Hold(ctx, func() error {
+		err := s.submitOrForward(call.WithoutHold(ctx), d, req)
+		outcome.record(err, false)
+		return err
+	})
+	return outcome.err
+}
+
+func (s *Server) submitOrForward(ctx context.Context, d *command.Definition, req proto.Message) error {
 	c := call.Of(ctx)
-	c.RequestID = rand.Text()
 	if s.store.IsLeader() {
 		_, err := s.Do(ctx, d, req)
 		return err
@@ -158,13 +168,17 @@ func (s *Server) SubmitAnywhere(ctx context.Context, d *command.Definition, req 
 // false if this node is the leader, or if the call was already forwarded.
 func (s *Server) AskLeader(ctx context.Context, name string, req, res proto.Message) (asked bool, err error) {
 	c := call.Of(ctx)
-	if c.Forwarded || s.store.IsLeader() {
-		return false, nil
-	}
-	c.RequestID = rand.Text() // every forwarded call has one
-	raw, err := s.forwardWhole(ctx, c, name, req)
-	if err != nil {
-		return true, err
-	}
-	return true, proto.Unmarshal(raw.(proto.Message).ProtoReflect().GetUnknown(), res)
+	err = s.store.Hold(ctx, func() error {
+		asked = !c.Forwarded && !s.store.IsLeader()
+		if !asked {
+			return nil
+		}
+		c.RequestID = rand.Text() // every forwarded call has one
+		raw, err := s.forwardWhole(call.WithoutHold(ctx), c, name, req)
+		if err != nil {
+			return err
+		}
+		return proto.Unmarshal(raw.(proto.Message).ProtoReflect().GetUnknown(), res)
+	})
+	return asked, err
 }

@@ -123,6 +123,12 @@ func (s *Server) intercept(service any, stream grpc.ServerStream, info *grpc.Str
 		return err
 	}
 	defer release()
+	if err := call.CheckHoldHeader(ctx); err != nil {
+		return err
+	}
+	if m.inClusterService || m.peerOnly {
+		ctx = call.WithoutHold(ctx)
+	}
 	ctx, c, err = s.authenticate(ctx, m, begin)
 	if err != nil {
 		// If a rebuilt cluster has replaced this one, the credential may be valid there. Prefer that

@@ -68,14 +68,12 @@ func (s *Store) WaitAcknowledged(ctx context.Context) error {
 	if err := s.canServe(ctx, &call.Info{Seen: index}); err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, seenTimeout)
-	defer cancel()
-	err := s.applied.wait(limited, index)
+	s.askForCommit(index)
+	err := s.waitBriefly(ctx, index)
 	if err == nil {
 		return nil
 	}
-	r := s.raft.Load()
-	if r != nil && r.CommitIndex() >= index && s.StaleReason() == "" {
+	if s.commitIndex() >= index && s.StaleReason() == "" {
 		return s.applied.wait(ctx, index) // the node is only busy
 	}
 	return fault.Unserved(fault.Definite, "node %s may lack a write that it has answered (%v): "+

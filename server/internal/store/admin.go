@@ -223,7 +223,7 @@ func (s *Store) Diagnose() *pb.DoctorResponse {
 	room := s.diskRoom()
 	return &pb.DoctorResponse{
 		Silent: s.peerHealth.silent(), DiskFree: room.free, DiskSize: room.size, LogBytes: s.logBytes(), StateBytes: s.stateBytes(),
-		LowDiskVoters: s.lowDiskVoters(), DiskMinFree: room.minFree(s.config.Limits.MinFreeBytes),
+		SlowDisk: s.describeSlowDisk(), LowDiskVoters: s.lowDiskVoters(), DiskMinFree: room.minFree(s.config.Limits.MinFreeBytes),
 		LogWriteMicroseconds: uint64(s.metrics.recentWrites.median().Microseconds()), UnixNanos: s.clock.System().UnixNano(),
 	}
 }

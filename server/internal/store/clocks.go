@@ -126,3 +126,9 @@ func (s *Store) fillClockStatus(of *pb.NodeStatus) {
 		of.ClockOffsetMilliseconds, of.ClockWrong = &milliseconds, offset.Abs() > clock.Slack
 	}
 }
+
+// hasCorrectClock reports whether another node's clock is known to agree with the majority.
+func (s *Store) hasCorrectClock(id string) bool {
+	offset, heard := s.clock.OffsetOf(id)
+	return heard && offset.Abs() <= clock.Slack
+}

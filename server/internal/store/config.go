@@ -27,6 +27,7 @@ type Config struct {
 	// PeerDialOption is added to the gRPC connections to other nodes.
 	PeerDialOption grpc.DialOption
 	WrapTransport  func(RaftTransport) RaftTransport
+	BeforeLogSync  func(file string, offset int64) error
 	Timing         Timing
 	Limits         Limits
 	Clock          func() time.Time
@@ -67,7 +68,7 @@ type Timing struct {
 	// Election is how long a candidate waits for votes: Heartbeat.
 	Election time.Duration
 	// Commit is how soon a follower learns that an entry is committed when no
-	// other follows it: 5 ms. Reads on followers wait for it; it costs a message.
+	// other follows it: 5 ms. It costs a message. A read that needs the entry asks sooner.
 	Commit time.Duration
 	// HashCheck is how often a node compares its state with the others': 10 s.
 	HashCheck time.Duration

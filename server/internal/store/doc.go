@@ -8,18 +8,18 @@
 // # Source files
 //
 //   - Startup and shutdown: store.go, config.go, reconcile.go, commit_mark.go, stop.go.
-//   - Writes: forward.go, propose.go, replica.go, write_gate.go.
+//   - Writes: forward.go, propose.go, commit_index.go, replica.go, write_gate.go.
 //   - Reads: read.go, readindex.go, freshness.go, acknowledged.go, cut_off.go.
-//   - Leadership and time: leader.go, succession.go, transfer.go, clocks.go.
+//   - Leadership and time: leader.go, succession.go, transfer.go, hold.go, clocks.go.
 //   - Membership: formation.go, discovery.go, members.go, addresses.go, promotion.go, standby.go,
 //     removal.go.
-//   - Calls between nodes: peers.go, peer_service.go, peer_health.go.
+//   - Calls between nodes: peers.go, peer_service.go, call_leader.go, peer_health.go.
 //   - Adapters for the Raft library: raft_*.go.
 //   - Snapshots and log compaction: snapshots.go, compaction.go, engine_ref.go.
 //   - Backup and restore: backup.go, restore.go, lostrestore.go, offline*.go.
 //   - Telling a rebuilt cluster from the one that it replaces: site*.go, generation.go, superseded.go.
-//   - Damaged, stale and full disks: integrity.go, contradiction.go, stale_disk.go, disk.go,
-//     low_disk.go.
+//   - Damaged, stale, full and slow disks: integrity.go, contradiction.go, stale_disk.go, disk.go,
+//     low_disk.go, slow_disk.go, write_times.go.
 //   - Rolling upgrades: format_gate.go, upgrade.go.
 //   - Administration and metrics: admin.go, metrics.go.
 //   - Support for tests and sample data: internals.go, slow_lock.go, history.go.

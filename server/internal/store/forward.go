@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm"
@@ -44,8 +44,8 @@ func (s *Store) forwardEntry(entry *statev1.Entry) ([]fsm.Result, error) {
 		return nil, fault.Unserved(fault.Definite, "%v", err)
 	}
 	var res *pb.BatchResponse
-	err = s.CallLeader(s.life, leader, func(ctx context.Context) (err error) {
-		res, err = client.Forward(ctx, &statev1.ForwardRequest{Commands: entry.Commands})
+	err = s.CallLeader(s.life, leader, func(ctx context.Context, option grpc.CallOption) (err error) {
+		res, err = client.Forward(ctx, &statev1.ForwardRequest{Commands: entry.Commands}, option)
 		return err
 	})
 	if errors.Is(err, fault.Unavailable) {
@@ -106,43 +106,6 @@ func (s *Store) checkForwarded(c *statev1.Command) error {
 		return fault.Denied.New("a node may forward %s only on behalf of a caller", c.Name)
 	}
 	return call.CheckRequestID(c.RequestId)
-}
-
-// leaderlessElections is how many election timeouts CallLeader keeps waiting while there is no leader.
-const leaderlessElections = 4
-
-// CallLeader makes a gRPC call to the leader, and returns its error as a fault. A hung leader would
-// block the call until its deadline, so a watchdog cancels it once another node leads, or none has for a
-// few elections. The watchdog starts after one heartbeat timeout, which gives a leader that is handing
-// over time to respond.
-func (s *Store) CallLeader(ctx context.Context, leader string, invoke func(context.Context) error) error {
-	callCtx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	heartbeat := s.config.Timing.Heartbeat
-	watchdog := time.AfterFunc(heartbeat, func() {
-		lastSeenLeading := time.Now()
-		for {
-			switch current := s.LeaderID(); {
-			case current == leader:
-				lastSeenLeading = time.Now()
-			case current != "":
-				cancel(errors.New("another node leads now"))
-			case time.Since(lastSeenLeading) > leaderlessElections*s.config.Timing.Election:
-				cancel(errors.New("the cluster has no leader now"))
-			}
-			select {
-			case <-time.After(heartbeat / 10):
-			case <-callCtx.Done():
-				return
-			}
-		}
-	})
-	defer watchdog.Stop()
-	err := fault.FromGRPC(invoke(callCtx))
-	if errors.Is(err, fault.Unavailable) && callCtx.Err() != nil && ctx.Err() == nil {
-		return fault.Unserved(fault.Unknown, "the leader %s did not answer, and %v", leader, context.Cause(callCtx))
-	}
-	return err
 }
 
 // AnswerOf converts a result to its form in a batch response.

@@ -82,6 +82,7 @@ func (s *Store) leaderLoop(ctx context.Context) {
 	}
 	ticker := time.NewTicker(leaderInterval)
 	defer ticker.Stop()
+	leadingSince := time.Now()
 	serviceTick := s.config.Hooks.Lead()
 	isNewCluster := s.machine.Position().Index == 0
 	if isNewCluster && s.config.History != nil {
@@ -100,6 +101,7 @@ func (s *Store) leaderLoop(ctx context.Context) {
 			s.lastStepDown = time.Now()
 			s.stepDownForClock(ctx)
 		}
+		s.stepDownIfDiskIsSlow(ctx, leadingSince)
 		s.removeExpelledNodes(ctx)
 		s.promoteNonvoters(ctx)
 		if !s.awaitRound(ctx, ticker.C) {
@@ -182,8 +184,7 @@ func (s *Store) stepDownForClock(ctx context.Context) {
 	waitForClocks := s.pollClocks(voters)
 	waitForClocks()
 	for _, member := range r.GetConfiguration().Configuration().Servers {
-		offset, heard := s.clock.OffsetOf(string(member.ID))
-		if member.Suffrage != raft.Voter || !heard || offset.Abs() > clock.Slack {
+		if member.Suffrage != raft.Voter || !s.hasCorrectClock(string(member.ID)) {
 			continue
 		}
 		if s.serving.Err() != nil || !s.IsLeader() {

@@ -2,8 +2,6 @@ package store
 
 import (
 	"math"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -20,7 +18,7 @@ type metrics struct {
 	commands                       *prometheus.CounterVec
 	batch, bytes, apply, logWrites prometheus.Histogram
 	sent                           prometheus.Counter
-	recentWrites                   recentTimes // the last values of logWrites
+	recentWrites                   writeTimes // the last values of logWrites
 }
 
 func newMetrics() *metrics {
@@ -82,6 +80,13 @@ func (s *Store) Collectors() []prometheus.Collector {
 		call.Gauge("acquired_low_disk_voters", "Voters that are low on disk space. Above 0, writes that add data are refused.", func() float64 {
 			return float64(len(s.lowDiskVoters()))
 		}),
+		call.Gauge("acquired_disk_slow", "1 if the disk of the data directory is much slower than those of the other voters.", func() float64 {
+			if s.speed.isSlow() {
+				return 1
+			}
+			return 0
+		}),
+		call.Gauge("acquired_held_calls", "Calls that wait for a new leader.", func() float64 { return float64(s.held.count.Load()) }),
 		call.Gauge("acquired_clock_offset_seconds", "How far the clock of the machine is ahead of the time on which a majority agrees.", func() float64 {
 			offset, _ := s.clock.Offset()
 			return offset.Seconds()
@@ -111,32 +116,6 @@ func (m *metrics) applied(results []fsm.Result, took time.Duration) {
 func (m *metrics) wrote(took time.Duration, entries, _ int) {
 	if entries > 0 {
 		m.logWrites.Observe(took.Seconds())
-		m.recentWrites.add(took)
+		m.recentWrites.add(time.Now(), took)
 	}
-}
-
-// recentTimes are the last 64 times that something took.
-type recentTimes struct {
-	mu    sync.Mutex
-	times [64]time.Duration
-	count int // of all, so that the next place is count modulo 64
-}
-
-func (r *recentTimes) add(took time.Duration) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.times[r.count%len(r.times)] = took
-	r.count++
-}
-
-// median is 0 when there are none.
-func (r *recentTimes) median() time.Duration {
-	r.mu.Lock()
-	times := slices.Clone(r.times[:min(r.count, len(r.times))])
-	r.mu.Unlock()
-	if len(times) == 0 {
-		return 0
-	}
-	slices.Sort(times)
-	return times[len(times)/2]
 }

@@ -32,8 +32,9 @@ type member struct {
 	reason  error
 	// httpsURL is where it last said that REST clients reach it.
 	httpsURL string
-	// diskLow is what it reported when it last answered.
-	diskLow bool
+	// diskLow and logWrite are what it reported when it last answered.
+	diskLow  bool
+	logWrite time.Duration
 }
 
 // watchMembers asks the other members how they are, for the log and for metrics, as often as
@@ -60,6 +61,7 @@ func (s *Store) watchMembers() {
 		for _, change := range s.peerHealth.update(ids, answers, silent, time.Now()) {
 			s.log.LogAttrs(s.life, change.level, change.message, change.attrs...)
 		}
+		s.compareDiskSpeed()
 		select {
 		case <-ticker.C:
 		case <-s.life.Done():
@@ -106,6 +108,7 @@ func (p *peerHealth) update(ids []string, answers map[string]*statev1.HelloRespo
 				}})
 			}
 			*m = member{answered: now, applied: answer.Applied, httpsURL: answer.HttpsUrl, diskLow: answer.DiskLow}
+			m.logWrite = time.Duration(answer.LogWriteMicroseconds) * time.Microsecond
 			continue
 		}
 		m.reason = silent[id]
@@ -152,6 +155,19 @@ func (p *peerHealth) lowOnDisk() (ids []string) {
 		}
 	}
 	return ids
+}
+
+// logWriteTimes returns how long a write to the log takes on the members that answer this node.
+func (p *peerHealth) logWriteTimes() map[string]time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	times := make(map[string]time.Duration)
+	for id, m := range p.members {
+		if !m.silent {
+			times[id] = m.logWrite
+		}
+	}
+	return times
 }
 
 // peerHealthMetrics are those with a line for each other member.

@@ -48,6 +48,8 @@ func (s *Store) hello() *statev1.HelloResponse {
 	res.Disks = s.reportDisks()
 	res.InitialNodes = s.initialNodes()
 	res.DiskLow = s.space.low.Load()
+	res.DiskSlow = s.speed.isSlow()
+	res.LogWriteMicroseconds = uint64(s.metrics.recentWrites.reading().median.Microseconds())
 	own := s.config.Credentials
 	res.CertificateExpiresUnix, res.Authorities, res.GossipKeys = own.Expires().Unix(), own.Authorities(), s.gossipKeys()
 	if r := s.raft.Load(); r != nil {

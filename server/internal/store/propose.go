@@ -20,7 +20,21 @@ import (
 
 // ForwardSystem is ProposeSystem on any node: a follower forwards the command. The leader accepts only
 // commands that Hooks.MayForward allows.
-func (s *Store) ForwardSystem(ctx context.Context, name string, req proto.Message) error {
+//
+// The command has no request id. So while the leader changes, it is repeated only if it was definitely
+// not applied.
+func (s *Store) ForwardSystem(ctx context.Context, name string, req proto.Message) (err error) {
+	_ = s.Hold(ctx, func() error {
+		err = s.forwardSystemOnce(call.WithoutHold(ctx), name, req)
+		if fault.OutcomeOf(err) != fault.Definite {
+			return nil
+		}
+		return err
+	})
+	return err
+}
+
+func (s *Store) forwardSystemOnce(ctx context.Context, name string, req proto.Message) error {
 	if s.IsLeader() {
 		return s.ProposeSystem(name, req)
 	}
@@ -40,8 +54,10 @@ func (s *Store) ForwardSystem(ctx context.Context, name string, req proto.Messag
 		return err
 	}
 	var trailer metadata.MD
-	_, err = client.Record(ctx, &statev1.RecordRequest{Command: name, Body: body}, grpc.Trailer(&trailer))
-	err = fault.FromGRPC(err)
+	err = s.CallLeader(ctx, leader, func(ctx context.Context, option grpc.CallOption) error {
+		_, err := client.Record(ctx, &statev1.RecordRequest{Command: name, Body: body}, option, grpc.Trailer(&trailer))
+		return err
+	})
 	s.AcknowledgeAnswer(ctx, trailer, err)
 	return err
 }
@@ -74,7 +90,7 @@ func (s *Store) Propose(entry *statev1.Entry) ([]fsm.Result, error) {
 		return nil, s.NotLeader()
 	}
 	if !s.clock.IsKnown() {
-		return nil, fault.Unserved(fault.Definite, "the leader does not know the time yet")
+		return nil, call.LeaderChange(fault.Definite, "the leader does not know the time yet")
 	}
 	if err := s.writes.enter(); err != nil {
 		return nil, err
@@ -123,7 +139,11 @@ func (s *Store) applyError(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader):
 		return s.NotLeader()
-	case errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, raft.ErrLeadershipTransferInProgress):
+	case errors.Is(err, raft.ErrLeadershipTransferInProgress):
+		return call.LeaderChange(fault.Definite, "%v", err)
+	case errors.Is(err, raft.ErrLeadershipLost), errors.Is(err, raft.ErrRaftShutdown):
+		return call.LeaderChange(fault.Unknown, "%v", err)
+	case errors.Is(err, raft.ErrEnqueueTimeout):
 		return fault.Unserved(fault.Definite, "%v", err)
 	}
 	return fault.Unserved(fault.Unknown, "%v", err)
@@ -134,9 +154,9 @@ func (s *Store) applyError(err error) error {
 func (s *Store) NotLeader() error {
 	leader := s.LeaderID()
 	if leader == "" || leader == s.config.Node {
-		return fault.Unserved(fault.Definite, "the cluster has no leader now")
+		return call.LeaderChange(fault.Definite, "the cluster has no leader now")
 	}
-	f := fault.Unserved(fault.Definite, "this node is not the leader; it is %s", leader).With("leader", leader)
+	f := call.LeaderChange(fault.Definite, "this node is not the leader; it is %s", leader).With("leader", leader)
 	if address, ok := s.AddressOf(leader); ok {
 		f = f.With("leader_address", address)
 	}

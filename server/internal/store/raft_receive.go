@@ -75,6 +75,10 @@ func (r *receiver) run() {
 			default:
 				r.deliver(rpc)
 			}
+		case <-r.store.hint.due:
+			if request := r.store.hintedAppend(); request != nil {
+				r.deliver(raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)})
+			}
 		case <-r.closed:
 			return
 		}

@@ -34,6 +34,7 @@ func (s sender) AppendEntries(id raft.ServerID, target raft.ServerAddress, args 
 	if s.isPastTerm(args.Term) {
 		return raft.ErrLeadershipLost
 	}
+	args.LeaderCommitIndex = min(args.LeaderCommitIndex, s.store.commitIndex())
 	isHeartbeat := args.PrevLogEntry == 0
 	if len(args.Entries) > 0 || isHeartbeat {
 		return s.RaftTransport.AppendEntries(id, target, args, resp)

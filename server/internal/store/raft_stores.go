@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"errors"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -13,6 +14,21 @@ import (
 type raftLogStore struct {
 	*logstore.Store
 	store *Store
+}
+
+// StoreLogs implements raft.LogStore. The library sends entries only after this returns, so a leader
+// syncs its commands in the background: see commitIndex. Raft's own entries take effect inside the
+// library, which would not wait for the sync.
+func (s raftLogStore) StoreLogs(entries []*raft.Log) error {
+	hasRaftEntry := slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type != raft.LogCommand })
+	if s.store.IsLeader() && !hasRaftEntry {
+		return s.StoreLogsAsync(entries)
+	}
+	if err := s.Store.StoreLogs(entries); err != nil || len(entries) == 0 {
+		return err
+	}
+	s.store.hint.noteStored(entries[0].Index)
+	return nil
 }
 
 // GetLog implements raft.LogStore. After installing a snapshot, the library deletes the whole log

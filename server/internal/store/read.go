@@ -46,7 +46,7 @@ func (s *Store) waitForConsistency(ctx context.Context, c *call.Info) error {
 		s.setLagHeader(ctx)
 		return nil
 	case call.ReadLatest:
-		index, err := s.reads.index(ctx)
+		index, err := s.latestIndex(ctx)
 		if err != nil {
 			return err
 		}
@@ -60,6 +60,15 @@ func (s *Store) waitForConsistency(ctx context.Context, c *call.Info) error {
 	return s.waitSeen(ctx, c.Seen)
 }
 
+// latestIndex returns the index for a latest read, and holds the read while the leader changes.
+func (s *Store) latestIndex(ctx context.Context) (index uint64, err error) {
+	err = s.Hold(ctx, func() (err error) {
+		index, err = s.reads.index(ctx)
+		return err
+	})
+	return index, err
+}
+
 // seenTimeout is how long a read waits for an index that is not in this node's log yet.
 const seenTimeout = 3 * time.Second
 
@@ -67,13 +76,36 @@ const seenTimeout = 3 * time.Second
 // node's log, the index may be bogus or the node may be cut off. The wait is then short, so that the
 // client can try another node.
 func (s *Store) waitSeen(ctx context.Context, index uint64) error {
-	r := s.raft.Load()
-	if s.applied.index() < index && (r == nil || r.LastIndex() < index) {
-		limited, cancel := context.WithTimeout(ctx, seenTimeout)
-		defer cancel()
-		ctx = limited
+	if s.applied.index() >= index {
+		return nil
+	}
+	s.askForCommit(index)
+	if r := s.raft.Load(); r == nil || r.LastIndex() < index {
+		return s.waitBriefly(ctx, index)
 	}
 	return s.applied.wait(ctx, index)
+}
+
+// waitBriefly waits up to seenTimeout for the index. If the leader is then changing, it holds the read,
+// and waits once more.
+func (s *Store) waitBriefly(ctx context.Context, index uint64) error {
+	wait := func() error {
+		limited, cancel := context.WithTimeout(ctx, seenTimeout)
+		defer cancel()
+		return s.applied.wait(limited, index)
+	}
+	err := wait()
+	if err == nil {
+		return nil
+	}
+	isLeaderChanging := s.LeaderID() == "" || !s.HasAppliedTerm()
+	if !isLeaderChanging || !call.MayHold(ctx) {
+		return err
+	}
+	if _, noLeader := s.latestIndex(ctx); noLeader != nil {
+		return err
+	}
+	return wait()
 }
 
 // indexWaiter lets goroutines wait until the state reaches an index.

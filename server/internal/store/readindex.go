@@ -56,15 +56,20 @@ type readRound struct {
 	err   error
 }
 
-// index returns the index that the state must reach before it can serve a latest read that begins now.
-func (r *readIndexer) index(ctx context.Context) (uint64, error) {
+// nextRound returns a round that has not begun yet, and makes sure that it will.
+func (r *readIndexer) nextRound() *readRound {
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	if r.next == nil {
 		r.next = &readRound{done: make(chan struct{})}
 		r.wanted <- struct{}{}
 	}
-	round := r.next
-	r.mu.Unlock()
+	return r.next
+}
+
+// index returns the index that the state must reach before it can serve a latest read that begins now.
+func (r *readIndexer) index(ctx context.Context) (uint64, error) {
+	round := r.nextRound()
 	select {
 	case <-round.done:
 		return round.index, round.err
@@ -115,14 +120,21 @@ func (s *Store) readIndex(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, fault.Unserved(fault.Definite, "%v", err)
 	}
-	res, err := client.ReadIndex(ctx, &statev1.ReadIndexRequest{Term: term}, grpc.WaitForReady(true))
+	var res *statev1.ReadIndexResponse
+	err = s.CallLeader(ctx, leader, func(ctx context.Context, option grpc.CallOption) (err error) {
+		res, err = client.ReadIndex(ctx, &statev1.ReadIndexRequest{Term: term}, option, grpc.WaitForReady(true))
+		return err
+	})
 	if err != nil {
-		return 0, fault.Unserved(fault.Definite, "the leader did not confirm the read: %v", fault.FromGRPC(err))
+		return 0, call.LeaderChange(fault.Definite, "the leader did not confirm the read: %v", err)
 	}
 	// The entry at the index has the leader's term. A state that is past the index in an older term
 	// is not part of the leader's history: see lostrestore.go.
 	if at := s.machine.Position(); at.Index >= res.Index && at.Term < cmp.Or(res.Term, rf.CurrentTerm()) {
 		return 0, fault.Unserved(fault.Definite, "the state of this node comes from a restore that did not complete")
+	}
+	if res.Index > s.commitIndex() {
+		s.hint.set(entryID{res.Index, res.Term})
 	}
 	return res.Index, nil
 }
@@ -136,12 +148,12 @@ func (s *Store) leaderReadIndex(ctx context.Context, asker string, askerTerm uin
 		return nil, call.NotFormed()
 	}
 	term := rf.CurrentTerm()
-	at, committed := s.machine.Position(), rf.CommitIndex()
+	at, committed := s.machine.Position(), s.commitIndex()
 	if rf.State() != raft.Leader {
 		return nil, s.NotLeader()
 	}
 	if at.Term != term {
-		return nil, fault.Unserved(fault.Definite, "the leader has only just been elected")
+		return nil, call.LeaderChange(fault.Definite, "the leader has only just been elected")
 	}
 	if at.Index > committed { // Only a restore installs a state before it is committed.
 		return nil, fault.Unserved(fault.Definite, "a restored snapshot has not reached a majority yet")
@@ -238,10 +250,10 @@ func (s *Store) confirmTerm(ctx context.Context, voters []string, term uint64, a
 		case <-late:
 			askUpTo(len(ask))
 		case <-ctx.Done():
-			return fault.Unserved(fault.Definite, "no quorum confirmed the leader in time")
+			return call.LeaderChange(fault.Definite, "no quorum confirmed the leader in time")
 		}
 	}
-	return fault.Unserved(fault.Definite, "no quorum confirmed the leader: it may have been replaced")
+	return call.LeaderChange(fault.Definite, "no quorum confirmed the leader: it may have been replaced")
 }
 
 // termOf asks a node for its current term. It returns 0 if the node does not respond.

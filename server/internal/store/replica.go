@@ -32,6 +32,7 @@ func (r replica) ApplyBatch(logs []*raft.Log) []any {
 	defer r.stopOnPanic()
 	if len(logs) > 0 {
 		last := logs[len(logs)-1]
+		r.store.logs.WaitSynced(last.Index) // see commitIndex
 		r.store.markCommitted(entryID{last.Index, last.Term})
 	}
 	responses := make([]any, len(logs))

@@ -47,6 +47,8 @@ type Store struct {
 	committed *commitMark
 
 	acknowledged acknowledgedMark
+	hint         commitHint
+	held         heldCalls
 
 	ownDisk        atomic.Pointer[ownDisk] // nil until the directory has joined
 	quarantineOnce sync.Once
@@ -76,20 +78,22 @@ type Store struct {
 	placement     placement
 	forgotMembers bool // set if this start has dropped the remembered addresses
 
-	address      string         // where other nodes reach this one
-	gossip       *gossip.Gossip // nil if gossip is disabled
-	peers        *peers
-	callers      callerTable
-	peerHealth   peerHealth
-	site         *siteState
-	space        diskSpace
-	membership   slowLock      // serializes changes of the configuration
-	emptyJoins   atomic.Uint64 // counts the empty disks that have asked this node to join
-	writes       writeGate
-	leftOnce     sync.Once
-	clock        *clock.Clock
-	lastStepDown time.Time // when this node last stepped down because of its clock; used by leaderLoop only
-	due          dueCache  // used by leaderLoop only
+	address          string         // where other nodes reach this one
+	gossip           *gossip.Gossip // nil if gossip is disabled
+	peers            *peers
+	callers          callerTable
+	peerHealth       peerHealth
+	site             *siteState
+	space            diskSpace
+	speed            diskSpeed
+	membership       slowLock      // serializes changes of the configuration
+	emptyJoins       atomic.Uint64 // counts the empty disks that have asked this node to join
+	writes           writeGate
+	leftOnce         sync.Once
+	clock            *clock.Clock
+	lastStepDown     time.Time // when this node last stepped down because of its clock; used by leaderLoop only
+	lastSlowHandover time.Time // the same for a slow disk
+	due              dueCache  // used by leaderLoop only
 }
 
 // New returns a store that has opened nothing yet. Start it with Open, StartGossip, ServeRaft and Join,
@@ -105,6 +109,7 @@ func New(config Config, node call.Lifetime) *Store {
 		replacing:  make(chan struct{}, 1),
 		connClosed: make(chan struct{}, 1),
 	}
+	s.hint.due = make(chan struct{}, 1)
 	s.site = newSiteState()
 	s.membership = newSlowLock()
 	s.transfers.turn = make(chan struct{}, 1)
@@ -138,8 +143,8 @@ func (s *Store) Open() error {
 	}
 	s.measureDisk()
 	limits := s.config.Limits
-	s.batcher = batcher.New(limits.QueuedCommands, limits.QueuedBytes, s.Propose)
-	s.forwarder = batcher.New(limits.QueuedCommands, limits.QueuedBytes, s.forwardEntry)
+	s.batcher = batcher.New(batcher.ForLog, limits.QueuedCommands, limits.QueuedBytes, s.Propose)
+	s.forwarder = batcher.New(batcher.ForLeader, limits.QueuedCommands, limits.QueuedBytes, s.forwardEntry)
 	return nil
 }
 
@@ -245,7 +250,7 @@ func (s *Store) openStorage() (err error) {
 	}
 	s.logs, err = logstore.Open(logstore.Config{
 		Path: s.data.Join(datadir.OldLogFile), Folder: s.data.Join(datadir.LogFolder), Move: s.machine.Position().Format >= logFolderFormat,
-		Fatal: s.fatal, ObserveWrite: s.metrics.wrote,
+		Fatal: s.fatal, ObserveWrite: s.metrics.wrote, BeforeSync: s.config.BeforeLogSync,
 	})
 	if err == nil {
 		err = s.openCommitMark()
@@ -323,6 +328,7 @@ func (s *Store) startRaft(bootstrap bool) error {
 	if err != nil {
 		return fmt.Errorf("raft: %w", err)
 	}
+	s.held.leaderSeen.Store(new(time.Now()))
 	s.raft.Store(r)
 	go transport.run() // not in s.running, because Raft needs its messages until it has shut down
 	s.running.Go(s.syncCommitMark)

@@ -38,6 +38,7 @@ func (s *Store) watchForLeaderExit() {
 		}
 		if id := s.LeaderID(); id != "" {
 			leader = id
+			s.held.leaderSeen.Store(new(time.Now()))
 		}
 		lastContact := r.LastContact()
 		silence := time.Since(lastContact)
@@ -76,7 +77,7 @@ func (s *Store) refusesConnections(id string) bool {
 //
 // The first candidate usually loses: the other voters still trust the old leader, and reject it. But it
 // has now given up on that leader, so it will vote for a later candidate. Going later is therefore an
-// advantage, which is given to the nodes that could serve immediately.
+// advantage, which is given to the nodes that could serve immediately and at full speed.
 func (s *Store) electionRank(r *raft.Raft, leader string) int {
 	voters, err := s.voters(r)
 	if err != nil {
@@ -85,7 +86,7 @@ func (s *Store) electionRank(r *raft.Raft, leader string) int {
 	voters = slices.DeleteFunc(voters, func(id string) bool { return id == leader })
 	slices.Sort(voters)
 	rank := max(0, slices.Index(voters, s.config.Node))
-	if s.clock.IsKnown() && s.machine.Position().Index+caughtUpLag >= r.LastIndex() {
+	if s.clock.IsKnown() && !s.speed.isSlow() && s.machine.Position().Index+caughtUpLag >= r.LastIndex() {
 		rank += len(voters)
 	}
 	return rank

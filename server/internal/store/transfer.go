@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
 )
 
@@ -51,23 +53,38 @@ func (s *Store) transferLeadership(ctx context.Context, to string) error {
 }
 
 // successor returns the voter that has come furthest, or "" if none is near.
-func (s *Store) successor(ctx context.Context) (best string) {
+func (s *Store) successor(ctx context.Context) string {
 	var voters []string
 	for _, member := range s.raft.Load().GetConfiguration().Configuration().Servers {
-		if id := string(member.ID); member.Suffrage == raft.Voter && id != s.config.Node && !s.transfers.missed[id] && !s.wasRemoved(id) {
+		if id := string(member.ID); member.Suffrage == raft.Voter && id != s.config.Node && !s.transfers.missed[id] {
 			voters = append(voters, id)
 		}
 	}
-	answers, furthest := s.peers.helloAll(ctx, voters), uint64(0)
+	return s.bestSuccessor(ctx, voters)
+}
+
+// bestSuccessor chooses among the voters, or returns "" if none has caught up. It avoids slow disks.
+func (s *Store) bestSuccessor(ctx context.Context, voters []string) string {
+	answers := s.peers.helloAll(ctx, slices.DeleteFunc(slices.Clone(voters), s.wasRemoved))
 	applied := s.machine.Position().Index
+	var best *statev1.HelloResponse
 	for _, id := range voters {
 		answer := answers[id]
-		if answer == nil || answer.Unsound || answer.Applied+caughtUpLag < applied || answer.Applied < furthest {
+		if answer == nil || answer.Unsound || answer.Applied+caughtUpLag < applied {
 			continue
 		}
-		best, furthest = id, answer.Applied
+		if best == nil || isBetterSuccessor(answer, best) {
+			best = answer
+		}
 	}
-	return best
+	return best.GetId()
+}
+
+func isBetterSuccessor(node, other *statev1.HelloResponse) bool {
+	if node.DiskSlow != other.DiskSlow {
+		return other.DiskSlow
+	}
+	return node.Applied >= other.Applied
 }
 
 // awaitFuture waits for raft's result or for ctx, because raft does not respond while its main loop
