@@ -27,7 +27,7 @@ func TestSchedules(t *testing.T) {
 	total := make(map[string]int)
 	seed := *firstSeed
 	// A run that lacks one of these would prove nothing about it.
-	required := append([]string{"writes", "reads", "snapshots installed", "leader changes"}, messageFaults...)
+	required := append([]string{"writes", "reads", "snapshots installed", "leader changes", "unsynced writes lost"}, messageFaults...)
 	for ; !t.Failed(); seed++ {
 		missing := slices.IndexFunc(required, func(what string) bool { return total[what] == 0 })
 		if missing < 0 && total["leader changes"] >= *leaderChanges {
@@ -72,6 +72,9 @@ func runSchedule(t *testing.T, seed uint64, counts map[string]int) {
 		c.Limits.TrailingEntries = pick[uint64](s.random, 1, 2, 8)
 	})
 	for epoch := 0; epoch < epochs && !t.Failed(); epoch++ {
+		for _, node := range s.IDs() {
+			s.hardware[node].setSyncTime(pick(s.random, 0, 0, 4*time.Millisecond, 30*time.Millisecond))
+		}
 		stopClients := s.startClients()
 		victim := pick(s.random, s.IDs()...)
 		for range 1 + s.random.IntN(4) {
@@ -131,7 +134,7 @@ func (s *schedule) startClients() (stop func()) {
 func (s *schedule) disturb(victim string) {
 	leader, _ := s.invariants.latest()
 	duration := between(s.random, 1500*time.Millisecond, 4*time.Second)
-	event := pick(s.random, "isolate leader", "isolate victim", "restart victim", "elect victim", "elect victim", "transfers", "transfers")
+	event := pick(s.random, "isolate leader", "isolate victim", "restart victim", "elect victim", "elect victim", "transfers", "transfers", "power cut")
 	s.trace.printf("event: %s; victim %s, leader %s", event, victim, leader)
 	switch event {
 	case "isolate leader":
@@ -145,6 +148,10 @@ func (s *schedule) disturb(victim string) {
 		s.stop(victim)
 		defer s.StartNode(victim)
 		defer s.Heal(victim)
+	case "power cut":
+		s.cutLeadersPower(leader)
+		time.Sleep(duration)
+		return
 	case "elect victim":
 		s.startRound(victim)
 		ctx, cancel := context.WithTimeout(s.t.Context(), duration)
@@ -159,6 +166,21 @@ func (s *schedule) disturb(victim string) {
 	}
 	s.startRound(victim)
 	time.Sleep(duration)
+}
+
+// cutLeadersPower lets a bare majority get entries that the leader never syncs. The followers among it
+// then stay away.
+func (s *schedule) cutLeadersPower(leader string) {
+	followers := slices.DeleteFunc(s.IDs(), func(id string) bool { return id == leader })
+	s.random.Shuffle(len(followers), func(i, j int) { followers[i], followers[j] = followers[j], followers[i] })
+	witnesses := followers[:len(followers)/2]
+	s.drop(func(m *message) bool { return m.kind == entries && !slices.Contains(witnesses, m.to) })
+	s.hardware[leader].stall()
+	time.Sleep(between(s.random, 200*time.Millisecond, 2*time.Second))
+	s.drop(func(m *message) bool { return slices.ContainsFunc(witnesses, m.involves) })
+	if s.cutPower(leader) {
+		s.count("unsynced writes lost", 1)
+	}
 }
 
 func (s *schedule) tryTransfer(ctx context.Context, from, to string) {

@@ -30,6 +30,7 @@ type simulation struct {
 	trace      trace
 	clients    map[string]*client.Client // each reaches only its node
 	accounts   map[string]*account       // one for each node
+	hardware   map[string]*hardware
 	failure    sync.Once
 
 	mu     sync.Mutex
@@ -40,7 +41,7 @@ type simulation struct {
 // newSimulation starts nodes that compact their logs after a few entries.
 func newSimulation(t *testing.T, nodes int, configure func(*server.Config)) *simulation {
 	s := &simulation{
-		t: t, invariants: newInvariants(), router: deliverAll,
+		t: t, invariants: newInvariants(), router: deliverAll, hardware: make(map[string]*hardware),
 		clients: make(map[string]*client.Client), accounts: make(map[string]*account), taps: make(map[string]*tap),
 	}
 	t.Cleanup(func() { s.trace.saveIfFailed(t) })
@@ -49,6 +50,10 @@ func newSimulation(t *testing.T, nodes int, configure func(*server.Config)) *sim
 		c.Timing.Commit, c.Timing.SnapshotInterval = 200*time.Millisecond, time.Second
 		c.Limits.SnapshotEntries, c.Limits.TrailingEntries = 12, 2
 		c.WrapTransport = func(transport server.RaftTransport) server.RaftTransport { return s.newTap(c.Node, transport) }
+		if s.hardware[c.Node] == nil {
+			s.hardware[c.Node] = new(hardware)
+		}
+		c.BeforeLogSync = s.hardware[c.Node].beforeSync
 		if configure != nil {
 			configure(c)
 		}
@@ -78,6 +83,9 @@ func (s *simulation) tap(node string) *tap {
 }
 
 func (s *simulation) route(m *message) error {
+	if m.ctx.Err() != nil {
+		return errLost // the machine is off, although its node still completes a sync in order to stop
+	}
 	if err := s.invariants.check(m); err != nil {
 		s.fail("%v, in %s", err, m)
 	}
@@ -116,6 +124,7 @@ func (s *simulation) stop(node string) {
 	if s.Node(node) != nil {
 		s.End(node)
 		s.tap(node).stop()
+		s.hardware[node].resume()
 		s.StopNode(node)
 	}
 }
@@ -163,7 +172,7 @@ func (s *simulation) openAccounts() {
 		s.accounts[id] = &account{path: "/account/" + id}
 		open(s.accounts[id].path)
 		config := s.Config(id)
-		config.Dialer = s.Local(id)
+		config.Dialer = s.hardware[id].whilePowered(s.Local(id))
 		s.clients[id] = s.DialConfig(config)
 	}
 }
