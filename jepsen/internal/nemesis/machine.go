@@ -118,6 +118,41 @@ func (n *Nemesis) power(ctx context.Context) (effect, error) {
 	return n.cutPower(ctx, node)
 }
 
+// powerLeader cuts the leader's power in the middle of a long sync, when its followers are ahead of it.
+func (n *Nemesis) powerLeader(ctx context.Context) (effect, error) {
+	leader, err := n.leader(ctx, nil)
+	if err != nil {
+		return effect{}, err
+	}
+	undo, err := n.delaySyncs(ctx, leader, time.Second)
+	defer undo()
+	if err != nil {
+		return effect{}, err
+	}
+	return n.cutPower(ctx, leader)
+}
+
+// slowDisk leaves its node free for the other faults of the round.
+func (n *Nemesis) slowDisk(ctx context.Context) (effect, error) {
+	node := n.Cluster.Nodes[n.random.IntN(len(n.Cluster.Nodes))]
+	delay := time.Duration(20+n.random.IntN(81)) * time.Millisecond
+	undo, err := n.delaySyncs(ctx, node, delay)
+	heal := func(context.Context) error {
+		undo()
+		return nil
+	}
+	return effect{fmt.Sprintf("syncs of %s waited %s", node.ID, delay), heal}, err
+}
+
+// delaySyncs returns once several syncs of the node have been delayed, since not all are of its log.
+func (n *Nemesis) delaySyncs(ctx context.Context, node *testbed.Node, delay time.Duration) (undo func(), err error) {
+	syncs := node.Host.Syncs
+	previous := syncs.Set(delay)
+	before := syncs.Delayed()
+	err = n.awaitTrue(ctx, node.ID+" does not sync", func() bool { return syncs.Delayed() >= before+3 })
+	return func() { syncs.Set(previous) }, err
+}
+
 func (n *Nemesis) powerAll(ctx context.Context) (effect, error) {
 	return n.cutPower(ctx, n.Cluster.Nodes...)
 }
