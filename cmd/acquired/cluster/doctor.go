@@ -53,7 +53,7 @@ type clusterDoctor struct {
 	Leader   string         `json:"leader"`
 	Findings []finding      `json:"findings"`
 	Nodes    []examinedNode `json:"nodes"`
-	// Warnings concern the configuration, with the check settings, keys or price. They may be
+	// Warnings have the check settings, keys, price or disk. They may be
 	// intended, so they do not change the exit status.
 	Warnings []finding `json:"warnings,omitempty" csv:"-"`
 }
@@ -83,6 +83,8 @@ type examinedNode struct {
 	// StopsWrites is set for a voter that is low on disk space, which it is below DiskMinFree.
 	StopsWrites bool   `json:"stops_writes,omitempty"`
 	DiskMinFree uint64 `json:"disk_min_free_bytes,omitempty"`
+	// SlowDisk describes a disk that is much slower than those of the other voters.
+	SlowDisk string `json:"slow_disk,omitempty"`
 }
 
 func (d clusterDoctor) Table(w io.Writer) {
@@ -129,8 +131,8 @@ nodes. It also names whatever is paused or read-only after a restore. It exits w
 a problem.
 
 It also warns of each node whose settings or keys differ from the others, of nodes that send
-clients to localhost for files, and of prices that are not charged as they are listed. Warnings do
-not change the exit status.`,
+clients to localhost for files, of a disk that is much slower than the others, and of prices that
+are not charged as they are listed. Warnings do not change the exit status.`,
 		Args: cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var found clusterDoctor
@@ -160,7 +162,7 @@ func examine(ctx context.Context, c *client.Client) (clusterDoctor, error) {
 		asked.Go(func() { d.Nodes[i] = examineNode(ctx, c, node) })
 	}
 	asked.Wait()
-	d.Warnings = append(diagnoseSettings(d.Nodes), diagnoseFileURLs(d.Nodes)...)
+	d.Warnings = slices.Concat(diagnoseSettings(d.Nodes), diagnoseFileURLs(d.Nodes), diagnoseSlowDisks(d.Nodes))
 	if d.Leader != "" {
 		d.Warnings = append(d.Warnings, findWrongPrices(ctx, c)...)
 	}
@@ -209,6 +211,7 @@ func examineNode(ctx context.Context, c *client.Client, status NodeStatus) exami
 	e.Version, e.NotReady, e.Silent, e.Keys = answer.Version, answer.NotReady, answer.Silent, answer.Keys
 	e.DiskFree, e.DiskSize, e.StateBytes, e.LogBytes = answer.DiskFree, answer.DiskSize, answer.StateBytes, answer.LogBytes
 	e.StopsWrites, e.DiskMinFree = slices.Contains(answer.LowDiskVoters, answer.Node), answer.DiskMinFree
+	e.SlowDisk = answer.SlowDisk
 	e.nodeGenerations = generationsOf(answer)
 	e.LogWrite = time.Duration(answer.LogWriteMicroseconds) * time.Microsecond
 	e.CertificateExpires = time.Unix(answer.CertificateExpires, 0).UTC()
@@ -316,9 +319,19 @@ func diagnoseMachine(n examinedNode, usual time.Duration, now time.Time, say say
 			"%d MiB of its disk are free; it needs a tenth of the disk, and room for a second state of %d MiB", n.DiskFree>>20, n.StateBytes>>20)
 	}
 	if n.LogWrite > maxLogWrite {
-		say("disk", "give the data directory a faster disk, or one that it shares with nobody",
-			"a write to its log takes %s", n.LogWrite.Round(time.Millisecond))
+		say("disk", fasterDiskAdvice, "a write to its log takes %s", n.LogWrite.Round(time.Millisecond))
 	}
+}
+
+const fasterDiskAdvice = "give the data directory a faster disk, or one that it shares with nobody"
+
+func diagnoseSlowDisks(nodes []examinedNode) (warnings []finding) {
+	for _, n := range nodes {
+		if n.SlowDisk != "" {
+			warnings = append(warnings, finding{n.ID, "disk", n.SlowDisk, fasterDiskAdvice})
+		}
+	}
+	return warnings
 }
 
 func diagnoseVersions(answering []examinedNode) []finding {
