@@ -19,12 +19,12 @@ const (
 	// majority of the voters.
 	minSlowWrite = 10 * time.Millisecond
 	slowFactor   = 4
-	// It is slow once it has lagged for slowAfter and minSlowWrites. That outlasts a backup, and a few
-	// unlucky writes of an idle cluster.
+	// It is slow once it has lagged for slowAfter and minSlowWrites. That outlasts most backups, and a
+	// few unlucky writes of an idle cluster.
 	slowAfter     = 30 * time.Second
 	minSlowWrites = 10
 	// slowHandoverInterval limits the handovers of one node, in case the load follows the leader.
-	slowHandoverInterval = 5 * time.Minute
+	slowHandoverInterval = time.Hour
 )
 
 // diskSpeed is the result of comparing this node's disk with the others.
@@ -43,6 +43,7 @@ func (d *diskSpeed) update(own writeReading, majority time.Duration) (changed bo
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	wasSlow := d.slow
+	majority = cmp.Or(majority, d.majority) // a voter that restarts makes no disk faster
 	d.own, d.majority = own.median, majority
 	lags := majority > 0 && own.median > max(minSlowWrite, slowFactor*majority)
 	switch {
@@ -60,6 +61,21 @@ func (d *diskSpeed) isSlow() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.slow
+}
+
+// callsForHandover reports whether the disk is slow, and another handover is likely to help. A disk
+// that recovered after the last one may be slow only while its node leads.
+func (d *diskSpeed) callsForHandover(last time.Time) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.slow {
+		return false
+	}
+	hasStayedSlow := d.lagBegan.newest.Before(last)
+	if hasStayedSlow {
+		return time.Since(last) >= slowAfter
+	}
+	return time.Since(last) >= slowHandoverInterval
 }
 
 // describeSlowDisk returns "" unless this node's disk is slow.
@@ -107,18 +123,18 @@ func (s *Store) compareDiskSpeed() {
 
 // stepDownIfDiskIsSlow transfers leadership to a voter with a fast disk and a correct clock.
 func (s *Store) stepDownIfDiskIsSlow(ctx context.Context, leadingSince time.Time) {
-	if !s.speed.isSlow() || time.Since(leadingSince) < slowAfter || time.Since(s.lastSlowHandover) < slowHandoverInterval {
+	if time.Since(leadingSince) < slowAfter || !s.speed.callsForHandover(s.lastSlowHandover) {
 		return
 	}
 	candidates, _ := s.fastestMajority()
 	candidates = slices.DeleteFunc(candidates, func(id string) bool { return !s.hasCorrectClock(id) })
-	to := s.bestSuccessor(ctx, candidates)
-	if to == "" {
+	if len(candidates) == 0 {
 		return
 	}
 	s.lastSlowHandover = time.Now()
-	s.log.LogAttrs(ctx, slog.LevelWarn, "handing over the leadership, because the disk is slow", slog.String("to", to))
-	if err := s.transferLeadership(ctx, to); err != nil && s.IsLeader() {
+	s.log.LogAttrs(ctx, slog.LevelWarn, "handing over the leadership, because the disk is slow")
+	err := s.offerLeadership(ctx, func() string { return s.successor(ctx, candidates) })
+	if err != nil && s.IsLeader() {
 		s.log.LogAttrs(ctx, slog.LevelWarn, "the leadership was not handed over", slog.Any("error", err))
 	}
 }

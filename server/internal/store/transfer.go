@@ -28,6 +28,14 @@ type transferAttempts struct {
 // transferLeadership gives the leadership to the node named, or to the one that has come
 // furthest if to is empty.
 func (s *Store) transferLeadership(ctx context.Context, to string) error {
+	if to == "" {
+		return s.offerLeadership(ctx, func() string { return s.successor(ctx, s.otherMembers()) })
+	}
+	return s.offerLeadership(ctx, func() string { return to })
+}
+
+// offerLeadership calls choose once no other offer is in progress, and hands over to that node.
+func (s *Store) offerLeadership(ctx context.Context, choose func() string) error {
 	select {
 	case s.transfers.turn <- struct{}{}:
 		defer func() { <-s.transfers.turn }()
@@ -38,9 +46,7 @@ func (s *Store) transferLeadership(ctx context.Context, to string) error {
 	if term := r.CurrentTerm(); s.transfers.term != term {
 		s.transfers.term, s.transfers.missed = term, make(map[string]bool)
 	}
-	if to == "" {
-		to = s.successor(ctx)
-	}
+	to := choose()
 	switch {
 	case to == "":
 		return fault.Conflict.New("no other voter answers and has caught up")
@@ -52,20 +58,12 @@ func (s *Store) transferLeadership(ctx context.Context, to string) error {
 	return err
 }
 
-// successor returns the voter that has come furthest, or "" if none is near.
-func (s *Store) successor(ctx context.Context) string {
-	var voters []string
-	for _, member := range s.raft.Load().GetConfiguration().Configuration().Servers {
-		if id := string(member.ID); member.Suffrage == raft.Voter && id != s.config.Node && !s.transfers.missed[id] {
-			voters = append(voters, id)
-		}
-	}
-	return s.bestSuccessor(ctx, voters)
-}
-
-// bestSuccessor chooses among the voters, or returns "" if none has caught up. It avoids slow disks.
-func (s *Store) bestSuccessor(ctx context.Context, voters []string) string {
-	answers := s.peers.helloAll(ctx, slices.DeleteFunc(slices.Clone(voters), s.wasRemoved))
+// successor returns the voter among the candidates that has come furthest, or "" if none is near. It
+// avoids slow disks.
+func (s *Store) successor(ctx context.Context, candidates []string) string {
+	voters := votersAmong(candidates, s.raft.Load().GetConfiguration().Configuration())
+	voters = slices.DeleteFunc(voters, func(id string) bool { return s.transfers.missed[id] || s.wasRemoved(id) })
+	answers := s.peers.helloAll(ctx, voters)
 	applied := s.machine.Position().Index
 	var best *statev1.HelloResponse
 	for _, id := range voters {

@@ -2,6 +2,7 @@ package schedules
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -63,9 +64,28 @@ func TestLeaderWithASlowDiskHandsOver(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+		leader, _, _ := s.roles()
+		if err := s.transfer(t.Context(), leader, slow); err != nil {
+			t.Fatal(err)
+		}
+		if elections := s.writeFor(40 * time.Second); elections != 1 {
+			t.Errorf("there were %d elections after the slow node led again, want 1", elections)
+		}
 		s.slowDown()
 		s.writeFor(15 * time.Second)
 		s.wantSlowDisk("")
+	})
+}
+
+func TestSlowLeaderTriesAnotherSuccessor(t *testing.T) {
+	simulate(t, keepLog, func(t *testing.T, s *simulation) {
+		slow, _, _ := s.roles()
+		var offers atomic.Int32
+		s.drop(func(m *message) bool { return m.kind == timeoutNow && offers.Add(1) == 1 })
+		s.slowDown(slow)
+		if elections := s.writeFor(90 * time.Second); elections != 1 || offers.Load() != 2 {
+			t.Errorf("%d offers led to %d elections, want 2 and 1", offers.Load(), elections)
+		}
 	})
 }
 
