@@ -173,7 +173,7 @@ func TestRevokedDuringPartition(t *testing.T) {
 			}
 		}
 		cluster.Heal(follower)
-		cluster.WaitReady(follower)
+		catchUp(t, cluster, follower)
 		all.wantEnded(t, "the node is back", credential.Token, "revoked")
 	})
 }

@@ -19,6 +19,9 @@ import (
 	"acquired/server/servertest"
 )
 
+// forwardsInFlight is how many batches a follower has on their way to the leader.
+const forwardsInFlight = 8
+
 // callsServed returns how often a node has served the method.
 func callsServed(t *testing.T, cluster *servertest.Cluster, node, method string) float64 {
 	t.Helper()
@@ -59,8 +62,8 @@ func TestForwardedWritesShareBatches(t *testing.T) {
 		thaw()
 		sent.Wait()
 
-		if batches := callsServed(t, cluster, leader, statev1.Peer_Forward_FullMethodName); batches < 1 || batches > inFlight+1 {
-			t.Errorf("the leader got %v batches, want 1 to %d", batches, inFlight+1)
+		if batches := callsServed(t, cluster, leader, statev1.Peer_Forward_FullMethodName); batches < 1 || batches > forwardsInFlight+1 {
+			t.Errorf("the leader got %v batches, want 1 to %d", batches, forwardsInFlight+1)
 		}
 		for i, first := range answers {
 			again, err := send(i)
@@ -155,13 +158,13 @@ func TestForwardedWritesWithoutAMajority(t *testing.T) {
 		}
 		defer w.freeze(cluster, leader)()
 		begin := time.Now()
-		for range inFlight + 1 {
+		for range forwardsInFlight + 1 {
 			h.pay(t.Context())
 		}
 		for i, c := range h.calls {
 			<-c.done
 			want := fault.Unknown
-			if i == inFlight {
+			if i == forwardsInFlight {
 				want = fault.Definite
 			}
 			if fault.OutcomeOf(c.err) != want || !strings.Contains(fmt.Sprint(c.err), "no leader now") {

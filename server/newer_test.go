@@ -96,7 +96,7 @@ func TestNewProofsWhileCutOff(t *testing.T) {
 			t.Errorf("a certificate of a new principal: %s answers %v, want %v", follower, err, unknown)
 		}
 		cluster.Heal(follower)
-		cluster.WaitReady(follower)
+		catchUp(t, cluster, follower)
 		all.wantGood(t, "the node is back", fresh.Token, "/user/new")
 		all.wantGood(t, "the node is back", renewed.Token, "/user/renewed")
 	})

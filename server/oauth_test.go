@@ -261,6 +261,7 @@ func TestOpenIDRevocation(t *testing.T) {
 				s.login()
 			},
 			func(application, tokens) {
+				wait(t, time.Second) // the time of a login is kept to the second
 				s.check(s.operator.Identity.SetPassword(ctx, &pb.SetPasswordRequest{Principal: rosa, Password: rosasWords}))
 				time.Sleep(2 * time.Second)
 				s.login()
