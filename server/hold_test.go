@@ -29,15 +29,19 @@ import (
 // slowSyncTime keeps writes in flight for some virtual time, so that a change of leader meets them.
 const slowSyncTime = 20 * time.Millisecond
 
+func syncsTake(virtualTime time.Duration) func(string, int64) error {
+	return func(string, int64) error {
+		<-time.After(virtualTime)
+		return nil
+	}
+}
+
 func withSlowSyncs(t *testing.T, configure func(*server.Config), test func(*testing.T, *plainCaller)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := servertest.Start(t, servertest.Options{Configure: func(c *server.Config) {
 			withHTTPS(c)
-			c.BeforeLogSync = func(string, int64) error {
-				<-time.After(slowSyncTime)
-				return nil
-			}
+			c.BeforeLogSync = syncsTake(slowSyncTime)
 			if configure != nil {
 				configure(c)
 			}
@@ -223,10 +227,52 @@ func TestHeldCallsAreRefusedWithoutAQuorum(t *testing.T) {
 	})
 }
 
+// The node's connections stay open, so each attempt has to time out.
+func TestHeldCallsAreRefusedBehindASilentNetwork(t *testing.T) {
+	withSlowSyncs(t, nil, func(t *testing.T, p *plainCaller) {
+		p.cluster.Deafen(p.node)
+		lost := time.Now()
+		calls := p.strictWrites(t.Context())
+		calls["read"] = func(string) error { return p.rest.ask("GET", describeRoot, nil, "Acquired-Read", "latest").fault() }
+		var callers sync.WaitGroup
+		for way, send := range calls {
+			callers.Go(func() {
+				if err := send("/data/" + way); !errors.Is(err, fault.Unavailable) || time.Since(lost) > 10*time.Second {
+					t.Errorf("%s: got %v after %s, want it unavailable within 10s", way, err, time.Since(lost))
+				}
+			})
+		}
+		callers.Wait()
+	})
+}
+
+// The leader dies right after a write, so the next one is elected before it has applied it.
+func TestHeldHeartbeatFindsANewWorker(t *testing.T) {
+	lateCommits := func(c *server.Config) {
+		c.Timing.Commit = time.Second
+		c.BeforeLogSync = syncsTake(200 * time.Millisecond)
+	}
+	withSlowSyncs(t, lateCommits, func(t *testing.T, p *plainCaller) {
+		jobs, leader := pb.NewJobClient(p.conn), leaderOf(t, p.cluster.Operator())
+		succeeds(t)(jobs.CreateQueue(t.Context(), &pb.CreateQueueRequest{Path: "/queue/a"}))
+		joined, err := jobs.Join(t.Context(), &pb.JoinWorkersRequest{Queues: []string{"/queue/a"}, LeaseSeconds: 60})
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.cluster.End(leader)
+		succeeds(t)(jobs.Beat(t.Context(), &pb.BeatRequest{Worker: joined.Worker}))
+	})
+}
+
 func TestHeldCallsLeaveRoomForReads(t *testing.T) {
 	const slots = 8
-	few := func(c *server.Config) { c.Limits.Calls, c.Limits.PrincipalCalls = slots, slots }
+	few := func(c *server.Config) { c.Limits.PrincipalCalls = slots }
 	withSlowSyncs(t, few, func(t *testing.T, p *plainCaller) {
+		pair, err := p.cluster.Authority().IssuePrincipal(rosa, time.Now())
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.conn = wireTo(t, p.cluster, p.node, &pair)
 		p.loseQuorum()
 		var callers sync.WaitGroup
 		defer callers.Wait()
@@ -234,7 +280,7 @@ func TestHeldCallsLeaveRoomForReads(t *testing.T) {
 			callers.Go(func() { p.wantRefusal(t.Context()) })
 			synctest.Wait()
 		}
-		p.wantAnswerWithin(0, describeRoot)
+		succeeds(t)(pb.NewIdentityClient(p.conn).Whoami(t.Context(), &pb.WhoamiRequest{}))
 	})
 }
 

@@ -18,6 +18,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/abacus"
+	"acquired/server/internal/call"
 	"acquired/server/internal/filestore"
 	"acquired/server/internal/limit"
 	"acquired/server/internal/proxy"
@@ -183,7 +184,7 @@ func (n *Node) startHTTPS() error {
 		mux.Handle("/", limitConsoleRequests(console))
 	}
 	n.https = &http.Server{
-		Handler: proxies.Handler(n.requireCurrent(separateFiles(files, mux))), ErrorLog: httpLog(n.log), MaxHeaderBytes: maxHTTPSHeader,
+		Handler: proxies.Handler(n.requireCurrent(call.WithHoldHeader(separateFiles(files, mux)))), ErrorLog: httpLog(n.log), MaxHeaderBytes: maxHTTPSHeader,
 		// ReadTimeout also covers the TLS handshake, which is slow when many clients connect at once.
 		ReadTimeout: httpsReadTimeout, WriteTimeout: httpsWriteTimeout, IdleTimeout: time.Minute,
 		ConnContext: limit.WithWaiterSlot,

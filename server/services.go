@@ -46,7 +46,7 @@ func (n *Node) assemble() (logins *identityapi.API, err error) {
 		},
 	}, lifetime)
 	n.keyring = secrets.New(secrets.Config{Cluster: c.Cluster, KeyEncryptionKey: c.KeyEncryptionKey, KeyRotation: c.Timing.KeyRotation}, n.store, n.log)
-	authenticator, err := authn.New(authn.Config{Cluster: c.Cluster, Timing: c.Timing}, n.store, n.keyring, n.log)
+	authenticator, err := authn.New(authn.Config{Cluster: c.Cluster}, n.store, n.keyring, n.log)
 	if err != nil {
 		return nil, err
 	}

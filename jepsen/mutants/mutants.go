@@ -249,9 +249,13 @@ var mutants = []mutant{
 		"headerFormat)) >= 0",
 	}}, test{"server", "TestHeldCallsAreRefusedWithoutAQuorum", ""}},
 	{"held-calls-unbounded", []edit{{store + "hold.go",
-		"s.config.Limits.Calls/2",
-		"s.config.Limits.Calls",
+		"l.PrincipalCalls/2",
+		"l.PrincipalCalls",
 	}}, test{"server", "TestHeldCallsLeaveRoomForReads", ""}},
+	{"new-leader-answers-from-old-state", []edit{{"server/internal/rpc/intercept.go",
+		"if m.readsBeforeWriting {",
+		"if false {",
+	}}, test{"server", "TestHeldHeartbeatFindsANewWorker", ""}},
 
 	// Slow disks.
 	{"handover-among-slow-disks", []edit{{store + "slow_disk.go",

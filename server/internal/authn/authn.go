@@ -25,7 +25,6 @@ import (
 // Config configures an Authenticator. The fields mean the same as in server.Config.
 type Config struct {
 	Cluster string
-	Timing  store.Timing
 }
 
 // Authenticator identifies the callers of a node.

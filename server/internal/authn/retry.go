@@ -15,7 +15,7 @@ import (
 const (
 	// maxRetries limits concurrent second checks, because anyone can cause one with a bad credential.
 	maxRetries = 64
-	// retryTimeout limits a second check, excluding the time for a follower to learn the commit index.
+	// retryTimeout limits a second check.
 	retryTimeout = time.Second
 )
 
@@ -37,10 +37,16 @@ func (a *Authenticator) CheckWithRetry(ctx context.Context, check func(*command.
 	if !a.store.HasState() {
 		return fault.Unserved(fault.Definite, "%s", a.store.StaleReason())
 	}
-	v, err := a.latestViewBounded(ctx)
+	if !newer {
+		ctx = call.WithoutHold(ctx) // the refusal stands without a leader
+	}
+	err := a.store.Hold(ctx, func() (err error) {
+		v, err = a.latestViewBounded(call.WithoutHold(ctx))
+		return err
+	})
 	if err != nil {
 		if newer {
-			return fault.Unserved(fault.Definite, "the caller may be newer than the state of this node, which is at index %d: %v", index, err)
+			return call.UnservedBecause(err, fault.Definite, "the caller may be newer than the state of this node, which is at index %d: %v", index, err)
 		}
 		return refusal
 	}
@@ -61,8 +67,7 @@ func (a *Authenticator) latestViewBounded(ctx context.Context) (*command.Reading
 	default:
 		return nil, call.Busy("%d callers are being checked again", cap(a.retries))
 	}
-	// An idle follower can take twice Timing.Commit to learn the commit index.
-	ctx, cancel := context.WithTimeout(ctx, retryTimeout+2*a.config.Timing.Commit)
+	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
 	defer cancel()
 	return a.store.LatestView(ctx, command.Caller{})
 }

@@ -80,6 +80,14 @@ func Of(ctx context.Context) *Info {
 	return c
 }
 
+// PrincipalOf returns the caller of ctx, or "" if the call has not been authenticated.
+func PrincipalOf(ctx context.Context) string {
+	if c, ok := ctx.Value(callKey{}).(*Info); ok {
+		return string(c.Caller.Principal)
+	}
+	return ""
+}
+
 type backgroundKey struct{}
 
 // InBackground marks the writes of ctx as answered to no caller, so that no read waits for them.

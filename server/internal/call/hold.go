@@ -3,6 +3,7 @@ package call
 import (
 	"context"
 	"errors"
+	"net/http"
 
 	"google.golang.org/grpc/metadata"
 
@@ -29,6 +30,14 @@ func IsLeaderChange(err error) bool {
 	return ok && f.Details[detailLeaderChange] != ""
 }
 
+// UnservedBecause returns an Unavailable fault, which counts as a change of leader if its cause does.
+func UnservedBecause(cause error, outcome fault.Outcome, format string, args ...any) *fault.Fault {
+	if IsLeaderChange(cause) {
+		return LeaderChange(outcome, format, args...)
+	}
+	return fault.Unserved(outcome, format, args...)
+}
+
 type noHoldKey struct{}
 
 // WithoutHold returns a context whose calls fail at once while the leader changes.
@@ -46,6 +55,16 @@ func MayHold(ctx context.Context) bool {
 		return stated[0] == "true"
 	}
 	return len(metadata.ValueFromIncomingContext(ctx, headerFormat)) == 0
+}
+
+// WithHoldHeader applies the header acquired-hold to HTTP requests that are not API calls, such as downloads.
+func WithHoldHeader(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get(headerHold) == "false" {
+			r = r.WithContext(WithoutHold(r.Context()))
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // CheckHoldHeader refuses a header acquired-hold that is neither true nor false.

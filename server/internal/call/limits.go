@@ -16,6 +16,9 @@ const (
 	MaxRequestID = 64
 	// MaxBatchCalls is the most calls in a batch.
 	MaxBatchCalls = 1024
+	// Anyone can make anonymous calls, so few may be in progress.
+	MaxAnonymousCalls          = 1024
+	MaxAnonymousCallsPerSource = 256
 	// MaxTimeout is the longest a call may take; a call without a deadline gets
 	// DefaultTimeout.
 	MaxTimeout     = 5 * time.Minute

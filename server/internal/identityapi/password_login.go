@@ -135,18 +135,31 @@ func (a *API) LoginPassword(ctx context.Context, req *pb.LoginPasswordRequest) (
 	if err != nil {
 		return nil, err
 	}
-	leave, err := a.passwords.enter(ctx, p)
+	v, leave, err := a.enterWithLatestView(ctx, p)
 	if err != nil {
 		return nil, err
 	}
 	defer leave()
-	v, err := a.server.LatestView(ctx, command.Caller{})
-	if err != nil {
-		return nil, err
-	}
 	defer v.Close()
 	attempt.remembered = a.deviceOf(v, p, req.Device) != ""
 	return a.loginPassword(ctx, v, attempt, req, lifetime)
+}
+
+// enterWithLatestView takes one of the few places for checking a password, and returns the state from
+// then. It keeps no place while the leader changes.
+func (a *API) enterWithLatestView(ctx context.Context, p path.Path) (v *command.Reading, leave func(), err error) {
+	err = a.server.Hold(ctx, func() (err error) {
+		leave, err = a.passwords.enter(ctx, p)
+		if err != nil {
+			return err
+		}
+		v, err = a.server.LatestView(call.WithoutHold(ctx), command.Caller{})
+		if err != nil {
+			leave()
+		}
+		return err
+	})
+	return v, leave, err
 }
 
 func (a *API) loginPassword(ctx context.Context, v *command.Reading, attempt loginAttempt, req *pb.LoginPasswordRequest, lifetime time.Duration) (*pb.Credential, error) {

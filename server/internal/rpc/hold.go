@@ -17,6 +17,14 @@ import (
 // While the leader changes, the node that a caller has reached repeats its write, as our own clients
 // would. All attempts have the same request id, so the write is applied once.
 
+// notIdempotent lists the writes that act again when their request id is repeated.
+var notIdempotent = map[string]bool{
+	pb.Bucket_RotateKey_FullMethodName: true,
+	pb.Bucket_Scrub_FullMethodName:     true,
+	pb.Notify_SendTest_FullMethodName:  true,
+	pb.Source_Sync_FullMethodName:      true,
+}
+
 // A writeAttempt serves a write on the leader, or forwards it there.
 type writeAttempt func(context.Context, proto.Message) (proto.Message, error)
 
@@ -31,9 +39,7 @@ func (s *Server) holdAndServe(ctx context.Context, req any, info *grpc.UnaryServ
 	if info.FullMethod == pb.Batch_Execute_FullMethodName {
 		return s.holdBatch(ctx, req.(*pb.BatchRequest), attempt)
 	}
-	d := s.commands[info.FullMethod]
-	isPlainCommand := d != nil && s.guards[d.Name] == nil
-	return s.holdWrite(ctx, req.(proto.Message), isPlainCommand, attempt)
+	return s.holdWrite(ctx, info.FullMethod, req.(proto.Message), attempt)
 }
 
 // asMessage converts the result of a gRPC handler.
@@ -42,15 +48,21 @@ func asMessage(res any, err error) (proto.Message, error) {
 	return message, err
 }
 
-// holdWrite repeats one write. A plain command has no handler or guard, which may change the request,
-// or refuse it without looking for the stored response.
-func (s *Server) holdWrite(ctx context.Context, req proto.Message, isPlainCommand bool, attempt writeAttempt) (proto.Message, error) {
+// holdWrite repeats one write.
+func (s *Server) holdWrite(ctx context.Context, method string, req proto.Message, attempt writeAttempt) (proto.Message, error) {
+	// A handler or guard may change the request, or refuse it without looking for the stored response.
+	d := s.commands[method]
+	isPlainCommand := d != nil && s.guards[d.Name] == nil
+	hold := s.store.Hold
+	if notIdempotent[method] {
+		hold = s.store.HoldUnlessSent
+	}
 	var (
 		res     proto.Message
 		header  metadata.MD
 		outcome writeOutcome
 	)
-	_ = s.store.Hold(ctx, func() (err error) {
+	_ = hold(ctx, func() (err error) {
 		sent := req
 		if !isPlainCommand {
 			sent = proto.Clone(req)
@@ -76,19 +88,23 @@ type writeOutcome struct {
 	err error
 }
 
-// record adds the result of an attempt. Only a success or a stored refusal resolves a doubt. The log
-// stores neither a rejected credential nor an Unavailable fault.
+// record adds the result of an attempt. Only a success or a stored refusal resolves a doubt.
 func (o *writeOutcome) record(err error, isFromLog bool) {
 	o.err = err
-	isStored := isFromLog && !errors.Is(err, fault.Unauthenticated) && !errors.Is(err, fault.Unavailable)
 	switch {
-	case err == nil, isStored:
+	case err == nil, isFromLog && isStoredRefusal(err):
 		o.inDoubt = false
 	case fault.OutcomeOf(err) == fault.Unknown:
 		o.inDoubt = true
 	case o.inDoubt:
 		o.err = call.LeaderChange(fault.Unknown, "the write may have been applied before the leader was lost, and its retry failed: %v", err)
 	}
+}
+
+// isStoredRefusal reports whether a fault of the state machine is the one answer to its request id.
+func isStoredRefusal(err error) bool {
+	f, ok := errors.AsType[*fault.Fault](err)
+	return ok && f.Kind != fault.Unauthenticated && f.Kind != fault.Unavailable && f.Details["request_id"] == ""
 }
 
 // attemptStream collects the headers of one attempt, because the caller must get only those of the last.

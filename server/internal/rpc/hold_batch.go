@@ -14,6 +14,9 @@ import (
 
 // holdBatch repeats those calls of a batch that a change of leader has left without an answer.
 func (s *Server) holdBatch(ctx context.Context, req *pb.BatchRequest, attempt writeAttempt) (proto.Message, error) {
+	if err := checkBatchSize(req); err != nil {
+		return nil, err
+	}
 	batch := heldBatch{calls: make([]heldBatchCall, len(req.Calls))}
 	for i, c := range req.Calls {
 		batch.calls[i].call = c

@@ -35,6 +35,8 @@ type methodInfo struct {
 	builtin bool
 	// needsLeader is set for writes, which a follower forwards.
 	needsLeader bool
+	// readsBeforeWriting is set for writes whose handler may answer from the leader's state.
+	readsBeforeWriting bool
 	// longRunning methods may take minutes, and some change the leader, so a forwarded call is not
 	// cancelled when the leader changes.
 	longRunning bool
@@ -99,6 +101,7 @@ func describeMethod(service string, m grpc.MethodInfo, authenticateHealth bool, 
 	info.isDoctor = c.Name == pb.Cluster_Doctor_FullMethodName
 	info.isRead = c.Read && !c.Open
 	info.inClusterService = service == pb.Cluster_ServiceDesc.ServiceName
+	info.readsBeforeWriting = info.needsLeader && c.Alone && !info.inClusterService && service != pb.Batch_ServiceDesc.ServiceName
 	return info
 }
 
@@ -185,8 +188,14 @@ func (s *Server) intercept(service any, stream grpc.ServerStream, info *grpc.Str
 // forwardOrServe routes a unary call once its request is decoded. A follower forwards writes to the
 // leader, and everything else is served locally.
 func (s *Server) forwardOrServe(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
-	if m := s.methods[info.FullMethod]; m.needsLeader && !s.store.IsLeader() {
+	m := s.methods[info.FullMethod]
+	if m.needsLeader && !s.store.IsLeader() {
 		return s.forward(ctx, info.FullMethod, req.(proto.Message))
+	}
+	if m.readsBeforeWriting {
+		if err := s.store.WaitForOwnTerm(ctx); err != nil {
+			return nil, err
+		}
 	}
 	if accessReads[info.FullMethod] {
 		if err := s.checkAccessFreshness(ctx); err != nil {
@@ -208,7 +217,7 @@ func (s *Server) acquireSlot(ctx context.Context, m methodInfo) (release func(),
 		}
 		release, ok := s.anonymousSlots.TryAcquire(source)
 		if !ok {
-			return nil, call.Busy("too many unauthenticated calls are in progress: the limit is %d, and %d from one address", maxAnonymousCalls, maxAnonymousCallsPerSource)
+			return nil, call.Busy("too many unauthenticated calls are in progress: the limit is %d, and %d from one address", call.MaxAnonymousCalls, call.MaxAnonymousCallsPerSource)
 		}
 		return release, nil
 	case m.peerOnly:
@@ -318,12 +327,10 @@ func (s *Server) finishCall(ctx context.Context, name string, c *call.Info, begi
 }
 
 const (
-	// Anyone can make anonymous calls, so their concurrency, request size and duration have tight
+	// Anyone can make anonymous calls, so their request size and duration have tight
 	// limits. The timeout includes the wait for the request to arrive.
-	maxAnonymousCalls          = 1024
-	maxAnonymousCallsPerSource = 256
-	maxAnonymousMessage        = 64 << 10
-	anonymousTimeout           = 10 * time.Second
+	maxAnonymousMessage = 64 << 10
+	anonymousTimeout    = 10 * time.Second
 	// maxPeerCalls limits the concurrent calls of peer-only methods.
 	maxPeerCalls = 1024
 )

@@ -88,7 +88,7 @@ func New(config Config, backend *store.Store, authenticator *authn.Authenticator
 		commands:       make(map[string]*command.Definition),
 		callSlots:      make(chan struct{}, config.Limits.Calls),
 		peerSlots:      make(chan struct{}, maxPeerCalls),
-		anonymousSlots: limit.NewBudget(maxAnonymousCalls, maxAnonymousCallsPerSource),
+		anonymousSlots: limit.NewBudget(call.MaxAnonymousCalls, call.MaxAnonymousCallsPerSource),
 		principals:     newPrincipalLimiter(config.Limits),
 		requestMemory:  newRequestMemory(),
 		taskMetrics:    newTaskMetrics(),

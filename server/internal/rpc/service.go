@@ -28,6 +28,8 @@ type Backend interface {
 	PinState(ctx context.Context, do func(context.Context))
 	// ProposeSystem runs a command on behalf of the cluster itself. It works on the leader only.
 	ProposeSystem(name string, req proto.Message) error
+	// Hold repeats the attempt while it fails because the leader is changing.
+	Hold(ctx context.Context, attempt func() error) error
 	// ForwardSystem is ProposeSystem on any node, for the commands in Service.SystemCommands.
 	ForwardSystem(ctx context.Context, name string, req proto.Message) error
 	Clock() *clock.Clock

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/source"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
+	"acquired/server/internal/call"
 	"acquired/server/internal/idp"
 )
 
@@ -49,7 +50,7 @@ func (a *API) samlService() (*idp.SAMLService, error) {
 
 // SAMLMetadata returns the cluster's metadata as a service provider.
 func (a *API) SAMLMetadata(ctx context.Context) ([]byte, error) {
-	if v, err := a.server.LatestView(ctx, command.Caller{}); err == nil { // a follower may not have the key yet
+	if v, err := a.server.LatestView(call.WithoutHold(ctx), command.Caller{}); err == nil { // a follower may not have the key yet
 		v.Close()
 	}
 	service, err := a.samlService()

@@ -76,7 +76,7 @@ func (s *Store) WaitAcknowledged(ctx context.Context) error {
 	if s.commitIndex() >= index && s.StaleReason() == "" {
 		return s.applied.wait(ctx, index) // the node is only busy
 	}
-	return fault.Unserved(fault.Definite, "node %s may lack a write that it has answered (%v): "+
+	return call.UnservedBecause(err, fault.Definite, "node %s may lack a write that it has answered (%v): "+
 		`use another node, or the read level "any" to accept an old state`, s.config.Node, err)
 }
 

@@ -19,7 +19,7 @@ func (s *Store) CheckRecent(ctx context.Context) error {
 		return nil
 	}
 	// A node that has just started or resumed may be healthy, and only lack a confirmation.
-	ctx, cancel := context.WithTimeout(ctx, confirmTimeout+2*s.config.Timing.Commit)
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	index, err := s.reads.index(ctx)
 	if err == nil {

@@ -5,7 +5,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"acquired/proto/fault"
 	"acquired/server/internal/call"
+	"acquired/server/internal/limit"
 )
 
 const (
@@ -19,10 +21,28 @@ const (
 
 // heldCalls tracks the calls that wait for a new leader.
 type heldCalls struct {
-	count atomic.Int64
+	// These have half of the slots for each kind of call, so that calls which need no leader keep the rest.
+	byPrincipal, bySource *limit.Budget
 	// leaderSeen is when the node last knew a leader, or else when it started Raft.
 	leaderSeen atomic.Pointer[time.Time]
 }
+
+func newHeldCalls(l Limits) *heldCalls {
+	return &heldCalls{
+		byPrincipal: limit.NewBudget(l.Calls/2, l.PrincipalCalls/2),
+		bySource:    limit.NewBudget(call.MaxAnonymousCalls/2, call.MaxAnonymousCallsPerSource/2),
+	}
+}
+
+// admit reports whether there is room for the call.
+func (h *heldCalls) admit(ctx context.Context) (release func(), ok bool) {
+	if principal := call.PrincipalOf(ctx); principal != "" {
+		return h.byPrincipal.TryAcquire(principal)
+	}
+	return h.bySource.TryAcquire(call.Source(ctx))
+}
+
+func (h *heldCalls) count() int { return h.byPrincipal.Used() + h.bySource.Used() }
 
 // Hold calls attempt, and repeats it for as long as it fails because the leader is changing. It returns
 // the last error when the time or the number of held calls reaches its limit, or if the caller does not
@@ -32,11 +52,11 @@ func (s *Store) Hold(ctx context.Context, attempt func() error) error {
 	if !call.IsLeaderChange(err) || !call.MayHold(ctx) {
 		return err
 	}
-	// Half of the slots stay free for calls that need no leader.
-	defer s.held.count.Add(-1)
-	if s.held.count.Add(1) > int64(s.config.Limits.Calls/2) {
+	release, ok := s.held.admit(ctx)
+	if !ok {
 		return err
 	}
+	defer release()
 	began := time.Now()
 	for pause := firstHoldPause; call.IsLeaderChange(err); pause = min(2*pause, longestHoldPause) {
 		if pause >= s.holdTimeLeft(ctx, began) {
@@ -52,6 +72,18 @@ func (s *Store) Hold(ctx context.Context, attempt func() error) error {
 	return err
 }
 
+// HoldUnlessSent is Hold for an attempt that is safe to repeat only if it definitely had no effect.
+func (s *Store) HoldUnlessSent(ctx context.Context, attempt func() error) (err error) {
+	_ = s.Hold(ctx, func() error {
+		err = attempt()
+		if fault.OutcomeOf(err) != fault.Definite {
+			return nil // this ends the hold, and the caller gets err
+		}
+		return err
+	})
+	return err
+}
+
 // holdTimeLeft returns how much longer a call may be held that first failed at the given time.
 func (s *Store) holdTimeLeft(ctx context.Context, began time.Time) time.Duration {
 	leaderSeen := s.held.leaderSeen.Load()
@@ -59,11 +91,11 @@ func (s *Store) holdTimeLeft(ctx context.Context, began time.Time) time.Duration
 		return 0
 	}
 	election := max(time.Second, s.config.Timing.Heartbeat, s.config.Timing.Election)
-	limit := holdElections * election
+	longest := holdElections * election
 	if s.serving.Err() != nil {
-		limit = election // enough for its own handover, and all nodes may be stopping
+		longest = election // enough for its own handover, and all nodes may be stopping
 	}
-	left := limit - max(time.Since(began), time.Since(*leaderSeen))
+	left := longest - max(time.Since(began), time.Since(*leaderSeen))
 	if deadline, ok := ctx.Deadline(); ok {
 		// A refusal tells the caller the reason and the outcome, which its own timeout would not.
 		reserve := deadline.Sub(began) / 5

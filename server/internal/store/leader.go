@@ -13,6 +13,7 @@ import (
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
+	"acquired/server/internal/call"
 	"acquired/server/internal/clock"
 )
 
@@ -265,4 +266,22 @@ const membershipInterval = 2 * time.Second
 func (s *Store) HasAppliedTerm() bool {
 	r := s.raft.Load()
 	return r != nil && s.machine.Position().Term == r.CurrentTerm()
+}
+
+// WaitForOwnTerm gives a new leader a moment to apply the writes that earlier leaders have acknowledged.
+func (s *Store) WaitForOwnTerm(ctx context.Context) error {
+	if s.HasAppliedTerm() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.config.Timing.Heartbeat)
+	defer cancel()
+	for {
+		index := s.applied.index()
+		if s.HasAppliedTerm() {
+			return nil
+		}
+		if s.applied.wait(ctx, index+1) != nil {
+			return call.LeaderChange(fault.Definite, "the leader has only just been elected")
+		}
+	}
 }

@@ -86,7 +86,7 @@ func (s *Store) Collectors() []prometheus.Collector {
 			}
 			return 0
 		}),
-		call.Gauge("acquired_held_calls", "Calls that wait for a new leader.", func() float64 { return float64(s.held.count.Load()) }),
+		call.Gauge("acquired_held_calls", "Calls that wait for a new leader.", func() float64 { return float64(s.held.count()) }),
 		call.Gauge("acquired_clock_offset_seconds", "How far the clock of the machine is ahead of the time on which a majority agrees.", func() float64 {
 			offset, _ := s.clock.Offset()
 			return offset.Seconds()

@@ -23,15 +23,8 @@ import (
 //
 // The command has no request id. So while the leader changes, it is repeated only if it was definitely
 // not applied.
-func (s *Store) ForwardSystem(ctx context.Context, name string, req proto.Message) (err error) {
-	_ = s.Hold(ctx, func() error {
-		err = s.forwardSystemOnce(call.WithoutHold(ctx), name, req)
-		if fault.OutcomeOf(err) != fault.Definite {
-			return nil
-		}
-		return err
-	})
-	return err
+func (s *Store) ForwardSystem(ctx context.Context, name string, req proto.Message) error {
+	return s.HoldUnlessSent(ctx, func() error { return s.forwardSystemOnce(call.WithoutHold(ctx), name, req) })
 }
 
 func (s *Store) forwardSystemOnce(ctx context.Context, name string, req proto.Message) error {

@@ -103,7 +103,7 @@ func (s *Store) waitBriefly(ctx context.Context, index uint64) error {
 		return err
 	}
 	if _, noLeader := s.latestIndex(ctx); noLeader != nil {
-		return err
+		return call.UnservedBecause(noLeader, fault.Definite, "%v: %v", err, noLeader)
 	}
 	return wait()
 }

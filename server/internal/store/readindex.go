@@ -76,7 +76,7 @@ func (r *readIndexer) index(ctx context.Context) (uint64, error) {
 	case <-r.store.life.Done():
 		return 0, call.ErrStopping()
 	case <-ctx.Done():
-		return 0, fault.Unserved(fault.Definite, "no quorum confirmed the leader in time")
+		return 0, call.LeaderChange(fault.Definite, "no quorum confirmed the leader in time")
 	}
 }
 
@@ -125,8 +125,11 @@ func (s *Store) readIndex(ctx context.Context) (uint64, error) {
 		res, err = client.ReadIndex(ctx, &statev1.ReadIndexRequest{Term: term}, option, grpc.WaitForReady(true))
 		return err
 	})
-	if err != nil {
+	switch {
+	case err != nil && ctx.Err() != nil:
 		return 0, call.LeaderChange(fault.Definite, "the leader did not confirm the read: %v", err)
+	case err != nil:
+		return 0, call.UnservedBecause(err, fault.Definite, "the leader did not confirm the read: %v", err)
 	}
 	// The entry at the index has the leader's term. A state that is past the index in an older term
 	// is not part of the leader's history: see lostrestore.go.

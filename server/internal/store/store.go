@@ -48,7 +48,7 @@ type Store struct {
 
 	acknowledged acknowledgedMark
 	hint         commitHint
-	held         heldCalls
+	held         *heldCalls
 
 	ownDisk        atomic.Pointer[ownDisk] // nil until the directory has joined
 	quarantineOnce sync.Once
@@ -110,6 +110,7 @@ func New(config Config, node call.Lifetime) *Store {
 		connClosed: make(chan struct{}, 1),
 	}
 	s.hint.due = make(chan struct{}, 1)
+	s.held = newHeldCalls(config.Limits)
 	s.site = newSiteState()
 	s.membership = newSlowLock()
 	s.transfers.turn = make(chan struct{}, 1)
