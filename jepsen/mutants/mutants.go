@@ -167,7 +167,7 @@ var mutants = []mutant{
 	{"applied-before-the-sync", []edit{{store + "replica.go",
 		"r.store.logs.WaitSynced(last.Index)",
 		"",
-	}}, randomSchedules},
+	}}, test{schedules, "TestLeaderLosesAnUnsyncedEntry", ""}},
 	{"marked-before-the-sync", []edit{{store + "replica.go",
 		"r.store.logs.WaitSynced(last.Index)",
 		"r.store.markCommitted(entryID{last.Index, last.Term}); r.store.logs.WaitSynced(last.Index)",
