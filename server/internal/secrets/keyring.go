@@ -18,6 +18,7 @@ import (
 	"acquired/fsm/ledger"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
+	"acquired/server/internal/limit"
 	"acquired/server/internal/store"
 	"acquired/server/seal"
 	"acquired/server/token"
@@ -42,7 +43,7 @@ type Keyring struct {
 	log    *slog.Logger
 
 	// making serializes key generation, so that each key is created once.
-	making sync.Mutex
+	making limit.SlowLock
 
 	mu      sync.Mutex
 	root    *seal.Root
@@ -61,7 +62,7 @@ type Config struct {
 
 // New returns the keyring of a node.
 func New(config Config, s *store.Store, log *slog.Logger) *Keyring {
-	return &Keyring{config: config, store: s, log: log}
+	return &Keyring{making: limit.NewSlowLock(), config: config, store: s, log: log}
 }
 
 // PublicationLead returns how long a signing key is published before it signs.

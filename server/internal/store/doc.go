@@ -22,5 +22,5 @@
 //     low_disk.go, slow_disk.go, write_times.go.
 //   - Rolling upgrades: format_gate.go, upgrade.go.
 //   - Administration and metrics: admin.go, metrics.go.
-//   - Support for tests and sample data: internals.go, slow_lock.go, history.go.
+//   - Support for tests and sample data: internals.go, history.go.
 package store

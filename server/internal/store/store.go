@@ -22,6 +22,7 @@ import (
 	"acquired/server/internal/call"
 	"acquired/server/internal/clock"
 	"acquired/server/internal/datadir"
+	"acquired/server/internal/limit"
 	"acquired/server/logstore"
 )
 
@@ -86,8 +87,8 @@ type Store struct {
 	site             *siteState
 	space            diskSpace
 	speed            diskSpeed
-	membership       slowLock      // serializes changes of the configuration
-	emptyJoins       atomic.Uint64 // counts the empty disks that have asked this node to join
+	membership       limit.SlowLock // serializes changes of the configuration
+	emptyJoins       atomic.Uint64  // counts the empty disks that have asked this node to join
 	writes           writeGate
 	leftOnce         sync.Once
 	clock            *clock.Clock
@@ -112,7 +113,7 @@ func New(config Config, node call.Lifetime) *Store {
 	s.hint.due = make(chan struct{}, 1)
 	s.held = newHeldCalls(config.Limits)
 	s.site = newSiteState()
-	s.membership = newSlowLock()
+	s.membership = limit.NewSlowLock()
 	s.transfers.turn = make(chan struct{}, 1)
 	s.applied.index = func() uint64 { return s.machine.Index() }
 	s.retention.limits = config.Limits
