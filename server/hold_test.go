@@ -180,6 +180,18 @@ func TestConsoleSeesNoChangeOfLeader(t *testing.T) {
 	})
 }
 
+// A node that has just started needs a leader to confirm its permissions.
+func TestHeldAccessCheckAtARestartedNode(t *testing.T) {
+	withSlowSyncs(t, nil, func(t *testing.T, p *plainCaller) {
+		leader := leaderOf(t, p.cluster.Operator())
+		p.cluster.StopNode(p.node)
+		p.cluster.End(leader)
+		p.cluster.StartNode(p.node)
+		p.connect()
+		succeeds(t)(pb.NewIdentityClient(p.conn).Whoami(t.Context(), &pb.WhoamiRequest{}))
+	})
+}
+
 func (p *plainCaller) loseQuorum() {
 	for _, id := range p.cluster.IDs() {
 		if id != p.node {
@@ -209,6 +221,7 @@ func TestHeldCallsAreRefusedWithoutAQuorum(t *testing.T) {
 				t.Errorf("a call with %s was held for %s", header, took)
 			}
 		}
+		p.wantAnswerWithin(0, "/v1/usage/slurm-jobs") // it asks the leader, but can do without
 		hurried, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if took := p.wantRefusal(hurried); took >= time.Second {

@@ -227,8 +227,8 @@ func diagnose(leader string, nodes []examinedNode, now time.Time) []finding {
 	found := []finding{}
 	if leader == "" {
 		found = append(found, finding{"", "leader", "there is no leader: nothing can be written",
-			"if half or more of the voters are quarantined, empty or lost, keep every data directory and rebuild from the newest disk; " +
-				"otherwise start the stopped agents with their data; see docs/runbooks/lost-quorum.md"})
+			"start the stopped agents with their data; if half or more of the voters are quarantined, empty or lost, " +
+				"keep every data directory and rebuild from the newest disk instead; see docs/runbooks/lost-quorum.md"})
 	}
 	answering := slices.DeleteFunc(slices.Clone(nodes), func(n examinedNode) bool { return n.Error != "" })
 	usual := usualClock(answering)
@@ -319,7 +319,8 @@ func diagnoseMachine(n examinedNode, usual time.Duration, now time.Time, say say
 			"%d MiB of its disk are free; it needs a tenth of the disk, and room for a second state of %d MiB", n.DiskFree>>20, n.StateBytes>>20)
 	}
 	if n.LogWrite > maxLogWrite {
-		say("disk", fasterDiskAdvice, "a write to its log takes %s", n.LogWrite.Round(time.Millisecond))
+		problem := cmp.Or(n.SlowDisk, "a write to its log takes "+n.LogWrite.Round(time.Millisecond).String())
+		say("disk", fasterDiskAdvice, "%s", problem)
 	}
 }
 
@@ -327,7 +328,7 @@ const fasterDiskAdvice = "give the data directory a faster disk, or one that it 
 
 func diagnoseSlowDisks(nodes []examinedNode) (warnings []finding) {
 	for _, n := range nodes {
-		if n.SlowDisk != "" {
+		if n.SlowDisk != "" && n.LogWrite <= maxLogWrite { // a slower one is a finding
 			warnings = append(warnings, finding{n.ID, "disk", n.SlowDisk, fasterDiskAdvice})
 		}
 	}

@@ -127,6 +127,17 @@ func TestDiagnose(t *testing.T) {
 	}
 }
 
+func TestDoctorWarnsOfASlowDiskThatIsNoFinding(t *testing.T) {
+	warnings := diagnoseSlowDisks([]examinedNode{
+		{LogWrite: time.Millisecond},
+		{LogWrite: 30 * time.Millisecond, SlowDisk: "the disk of /a is slow"},
+		{LogWrite: time.Second, SlowDisk: "the disk of /b is slow"},
+	})
+	if len(warnings) != 1 || warnings[0].Problem != "the disk of /a is slow" {
+		t.Errorf("got %+v, want one warning of /a", warnings)
+	}
+}
+
 // TestDoctorOnACluster: a healthy cluster gives nothing to do; when a node is away the
 // others are asked all the same. The file of debug has every node that answers.
 func TestDoctorOnACluster(t *testing.T) {

@@ -168,17 +168,13 @@ func (s *Server) submitOrForward(ctx context.Context, d *command.Definition, req
 // false if this node is the leader, or if the call was already forwarded.
 func (s *Server) AskLeader(ctx context.Context, name string, req, res proto.Message) (asked bool, err error) {
 	c := call.Of(ctx)
-	err = s.store.Hold(ctx, func() error {
-		asked = !c.Forwarded && !s.store.IsLeader()
-		if !asked {
-			return nil
-		}
-		c.RequestID = rand.Text() // every forwarded call has one
-		raw, err := s.forwardWhole(call.WithoutHold(ctx), c, name, req)
-		if err != nil {
-			return err
-		}
-		return proto.Unmarshal(raw.(proto.Message).ProtoReflect().GetUnknown(), res)
-	})
-	return asked, err
+	if c.Forwarded || s.store.IsLeader() {
+		return false, nil
+	}
+	c.RequestID = rand.Text() // every forwarded call has one
+	raw, err := s.forwardWhole(ctx, c, name, req)
+	if err != nil {
+		return true, err
+	}
+	return true, proto.Unmarshal(raw.(proto.Message).ProtoReflect().GetUnknown(), res)
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"acquired/proto/fault"
+	"acquired/server/internal/call"
 )
 
 // confirmTimeout is how long CheckRecent waits for the leader. It is well below the time that a
@@ -19,18 +20,24 @@ func (s *Store) CheckRecent(ctx context.Context) error {
 		return nil
 	}
 	// A node that has just started or resumed may be healthy, and only lack a confirmation.
-	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
-	defer cancel()
-	index, err := s.reads.index(ctx)
-	if err == nil {
-		err = s.applied.wait(ctx, index)
-	}
+	err := s.Hold(ctx, func() error { return s.confirmState(ctx) })
 	if err == nil {
 		return nil
 	}
-	refusal := fault.Unserved(fault.Definite, "node %s cannot confirm that its permissions are at most %s old (%v): "+
+	refusal := call.UnservedBecause(err, fault.Definite, "node %s cannot confirm that its permissions are at most %s old (%v): "+
 		`use another node, or the read level "any" to accept old permissions`, s.config.Node, limit, err)
 	return refusal.With("stale", s.config.Node)
+}
+
+// confirmState catches up with the leader, within confirmTimeout.
+func (s *Store) confirmState(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	index, err := s.reads.index(ctx)
+	if err != nil {
+		return err
+	}
+	return s.applied.wait(ctx, index)
 }
 
 // MarkIfCutOff adds the detail "stale" to an Unavailable fault of a node that has lost the cluster.

@@ -147,13 +147,23 @@ func (s *Store) applyError(err error) error {
 func (s *Store) NotLeader() error {
 	leader := s.LeaderID()
 	if leader == "" || leader == s.config.Node {
-		return call.LeaderChange(fault.Definite, "the cluster has no leader now")
+		return s.noLeader()
 	}
 	f := call.LeaderChange(fault.Definite, "this node is not the leader; it is %s", leader).With("leader", leader)
 	if address, ok := s.AddressOf(leader); ok {
 		f = f.With("leader_address", address)
 	}
 	return f
+}
+
+// noLeader names the likely cause once an election should have ended.
+func (s *Store) noLeader() error {
+	seen := s.held.leaderSeen.Load()
+	if seen == nil || time.Since(*seen) < leaderlessElections*s.config.Timing.Election {
+		return call.LeaderChange(fault.Definite, "the cluster has no leader now")
+	}
+	return call.LeaderChange(fault.Definite, "the cluster has no leader now, and node %s has seen none for %s: electing one requires a majority of the voters (a quorum)",
+		s.config.Node, time.Since(*seen).Round(time.Second))
 }
 
 // ProposeSystem runs a command on behalf of the cluster itself, in an entry of its own.

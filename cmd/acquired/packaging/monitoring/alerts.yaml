@@ -47,6 +47,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: One in a hundred writes to the log of {{ $labels.instance }} takes {{ $value | humanizeDuration }} or more.
+      - alert: AcquiredDiskSlowerThanOthers
+        expr: acquired_disk_slow == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.instance }} is much slower than those of the other voters.
       - alert: AcquiredCallsRefused
         expr: sum by (job) (rate(acquired_call_seconds_count{kind="unavailable"}[5m])) > 1
         for: 5m
