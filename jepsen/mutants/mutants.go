@@ -222,6 +222,10 @@ var mutants = []mutant{
 		{store + "commit_index.go", " || own.Term != committed.term", ""},
 		{store + "commit_index.go", "PrevLogTerm:       committed.term", "PrevLogTerm: own.Term"},
 	}, test{schedules, "TestReadCommitsNoStaleTail", ""}},
+	{"previous-entry-taken-for-committed", []edit{{store + "raft_receive.go",
+		" && request.PrevLogEntry <= request.LeaderCommitIndex",
+		"",
+	}}, test{schedules, "TestNextEntryCommitsNothingByItself", ""}},
 
 	// Held calls.
 	{"held-write-gets-a-new-id", []edit{{"server/internal/rpc/hold.go",

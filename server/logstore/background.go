@@ -2,6 +2,7 @@ package logstore
 
 import (
 	"fmt"
+	"runtime"
 
 	"github.com/hashicorp/raft"
 )
@@ -35,6 +36,7 @@ func (s *Store) StoreLogsAsync(logs []*raft.Log) error {
 		err := files.storeLogsEarly(sealed, func() {
 			s.cache.put(sealed)
 			close(readable)
+			runtime.Gosched() // the sync would block the thread on which the caller is about to resume
 		})
 		if err == nil {
 			s.unsynced.Store(nil)

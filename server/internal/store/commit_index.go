@@ -46,10 +46,9 @@ func (h *commitHint) signal() {
 	}
 }
 
-// hintedAppend returns the empty request with which the leader would announce the hinted commit, or
+// commitRequest returns the empty request with which the leader would announce a committed entry, or
 // nil. To Raft it is like any delayed message, so the checks below need not be atomic with its delivery.
-func (s *Store) hintedAppend() *raft.AppendEntriesRequest {
-	committed := *s.hint.entry.Load()
+func (s *Store) commitRequest(committed entryID) *raft.AppendEntriesRequest {
 	if committed.term != s.term() || committed.index <= s.commitIndex() {
 		return nil
 	}

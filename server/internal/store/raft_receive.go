@@ -65,6 +65,7 @@ func (r *receiver) run() {
 			switch request := rpc.Command.(type) {
 			case *raft.AppendEntriesRequest:
 				if r.correctAppend(request) {
+					r.commitBeforeAppending(request)
 					r.deliver(rpc)
 				} else { // A last index of zero sends the leader back to the start of its log.
 					header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
@@ -76,12 +77,24 @@ func (r *receiver) run() {
 				r.deliver(rpc)
 			}
 		case <-r.store.hint.due:
-			if request := r.store.hintedAppend(); request != nil {
-				r.deliver(raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)})
-			}
+			r.announceCommit(*r.store.hint.entry.Load())
 		case <-r.closed:
 			return
 		}
+	}
+}
+
+// commitBeforeAppending lets the node apply earlier entries while it syncs new ones. The library looks
+// at a request's commit index only after the sync.
+func (r *receiver) commitBeforeAppending(request *raft.AppendEntriesRequest) {
+	if len(request.Entries) > 0 && request.PrevLogEntry <= request.LeaderCommitIndex {
+		r.announceCommit(entryID{request.PrevLogEntry, request.PrevLogTerm})
+	}
+}
+
+func (r *receiver) announceCommit(committed entryID) {
+	if request := r.store.commitRequest(committed); request != nil {
+		r.deliver(raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)})
 	}
 }
 

@@ -2,6 +2,7 @@ package schedules
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -24,6 +25,27 @@ func TestFollowerLearnsOfACommitForARead(t *testing.T) {
 				s.wantBalance(follower, a, read, a.acknowledged)
 			}
 		}
+	})
+}
+
+// The leader cannot sync, so a follower that gets a further entry must not apply the one before it.
+func TestNextEntryCommitsNothingByItself(t *testing.T) {
+	simulate(t, keepLog, func(t *testing.T, s *simulation) {
+		leader, follower, _ := s.roles()
+		a := s.accounts[leader]
+		s.hardware[leader].stall()
+		defer s.hardware[leader].resume()
+		if s.write(within(t, 100*time.Millisecond), leader) == nil {
+			t.Fatal("a write was acknowledged before its sync")
+		}
+		request := await(t, "an append", s.nextAppend(leader, follower))
+		request.Entries = []*raft.Log{{Index: request.PrevLogEntry + 1, Term: request.Term, Type: raft.LogNoop}}
+		if !s.tap(leader).inject(follower, request) {
+			t.Fatal("the follower rejected the entry")
+		}
+		synctest.Wait()
+		s.wantBalance(follower, a, client.Any, a.acknowledged)
+		s.cutPower(leader) // it must not write another entry with that index and term
 	})
 }
 
