@@ -18,6 +18,10 @@ import (
 func TestPlainCallers(t *testing.T) {
 	t.Parallel()
 	c, _ := start(t, cluster.Options{})
+	first := &pb.Change{Change: &pb.Change_Create{Create: &pb.CreateNode{Path: "/data/first", Parents: true}}}
+	if _, err := c.Dial().Acl.Change(t.Context(), &pb.ChangeRequest{Changes: []*pb.Change{first}}); err != nil {
+		t.Fatal(err)
+	}
 	var calls atomic.Int64
 	for range rounds(1, 20) {
 		callPlainly(t, c, c.Others(), &calls, func() { c.Run("cluster", "transfer-leader") })
@@ -48,7 +52,7 @@ func callPlainly(t *testing.T, c *cluster.Cluster, nodes []string, calls *atomic
 	for _, conn := range conns {
 		defer conn.Close()
 		next := func() error {
-			return createOnce(t.Context(), pb.NewAclClient(conn), fmt.Sprint("/plain-", calls.Add(1)))
+			return createOnce(t.Context(), pb.NewAclClient(conn), fmt.Sprint("/data/plain-", calls.Add(1)))
 		}
 		if err := next(); err != nil {
 			t.Fatal(err)
