@@ -90,7 +90,7 @@ type Config struct {
 	// WrapTransport lets a test delay, drop or repeat single Raft messages; nil is none.
 	WrapTransport func(RaftTransport) RaftTransport
 	// BeforeLogSync lets a test delay or fail the sync of a log file, which is not durable from the
-	// offset on; nil is none.
+	// offset on. It is optional.
 	BeforeLogSync func(file string, offset int64) error
 }
 

@@ -268,7 +268,7 @@ func (s *Store) HasAppliedTerm() bool {
 	return r != nil && s.machine.Position().Term == r.CurrentTerm()
 }
 
-// WaitForOwnTerm gives a new leader a moment to apply the writes that earlier leaders have acknowledged.
+// WaitForOwnTerm waits up to one heartbeat timeout for a new leader to apply the writes of earlier terms.
 func (s *Store) WaitForOwnTerm(ctx context.Context) error {
 	if s.HasAppliedTerm() {
 		return nil

@@ -93,7 +93,7 @@ type Store struct {
 	leftOnce         sync.Once
 	clock            *clock.Clock
 	lastStepDown     time.Time // when this node last stepped down because of its clock; used by leaderLoop only
-	lastSlowHandover time.Time // the same for a slow disk
+	lastSlowHandover time.Time // when it last tried to hand over because of its disk; used by leaderLoop only
 	due              dueCache  // used by leaderLoop only
 }
 
