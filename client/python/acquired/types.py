@@ -1577,6 +1577,19 @@ class UpgradeRequest:
 class UpgradeResponse:
     format: int = 0
     """The format now in force."""
+    ended_certificates: t.Optional[EndedCertificates] = None
+    """Set if this call ended certificates, which only an upgrade from format 4 or 5 does."""
+
+
+@dc.dataclass
+class EndedCertificates:
+    """EndedCertificates names the users and workloads whose earlier client certificates no longer work.
+    Certificates are issued offline, so the cluster cannot tell which of them had one.
+    """
+    principals: t.List[str] = dc.field(default_factory=builtins.list)
+    """At most 1000 paths, starting with those that are in use."""
+    count: int = 0
+    """The number of all such paths."""
 
 
 @dc.dataclass
@@ -1618,6 +1631,8 @@ class RestoreSnapshotResponse:
     """Counts what was done since the backup: each audited command, and "job.submit" for jobs."""
     dropped_changes: t.List[DroppedChange] = dc.field(default_factory=builtins.list)
     """The last 1000 audited changes since the backup, newest first. Revocations among them stay in force."""
+    ended_certificates: t.Optional[EndedCertificates] = None
+    """Set if the restore ended certificates, or brought back a principal whose certificates had ended."""
 
 
 @dc.dataclass
@@ -1828,6 +1843,18 @@ class DoctorResponse:
     """The free space below which this node is low on disk space, in bytes."""
     slow_disk: str = ""
     """Describes the node's disk if it is much slower than those of the other voters; otherwise empty."""
+    kept_log: t.Optional[KeptLog] = None
+    """Set if the node keeps its log for restores to a point in time."""
+
+
+@dc.dataclass
+class KeptLog:
+    """KeptLog says how far back a node's Raft log reaches."""
+    first_index: int = 0
+    """The node has all entries from this index on."""
+    backup_index: int = 0
+    """The index and time of the last backup in the audit log; 0 if there is none."""
+    backup_unix_nanos: int = 0
 
 
 @dc.dataclass

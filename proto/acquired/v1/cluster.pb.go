@@ -949,9 +949,11 @@ func (*UpgradeRequest) Descriptor() ([]byte, []int) {
 type UpgradeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The format now in force.
-	Format        uint32 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Format uint32 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
+	// Set if this call ended certificates, which only an upgrade from format 4 or 5 does.
+	EndedCertificates *EndedCertificates `protobuf:"bytes,70,opt,name=ended_certificates,json=endedCertificates,proto3" json:"ended_certificates,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *UpgradeResponse) Reset() {
@@ -991,6 +993,69 @@ func (x *UpgradeResponse) GetFormat() uint32 {
 	return 0
 }
 
+func (x *UpgradeResponse) GetEndedCertificates() *EndedCertificates {
+	if x != nil {
+		return x.EndedCertificates
+	}
+	return nil
+}
+
+// EndedCertificates names the users and workloads whose earlier client certificates no longer work.
+// Certificates are issued offline, so the cluster cannot tell which of them had one.
+type EndedCertificates struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// At most 1000 paths, starting with those that are in use.
+	Principals []string `protobuf:"bytes,1,rep,name=principals,proto3" json:"principals,omitempty"`
+	// The number of all such paths.
+	Count         uint64 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EndedCertificates) Reset() {
+	*x = EndedCertificates{}
+	mi := &file_acquired_v1_cluster_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EndedCertificates) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EndedCertificates) ProtoMessage() {}
+
+func (x *EndedCertificates) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_cluster_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EndedCertificates.ProtoReflect.Descriptor instead.
+func (*EndedCertificates) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *EndedCertificates) GetPrincipals() []string {
+	if x != nil {
+		return x.Principals
+	}
+	return nil
+}
+
+func (x *EndedCertificates) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
 type SaveSnapshotRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -999,7 +1064,7 @@ type SaveSnapshotRequest struct {
 
 func (x *SaveSnapshotRequest) Reset() {
 	*x = SaveSnapshotRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[18]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1011,7 +1076,7 @@ func (x *SaveSnapshotRequest) String() string {
 func (*SaveSnapshotRequest) ProtoMessage() {}
 
 func (x *SaveSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[18]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1024,7 +1089,7 @@ func (x *SaveSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SaveSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 type SnapshotChunk struct {
@@ -1045,7 +1110,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[19]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1057,7 +1122,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[19]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1070,7 +1135,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SnapshotChunk) GetData() []byte {
@@ -1116,13 +1181,15 @@ type RestoreSnapshotResponse struct {
 	Dropped []*DroppedCount `protobuf:"bytes,60,rep,name=dropped,proto3" json:"dropped,omitempty"`
 	// The last 1000 audited changes since the backup, newest first. Revocations among them stay in force.
 	DroppedChanges []*DroppedChange `protobuf:"bytes,61,rep,name=dropped_changes,json=droppedChanges,proto3" json:"dropped_changes,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Set if the restore ended certificates, or brought back a principal whose certificates had ended.
+	EndedCertificates *EndedCertificates `protobuf:"bytes,70,opt,name=ended_certificates,json=endedCertificates,proto3" json:"ended_certificates,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *RestoreSnapshotResponse) Reset() {
 	*x = RestoreSnapshotResponse{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[20]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1134,7 +1201,7 @@ func (x *RestoreSnapshotResponse) String() string {
 func (*RestoreSnapshotResponse) ProtoMessage() {}
 
 func (x *RestoreSnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[20]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1147,7 +1214,7 @@ func (x *RestoreSnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreSnapshotResponse.ProtoReflect.Descriptor instead.
 func (*RestoreSnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RestoreSnapshotResponse) GetIndex() uint64 {
@@ -1220,6 +1287,13 @@ func (x *RestoreSnapshotResponse) GetDroppedChanges() []*DroppedChange {
 	return nil
 }
 
+func (x *RestoreSnapshotResponse) GetEndedCertificates() *EndedCertificates {
+	if x != nil {
+		return x.EndedCertificates
+	}
+	return nil
+}
+
 // DroppedCount counts the changes of one kind that a restore dropped.
 type DroppedCount struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1232,7 +1306,7 @@ type DroppedCount struct {
 
 func (x *DroppedCount) Reset() {
 	*x = DroppedCount{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[21]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1244,7 +1318,7 @@ func (x *DroppedCount) String() string {
 func (*DroppedCount) ProtoMessage() {}
 
 func (x *DroppedCount) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[21]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1257,7 +1331,7 @@ func (x *DroppedCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedCount.ProtoReflect.Descriptor instead.
 func (*DroppedCount) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DroppedCount) GetCommand() string {
@@ -1288,7 +1362,7 @@ type DroppedChange struct {
 
 func (x *DroppedChange) Reset() {
 	*x = DroppedChange{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[22]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1300,7 +1374,7 @@ func (x *DroppedChange) String() string {
 func (*DroppedChange) ProtoMessage() {}
 
 func (x *DroppedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[22]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1313,7 +1387,7 @@ func (x *DroppedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedChange.ProtoReflect.Descriptor instead.
 func (*DroppedChange) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DroppedChange) GetUnixNanos() int64 {
@@ -1359,7 +1433,7 @@ type AccessCount struct {
 
 func (x *AccessCount) Reset() {
 	*x = AccessCount{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[23]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1371,7 +1445,7 @@ func (x *AccessCount) String() string {
 func (*AccessCount) ProtoMessage() {}
 
 func (x *AccessCount) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[23]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1384,7 +1458,7 @@ func (x *AccessCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessCount.ProtoReflect.Descriptor instead.
 func (*AccessCount) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AccessCount) GetKind() string {
@@ -1425,7 +1499,7 @@ type BeginDrillRequest struct {
 
 func (x *BeginDrillRequest) Reset() {
 	*x = BeginDrillRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[24]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1437,7 +1511,7 @@ func (x *BeginDrillRequest) String() string {
 func (*BeginDrillRequest) ProtoMessage() {}
 
 func (x *BeginDrillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[24]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1450,7 +1524,7 @@ func (x *BeginDrillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDrillRequest.ProtoReflect.Descriptor instead.
 func (*BeginDrillRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *BeginDrillRequest) GetForce() bool {
@@ -1469,7 +1543,7 @@ type BeginDrillResponse struct {
 
 func (x *BeginDrillResponse) Reset() {
 	*x = BeginDrillResponse{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[25]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1481,7 +1555,7 @@ func (x *BeginDrillResponse) String() string {
 func (*BeginDrillResponse) ProtoMessage() {}
 
 func (x *BeginDrillResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[25]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1494,7 +1568,7 @@ func (x *BeginDrillResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDrillResponse.ProtoReflect.Descriptor instead.
 func (*BeginDrillResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *BeginDrillResponse) GetIndex() uint64 {
@@ -1520,7 +1594,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[26]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1532,7 +1606,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[26]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1545,7 +1619,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ResumeRequest) GetTakeOver() bool {
@@ -1591,7 +1665,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[27]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1603,7 +1677,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[27]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1616,7 +1690,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ResumeResponse) GetIndex() uint64 {
@@ -1685,7 +1759,7 @@ type PausedRequest struct {
 
 func (x *PausedRequest) Reset() {
 	*x = PausedRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[28]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1697,7 +1771,7 @@ func (x *PausedRequest) String() string {
 func (*PausedRequest) ProtoMessage() {}
 
 func (x *PausedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[28]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1710,7 +1784,7 @@ func (x *PausedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedRequest.ProtoReflect.Descriptor instead.
 func (*PausedRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *PausedRequest) GetListItems() bool {
@@ -1729,7 +1803,7 @@ type PausedResponse struct {
 
 func (x *PausedResponse) Reset() {
 	*x = PausedResponse{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[29]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1741,7 +1815,7 @@ func (x *PausedResponse) String() string {
 func (*PausedResponse) ProtoMessage() {}
 
 func (x *PausedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[29]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1754,7 +1828,7 @@ func (x *PausedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedResponse.ProtoReflect.Descriptor instead.
 func (*PausedResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PausedResponse) GetPaused() []*PausedPart {
@@ -1783,7 +1857,7 @@ type PausedPart struct {
 
 func (x *PausedPart) Reset() {
 	*x = PausedPart{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[30]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1795,7 +1869,7 @@ func (x *PausedPart) String() string {
 func (*PausedPart) ProtoMessage() {}
 
 func (x *PausedPart) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[30]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1808,7 +1882,7 @@ func (x *PausedPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedPart.ProtoReflect.Descriptor instead.
 func (*PausedPart) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *PausedPart) GetKind() string {
@@ -1860,7 +1934,7 @@ type ReplaceRootKeyRequest struct {
 
 func (x *ReplaceRootKeyRequest) Reset() {
 	*x = ReplaceRootKeyRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[31]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1872,7 +1946,7 @@ func (x *ReplaceRootKeyRequest) String() string {
 func (*ReplaceRootKeyRequest) ProtoMessage() {}
 
 func (x *ReplaceRootKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[31]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1885,7 +1959,7 @@ func (x *ReplaceRootKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceRootKeyRequest.ProtoReflect.Descriptor instead.
 func (*ReplaceRootKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ReplaceRootKeyRequest) GetForgetSecrets() bool {
@@ -1918,7 +1992,7 @@ type ReplaceRootKeyResponse struct {
 
 func (x *ReplaceRootKeyResponse) Reset() {
 	*x = ReplaceRootKeyResponse{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[32]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1930,7 +2004,7 @@ func (x *ReplaceRootKeyResponse) String() string {
 func (*ReplaceRootKeyResponse) ProtoMessage() {}
 
 func (x *ReplaceRootKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[32]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1943,7 +2017,7 @@ func (x *ReplaceRootKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceRootKeyResponse.ProtoReflect.Descriptor instead.
 func (*ReplaceRootKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ReplaceRootKeyResponse) GetIndex() uint64 {
@@ -1992,7 +2066,7 @@ type PreviewRootKeyRequest struct {
 
 func (x *PreviewRootKeyRequest) Reset() {
 	*x = PreviewRootKeyRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[33]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2004,7 +2078,7 @@ func (x *PreviewRootKeyRequest) String() string {
 func (*PreviewRootKeyRequest) ProtoMessage() {}
 
 func (x *PreviewRootKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[33]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2017,7 +2091,7 @@ func (x *PreviewRootKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewRootKeyRequest.ProtoReflect.Descriptor instead.
 func (*PreviewRootKeyRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *PreviewRootKeyRequest) GetForgetSecrets() bool {
@@ -2043,7 +2117,7 @@ type PreviewRootKeyResponse struct {
 
 func (x *PreviewRootKeyResponse) Reset() {
 	*x = PreviewRootKeyResponse{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[34]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2055,7 +2129,7 @@ func (x *PreviewRootKeyResponse) String() string {
 func (*PreviewRootKeyResponse) ProtoMessage() {}
 
 func (x *PreviewRootKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[34]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2068,7 +2142,7 @@ func (x *PreviewRootKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewRootKeyResponse.ProtoReflect.Descriptor instead.
 func (*PreviewRootKeyResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *PreviewRootKeyResponse) GetRevoked() []*RevokedSecrets {
@@ -2093,7 +2167,7 @@ type RevokedSecrets struct {
 
 func (x *RevokedSecrets) Reset() {
 	*x = RevokedSecrets{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[35]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2105,7 +2179,7 @@ func (x *RevokedSecrets) String() string {
 func (*RevokedSecrets) ProtoMessage() {}
 
 func (x *RevokedSecrets) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[35]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2118,7 +2192,7 @@ func (x *RevokedSecrets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokedSecrets.ProtoReflect.Descriptor instead.
 func (*RevokedSecrets) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RevokedSecrets) GetKind() string {
@@ -2156,7 +2230,7 @@ type ForeignNode struct {
 
 func (x *ForeignNode) Reset() {
 	*x = ForeignNode{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[36]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2168,7 +2242,7 @@ func (x *ForeignNode) String() string {
 func (*ForeignNode) ProtoMessage() {}
 
 func (x *ForeignNode) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[36]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2181,7 +2255,7 @@ func (x *ForeignNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForeignNode.ProtoReflect.Descriptor instead.
 func (*ForeignNode) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ForeignNode) GetId() string {
@@ -2220,7 +2294,7 @@ type DoctorRequest struct {
 
 func (x *DoctorRequest) Reset() {
 	*x = DoctorRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[37]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2232,7 +2306,7 @@ func (x *DoctorRequest) String() string {
 func (*DoctorRequest) ProtoMessage() {}
 
 func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[37]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2245,7 +2319,7 @@ func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorRequest.ProtoReflect.Descriptor instead.
 func (*DoctorRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 type DoctorResponse struct {
@@ -2293,14 +2367,16 @@ type DoctorResponse struct {
 	// The free space below which this node is low on disk space, in bytes.
 	DiskMinFree uint64 `protobuf:"varint,31,opt,name=disk_min_free,json=diskMinFree,proto3" json:"disk_min_free,omitempty"`
 	// Describes the node's disk if it is much slower than those of the other voters; otherwise empty.
-	SlowDisk      string `protobuf:"bytes,70,opt,name=slow_disk,json=slowDisk,proto3" json:"slow_disk,omitempty"`
+	SlowDisk string `protobuf:"bytes,70,opt,name=slow_disk,json=slowDisk,proto3" json:"slow_disk,omitempty"`
+	// Set if the node keeps its log for restores to a point in time.
+	KeptLog       *KeptLog `protobuf:"bytes,71,opt,name=kept_log,json=keptLog,proto3" json:"kept_log,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DoctorResponse) Reset() {
 	*x = DoctorResponse{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[38]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2312,7 +2388,7 @@ func (x *DoctorResponse) String() string {
 func (*DoctorResponse) ProtoMessage() {}
 
 func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[38]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2325,7 +2401,7 @@ func (x *DoctorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoctorResponse.ProtoReflect.Descriptor instead.
 func (*DoctorResponse) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DoctorResponse) GetNode() string {
@@ -2489,6 +2565,76 @@ func (x *DoctorResponse) GetSlowDisk() string {
 	return ""
 }
 
+func (x *DoctorResponse) GetKeptLog() *KeptLog {
+	if x != nil {
+		return x.KeptLog
+	}
+	return nil
+}
+
+// KeptLog says how far back a node's Raft log reaches.
+type KeptLog struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node has all entries from this index on.
+	FirstIndex uint64 `protobuf:"varint,1,opt,name=first_index,json=firstIndex,proto3" json:"first_index,omitempty"`
+	// The index and time of the last backup in the audit log; 0 if there is none.
+	BackupIndex     uint64 `protobuf:"varint,2,opt,name=backup_index,json=backupIndex,proto3" json:"backup_index,omitempty"`
+	BackupUnixNanos int64  `protobuf:"varint,3,opt,name=backup_unix_nanos,json=backupUnixNanos,proto3" json:"backup_unix_nanos,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *KeptLog) Reset() {
+	*x = KeptLog{}
+	mi := &file_acquired_v1_cluster_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeptLog) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeptLog) ProtoMessage() {}
+
+func (x *KeptLog) ProtoReflect() protoreflect.Message {
+	mi := &file_acquired_v1_cluster_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeptLog.ProtoReflect.Descriptor instead.
+func (*KeptLog) Descriptor() ([]byte, []int) {
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *KeptLog) GetFirstIndex() uint64 {
+	if x != nil {
+		return x.FirstIndex
+	}
+	return 0
+}
+
+func (x *KeptLog) GetBackupIndex() uint64 {
+	if x != nil {
+		return x.BackupIndex
+	}
+	return 0
+}
+
+func (x *KeptLog) GetBackupUnixNanos() int64 {
+	if x != nil {
+		return x.BackupUnixNanos
+	}
+	return 0
+}
+
 type DebugRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The duration of the CPU profile, at most 60; 0 skips it.
@@ -2499,7 +2645,7 @@ type DebugRequest struct {
 
 func (x *DebugRequest) Reset() {
 	*x = DebugRequest{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[39]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2511,7 +2657,7 @@ func (x *DebugRequest) String() string {
 func (*DebugRequest) ProtoMessage() {}
 
 func (x *DebugRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[39]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2524,7 +2670,7 @@ func (x *DebugRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugRequest.ProtoReflect.Descriptor instead.
 func (*DebugRequest) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *DebugRequest) GetProfileSeconds() uint32 {
@@ -2546,7 +2692,7 @@ type DebugPart struct {
 
 func (x *DebugPart) Reset() {
 	*x = DebugPart{}
-	mi := &file_acquired_v1_cluster_proto_msgTypes[40]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2558,7 +2704,7 @@ func (x *DebugPart) String() string {
 func (*DebugPart) ProtoMessage() {}
 
 func (x *DebugPart) ProtoReflect() protoreflect.Message {
-	mi := &file_acquired_v1_cluster_proto_msgTypes[40]
+	mi := &file_acquired_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2571,7 +2717,7 @@ func (x *DebugPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DebugPart.ProtoReflect.Descriptor instead.
 func (*DebugPart) Descriptor() ([]byte, []int) {
-	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_acquired_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *DebugPart) GetFile() string {
@@ -2651,15 +2797,21 @@ const file_acquired_v1_cluster_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"0\n" +
 	"\x16TransferLeaderResponse\x12\x16\n" +
 	"\x06leader\x18\x01 \x01(\tR\x06leader\"\x10\n" +
-	"\x0eUpgradeRequest\")\n" +
+	"\x0eUpgradeRequest\"~\n" +
 	"\x0fUpgradeResponse\x12\x16\n" +
-	"\x06format\x18\x01 \x01(\rR\x06format\"\x15\n" +
+	"\x06format\x18\x01 \x01(\rR\x06format\x12S\n" +
+	"\x12ended_certificates\x18F \x01(\v2\x1e.acquired.v1.EndedCertificatesB\x04\x80\xa6&\x01R\x11endedCertificates\"I\n" +
+	"\x11EndedCertificates\x12\x1e\n" +
+	"\n" +
+	"principals\x18\x01 \x03(\tR\n" +
+	"principals\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count\"\x15\n" +
 	"\x13SaveSnapshotRequest\"k\n" +
 	"\rSnapshotChunk\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x1f\n" +
 	"\vsealing_key\x18\x02 \x01(\fR\n" +
 	"sealingKey\x12%\n" +
-	"\x0eforget_secrets\x18\x03 \x01(\bR\rforgetSecrets\"\x87\x04\n" +
+	"\x0eforget_secrets\x18\x03 \x01(\bR\rforgetSecrets\"\xdc\x04\n" +
 	"\x17RestoreSnapshotResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\tR\x04hash\x12-\n" +
@@ -2671,7 +2823,8 @@ const file_acquired_v1_cluster_proto_rawDesc = "" +
 	"\rstill_revoked\x18\x06 \x03(\v2\x18.acquired.v1.AccessCountB\x04\x80\xa6&\x01R\fstillRevoked\x12;\n" +
 	"\tcame_back\x18\a \x03(\v2\x18.acquired.v1.AccessCountB\x04\x80\xa6&\x01R\bcameBack\x129\n" +
 	"\adropped\x18< \x03(\v2\x19.acquired.v1.DroppedCountB\x04\x80\xa6&\x01R\adropped\x12I\n" +
-	"\x0fdropped_changes\x18= \x03(\v2\x1a.acquired.v1.DroppedChangeB\x04\x80\xa6&\x01R\x0edroppedChanges\">\n" +
+	"\x0fdropped_changes\x18= \x03(\v2\x1a.acquired.v1.DroppedChangeB\x04\x80\xa6&\x01R\x0edroppedChanges\x12S\n" +
+	"\x12ended_certificates\x18F \x01(\v2\x1e.acquired.v1.EndedCertificatesB\x04\x80\xa6&\x01R\x11endedCertificates\">\n" +
 	"\fDroppedCount\x12\x18\n" +
 	"\acommand\x18\x01 \x01(\tR\acommand\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\"z\n" +
@@ -2748,7 +2901,7 @@ const file_acquired_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"superseded\x18\x04 \x01(\bR\n" +
 	"superseded\"\x0f\n" +
-	"\rDoctorRequest\"\xd7\a\n" +
+	"\rDoctorRequest\"\x8e\b\n" +
 	"\x0eDoctorResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1d\n" +
@@ -2777,10 +2930,16 @@ const file_acquired_v1_cluster_proto_rawDesc = "" +
 	"\x18https_certificate_sha256\x18\x16 \x01(\tR\x16httpsCertificateSha256\x12&\n" +
 	"\x0flow_disk_voters\x18\x1e \x03(\tR\rlowDiskVoters\x12\"\n" +
 	"\rdisk_min_free\x18\x1f \x01(\x04R\vdiskMinFree\x12!\n" +
-	"\tslow_disk\x18F \x01(\tB\x04\x80\xa6&\x01R\bslowDisk\x1a;\n" +
+	"\tslow_disk\x18F \x01(\tB\x04\x80\xa6&\x01R\bslowDisk\x125\n" +
+	"\bkept_log\x18G \x01(\v2\x14.acquired.v1.KeptLogB\x04\x80\xa6&\x01R\akeptLog\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"7\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"y\n" +
+	"\aKeptLog\x12\x1f\n" +
+	"\vfirst_index\x18\x01 \x01(\x04R\n" +
+	"firstIndex\x12!\n" +
+	"\fbackup_index\x18\x02 \x01(\x04R\vbackupIndex\x12*\n" +
+	"\x11backup_unix_nanos\x18\x03 \x01(\x03R\x0fbackupUnixNanos\"7\n" +
 	"\fDebugRequest\x12'\n" +
 	"\x0fprofile_seconds\x18\x01 \x01(\rR\x0eprofileSeconds\"3\n" +
 	"\tDebugPart\x12\x12\n" +
@@ -2818,7 +2977,7 @@ func file_acquired_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_acquired_v1_cluster_proto_rawDescData
 }
 
-var file_acquired_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
+var file_acquired_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
 var file_acquired_v1_cluster_proto_goTypes = []any{
 	(*StatusRequest)(nil),           // 0: acquired.v1.StatusRequest
 	(*StatusResponse)(nil),          // 1: acquired.v1.StatusResponse
@@ -2838,85 +2997,90 @@ var file_acquired_v1_cluster_proto_goTypes = []any{
 	(*TransferLeaderResponse)(nil),  // 15: acquired.v1.TransferLeaderResponse
 	(*UpgradeRequest)(nil),          // 16: acquired.v1.UpgradeRequest
 	(*UpgradeResponse)(nil),         // 17: acquired.v1.UpgradeResponse
-	(*SaveSnapshotRequest)(nil),     // 18: acquired.v1.SaveSnapshotRequest
-	(*SnapshotChunk)(nil),           // 19: acquired.v1.SnapshotChunk
-	(*RestoreSnapshotResponse)(nil), // 20: acquired.v1.RestoreSnapshotResponse
-	(*DroppedCount)(nil),            // 21: acquired.v1.DroppedCount
-	(*DroppedChange)(nil),           // 22: acquired.v1.DroppedChange
-	(*AccessCount)(nil),             // 23: acquired.v1.AccessCount
-	(*BeginDrillRequest)(nil),       // 24: acquired.v1.BeginDrillRequest
-	(*BeginDrillResponse)(nil),      // 25: acquired.v1.BeginDrillResponse
-	(*ResumeRequest)(nil),           // 26: acquired.v1.ResumeRequest
-	(*ResumeResponse)(nil),          // 27: acquired.v1.ResumeResponse
-	(*PausedRequest)(nil),           // 28: acquired.v1.PausedRequest
-	(*PausedResponse)(nil),          // 29: acquired.v1.PausedResponse
-	(*PausedPart)(nil),              // 30: acquired.v1.PausedPart
-	(*ReplaceRootKeyRequest)(nil),   // 31: acquired.v1.ReplaceRootKeyRequest
-	(*ReplaceRootKeyResponse)(nil),  // 32: acquired.v1.ReplaceRootKeyResponse
-	(*PreviewRootKeyRequest)(nil),   // 33: acquired.v1.PreviewRootKeyRequest
-	(*PreviewRootKeyResponse)(nil),  // 34: acquired.v1.PreviewRootKeyResponse
-	(*RevokedSecrets)(nil),          // 35: acquired.v1.RevokedSecrets
-	(*ForeignNode)(nil),             // 36: acquired.v1.ForeignNode
-	(*DoctorRequest)(nil),           // 37: acquired.v1.DoctorRequest
-	(*DoctorResponse)(nil),          // 38: acquired.v1.DoctorResponse
-	(*DebugRequest)(nil),            // 39: acquired.v1.DebugRequest
-	(*DebugPart)(nil),               // 40: acquired.v1.DebugPart
-	nil,                             // 41: acquired.v1.DoctorResponse.SettingsEntry
+	(*EndedCertificates)(nil),       // 18: acquired.v1.EndedCertificates
+	(*SaveSnapshotRequest)(nil),     // 19: acquired.v1.SaveSnapshotRequest
+	(*SnapshotChunk)(nil),           // 20: acquired.v1.SnapshotChunk
+	(*RestoreSnapshotResponse)(nil), // 21: acquired.v1.RestoreSnapshotResponse
+	(*DroppedCount)(nil),            // 22: acquired.v1.DroppedCount
+	(*DroppedChange)(nil),           // 23: acquired.v1.DroppedChange
+	(*AccessCount)(nil),             // 24: acquired.v1.AccessCount
+	(*BeginDrillRequest)(nil),       // 25: acquired.v1.BeginDrillRequest
+	(*BeginDrillResponse)(nil),      // 26: acquired.v1.BeginDrillResponse
+	(*ResumeRequest)(nil),           // 27: acquired.v1.ResumeRequest
+	(*ResumeResponse)(nil),          // 28: acquired.v1.ResumeResponse
+	(*PausedRequest)(nil),           // 29: acquired.v1.PausedRequest
+	(*PausedResponse)(nil),          // 30: acquired.v1.PausedResponse
+	(*PausedPart)(nil),              // 31: acquired.v1.PausedPart
+	(*ReplaceRootKeyRequest)(nil),   // 32: acquired.v1.ReplaceRootKeyRequest
+	(*ReplaceRootKeyResponse)(nil),  // 33: acquired.v1.ReplaceRootKeyResponse
+	(*PreviewRootKeyRequest)(nil),   // 34: acquired.v1.PreviewRootKeyRequest
+	(*PreviewRootKeyResponse)(nil),  // 35: acquired.v1.PreviewRootKeyResponse
+	(*RevokedSecrets)(nil),          // 36: acquired.v1.RevokedSecrets
+	(*ForeignNode)(nil),             // 37: acquired.v1.ForeignNode
+	(*DoctorRequest)(nil),           // 38: acquired.v1.DoctorRequest
+	(*DoctorResponse)(nil),          // 39: acquired.v1.DoctorResponse
+	(*KeptLog)(nil),                 // 40: acquired.v1.KeptLog
+	(*DebugRequest)(nil),            // 41: acquired.v1.DebugRequest
+	(*DebugPart)(nil),               // 42: acquired.v1.DebugPart
+	nil,                             // 43: acquired.v1.DoctorResponse.SettingsEntry
 }
 var file_acquired_v1_cluster_proto_depIdxs = []int32{
 	2,  // 0: acquired.v1.StatusResponse.nodes:type_name -> acquired.v1.NodeStatus
 	2,  // 1: acquired.v1.MembersResponse.nodes:type_name -> acquired.v1.NodeStatus
 	7,  // 2: acquired.v1.HashResponse.nodes:type_name -> acquired.v1.NodeHash
-	30, // 3: acquired.v1.RestoreSnapshotResponse.paused:type_name -> acquired.v1.PausedPart
-	23, // 4: acquired.v1.RestoreSnapshotResponse.still_revoked:type_name -> acquired.v1.AccessCount
-	23, // 5: acquired.v1.RestoreSnapshotResponse.came_back:type_name -> acquired.v1.AccessCount
-	21, // 6: acquired.v1.RestoreSnapshotResponse.dropped:type_name -> acquired.v1.DroppedCount
-	22, // 7: acquired.v1.RestoreSnapshotResponse.dropped_changes:type_name -> acquired.v1.DroppedChange
-	30, // 8: acquired.v1.ResumeResponse.paused:type_name -> acquired.v1.PausedPart
-	30, // 9: acquired.v1.PausedResponse.paused:type_name -> acquired.v1.PausedPart
-	35, // 10: acquired.v1.ReplaceRootKeyResponse.revoked:type_name -> acquired.v1.RevokedSecrets
-	35, // 11: acquired.v1.PreviewRootKeyResponse.revoked:type_name -> acquired.v1.RevokedSecrets
-	36, // 12: acquired.v1.DoctorResponse.foreign_nodes:type_name -> acquired.v1.ForeignNode
-	41, // 13: acquired.v1.DoctorResponse.settings:type_name -> acquired.v1.DoctorResponse.SettingsEntry
-	0,  // 14: acquired.v1.Cluster.Status:input_type -> acquired.v1.StatusRequest
-	3,  // 15: acquired.v1.Cluster.Members:input_type -> acquired.v1.MembersRequest
-	5,  // 16: acquired.v1.Cluster.Hash:input_type -> acquired.v1.HashRequest
-	8,  // 17: acquired.v1.Cluster.Admit:input_type -> acquired.v1.AdmitRequest
-	10, // 18: acquired.v1.Cluster.Leave:input_type -> acquired.v1.LeaveRequest
-	12, // 19: acquired.v1.Cluster.Remove:input_type -> acquired.v1.RemoveRequest
-	14, // 20: acquired.v1.Cluster.TransferLeader:input_type -> acquired.v1.TransferLeaderRequest
-	16, // 21: acquired.v1.Cluster.Upgrade:input_type -> acquired.v1.UpgradeRequest
-	18, // 22: acquired.v1.Cluster.SaveSnapshot:input_type -> acquired.v1.SaveSnapshotRequest
-	19, // 23: acquired.v1.Cluster.RestoreSnapshot:input_type -> acquired.v1.SnapshotChunk
-	24, // 24: acquired.v1.Cluster.BeginDrill:input_type -> acquired.v1.BeginDrillRequest
-	26, // 25: acquired.v1.Cluster.Resume:input_type -> acquired.v1.ResumeRequest
-	28, // 26: acquired.v1.Cluster.Paused:input_type -> acquired.v1.PausedRequest
-	37, // 27: acquired.v1.Cluster.Doctor:input_type -> acquired.v1.DoctorRequest
-	39, // 28: acquired.v1.Cluster.Debug:input_type -> acquired.v1.DebugRequest
-	31, // 29: acquired.v1.Cluster.ReplaceRootKey:input_type -> acquired.v1.ReplaceRootKeyRequest
-	33, // 30: acquired.v1.Cluster.PreviewRootKey:input_type -> acquired.v1.PreviewRootKeyRequest
-	1,  // 31: acquired.v1.Cluster.Status:output_type -> acquired.v1.StatusResponse
-	4,  // 32: acquired.v1.Cluster.Members:output_type -> acquired.v1.MembersResponse
-	6,  // 33: acquired.v1.Cluster.Hash:output_type -> acquired.v1.HashResponse
-	9,  // 34: acquired.v1.Cluster.Admit:output_type -> acquired.v1.AdmitResponse
-	11, // 35: acquired.v1.Cluster.Leave:output_type -> acquired.v1.LeaveResponse
-	13, // 36: acquired.v1.Cluster.Remove:output_type -> acquired.v1.RemoveResponse
-	15, // 37: acquired.v1.Cluster.TransferLeader:output_type -> acquired.v1.TransferLeaderResponse
-	17, // 38: acquired.v1.Cluster.Upgrade:output_type -> acquired.v1.UpgradeResponse
-	19, // 39: acquired.v1.Cluster.SaveSnapshot:output_type -> acquired.v1.SnapshotChunk
-	20, // 40: acquired.v1.Cluster.RestoreSnapshot:output_type -> acquired.v1.RestoreSnapshotResponse
-	25, // 41: acquired.v1.Cluster.BeginDrill:output_type -> acquired.v1.BeginDrillResponse
-	27, // 42: acquired.v1.Cluster.Resume:output_type -> acquired.v1.ResumeResponse
-	29, // 43: acquired.v1.Cluster.Paused:output_type -> acquired.v1.PausedResponse
-	38, // 44: acquired.v1.Cluster.Doctor:output_type -> acquired.v1.DoctorResponse
-	40, // 45: acquired.v1.Cluster.Debug:output_type -> acquired.v1.DebugPart
-	32, // 46: acquired.v1.Cluster.ReplaceRootKey:output_type -> acquired.v1.ReplaceRootKeyResponse
-	34, // 47: acquired.v1.Cluster.PreviewRootKey:output_type -> acquired.v1.PreviewRootKeyResponse
-	31, // [31:48] is the sub-list for method output_type
-	14, // [14:31] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	18, // 3: acquired.v1.UpgradeResponse.ended_certificates:type_name -> acquired.v1.EndedCertificates
+	31, // 4: acquired.v1.RestoreSnapshotResponse.paused:type_name -> acquired.v1.PausedPart
+	24, // 5: acquired.v1.RestoreSnapshotResponse.still_revoked:type_name -> acquired.v1.AccessCount
+	24, // 6: acquired.v1.RestoreSnapshotResponse.came_back:type_name -> acquired.v1.AccessCount
+	22, // 7: acquired.v1.RestoreSnapshotResponse.dropped:type_name -> acquired.v1.DroppedCount
+	23, // 8: acquired.v1.RestoreSnapshotResponse.dropped_changes:type_name -> acquired.v1.DroppedChange
+	18, // 9: acquired.v1.RestoreSnapshotResponse.ended_certificates:type_name -> acquired.v1.EndedCertificates
+	31, // 10: acquired.v1.ResumeResponse.paused:type_name -> acquired.v1.PausedPart
+	31, // 11: acquired.v1.PausedResponse.paused:type_name -> acquired.v1.PausedPart
+	36, // 12: acquired.v1.ReplaceRootKeyResponse.revoked:type_name -> acquired.v1.RevokedSecrets
+	36, // 13: acquired.v1.PreviewRootKeyResponse.revoked:type_name -> acquired.v1.RevokedSecrets
+	37, // 14: acquired.v1.DoctorResponse.foreign_nodes:type_name -> acquired.v1.ForeignNode
+	43, // 15: acquired.v1.DoctorResponse.settings:type_name -> acquired.v1.DoctorResponse.SettingsEntry
+	40, // 16: acquired.v1.DoctorResponse.kept_log:type_name -> acquired.v1.KeptLog
+	0,  // 17: acquired.v1.Cluster.Status:input_type -> acquired.v1.StatusRequest
+	3,  // 18: acquired.v1.Cluster.Members:input_type -> acquired.v1.MembersRequest
+	5,  // 19: acquired.v1.Cluster.Hash:input_type -> acquired.v1.HashRequest
+	8,  // 20: acquired.v1.Cluster.Admit:input_type -> acquired.v1.AdmitRequest
+	10, // 21: acquired.v1.Cluster.Leave:input_type -> acquired.v1.LeaveRequest
+	12, // 22: acquired.v1.Cluster.Remove:input_type -> acquired.v1.RemoveRequest
+	14, // 23: acquired.v1.Cluster.TransferLeader:input_type -> acquired.v1.TransferLeaderRequest
+	16, // 24: acquired.v1.Cluster.Upgrade:input_type -> acquired.v1.UpgradeRequest
+	19, // 25: acquired.v1.Cluster.SaveSnapshot:input_type -> acquired.v1.SaveSnapshotRequest
+	20, // 26: acquired.v1.Cluster.RestoreSnapshot:input_type -> acquired.v1.SnapshotChunk
+	25, // 27: acquired.v1.Cluster.BeginDrill:input_type -> acquired.v1.BeginDrillRequest
+	27, // 28: acquired.v1.Cluster.Resume:input_type -> acquired.v1.ResumeRequest
+	29, // 29: acquired.v1.Cluster.Paused:input_type -> acquired.v1.PausedRequest
+	38, // 30: acquired.v1.Cluster.Doctor:input_type -> acquired.v1.DoctorRequest
+	41, // 31: acquired.v1.Cluster.Debug:input_type -> acquired.v1.DebugRequest
+	32, // 32: acquired.v1.Cluster.ReplaceRootKey:input_type -> acquired.v1.ReplaceRootKeyRequest
+	34, // 33: acquired.v1.Cluster.PreviewRootKey:input_type -> acquired.v1.PreviewRootKeyRequest
+	1,  // 34: acquired.v1.Cluster.Status:output_type -> acquired.v1.StatusResponse
+	4,  // 35: acquired.v1.Cluster.Members:output_type -> acquired.v1.MembersResponse
+	6,  // 36: acquired.v1.Cluster.Hash:output_type -> acquired.v1.HashResponse
+	9,  // 37: acquired.v1.Cluster.Admit:output_type -> acquired.v1.AdmitResponse
+	11, // 38: acquired.v1.Cluster.Leave:output_type -> acquired.v1.LeaveResponse
+	13, // 39: acquired.v1.Cluster.Remove:output_type -> acquired.v1.RemoveResponse
+	15, // 40: acquired.v1.Cluster.TransferLeader:output_type -> acquired.v1.TransferLeaderResponse
+	17, // 41: acquired.v1.Cluster.Upgrade:output_type -> acquired.v1.UpgradeResponse
+	20, // 42: acquired.v1.Cluster.SaveSnapshot:output_type -> acquired.v1.SnapshotChunk
+	21, // 43: acquired.v1.Cluster.RestoreSnapshot:output_type -> acquired.v1.RestoreSnapshotResponse
+	26, // 44: acquired.v1.Cluster.BeginDrill:output_type -> acquired.v1.BeginDrillResponse
+	28, // 45: acquired.v1.Cluster.Resume:output_type -> acquired.v1.ResumeResponse
+	30, // 46: acquired.v1.Cluster.Paused:output_type -> acquired.v1.PausedResponse
+	39, // 47: acquired.v1.Cluster.Doctor:output_type -> acquired.v1.DoctorResponse
+	42, // 48: acquired.v1.Cluster.Debug:output_type -> acquired.v1.DebugPart
+	33, // 49: acquired.v1.Cluster.ReplaceRootKey:output_type -> acquired.v1.ReplaceRootKeyResponse
+	35, // 50: acquired.v1.Cluster.PreviewRootKey:output_type -> acquired.v1.PreviewRootKeyResponse
+	34, // [34:51] is the sub-list for method output_type
+	17, // [17:34] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_cluster_proto_init() }
@@ -2926,14 +3090,14 @@ func file_acquired_v1_cluster_proto_init() {
 	}
 	file_acquired_v1_options_proto_init()
 	file_acquired_v1_cluster_proto_msgTypes[2].OneofWrappers = []any{}
-	file_acquired_v1_cluster_proto_msgTypes[35].OneofWrappers = []any{}
+	file_acquired_v1_cluster_proto_msgTypes[36].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_acquired_v1_cluster_proto_rawDesc), len(file_acquired_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   42,
+			NumMessages:   44,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
