@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 
+	"acquired/fsm/audit"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 )
@@ -66,6 +67,18 @@ func Check(engine kv.Engine, index uint64, hash string) error {
 		return fmt.Errorf("the state hash is %s, not %s", found, hash)
 	}
 	return nil
+}
+
+// HasSameState reports whether two machines have the same records and the same audit log. The state hash
+// leaves the audit log out, so alone it would miss a change that was undone.
+func (m *Machine) HasSameState(other *Machine) bool {
+	ours := m.View(command.Caller{})
+	defer ours.Close()
+	theirs := other.View(command.Caller{})
+	defer theirs.Close()
+	ourHead, _ := audit.Heads.Get(ours, audit.TheHead)
+	theirHead, _ := audit.Heads.Get(theirs, audit.TheHead)
+	return ours.Hash() == theirs.Hash() && ourHead == theirHead
 }
 
 // hashRing is a ring buffer of the state hashes after the most recent entries.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"acquired/proto/fault"
 	"acquired/server/internal/store"
 	"acquired/server/release"
 )
@@ -20,5 +21,17 @@ type DataDirReport = store.DataDirReport
 // Damage and storage failures are returned as errors. If the storage engine is the one to meet them,
 // its goroutines and open files remain until the process exits.
 func SnapshotDataDir(ctx context.Context, dir, tempDir string, to io.Writer) (DataDirReport, error) {
-	return store.SnapshotDataDir(ctx, dir, tempDir, release.Version(), to)
+	return store.SnapshotDataDir(ctx, dir, tempDir, release.Version(), nil, to)
+}
+
+// RestorePoint selects an earlier state for SnapshotDataDirAt.
+type RestorePoint = store.RestorePoint
+
+// SnapshotDataDirAt is like SnapshotDataDir, but writes the state that the cluster had at a committed
+// point of the node's log. It fails unless the point's backup and the log lead to the node's own state.
+func SnapshotDataDirAt(ctx context.Context, dir, tempDir string, point RestorePoint, to io.Writer) (DataDirReport, error) {
+	if (point.Index == 0) == point.Before.IsZero() {
+		return DataDirReport{}, fault.Invalid.New("a restore point requires either an index or a time")
+	}
+	return store.SnapshotDataDir(ctx, dir, tempDir, release.Version(), &point, to)
 }

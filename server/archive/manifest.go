@@ -56,6 +56,8 @@ type Manifest struct {
 	StateFormat uint32 `json:"state_format"`
 	// UnixNanos is when the archive was made, from the year 1970 to 2242.
 	UnixNanos int64 `json:"unix_nanos"`
+	// LastWriteUnixNanos is the log time of the last entry in the state. Releases before format 7 leave it 0.
+	LastWriteUnixNanos int64 `json:"last_write_unix_nanos,omitempty"`
 	// Files are the files of the state, sorted by name.
 	Files []File `json:"files"`
 }

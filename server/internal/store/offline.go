@@ -8,8 +8,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"acquired/fsm"
 	"acquired/fsm/command"
 	"acquired/fsm/system"
@@ -36,8 +34,8 @@ type DataDirReport struct {
 	Quarantine string
 }
 
-// SnapshotDataDir implements server.SnapshotDataDir.
-func SnapshotDataDir(ctx context.Context, dir, tempDir, version string, to io.Writer) (DataDirReport, error) {
+// SnapshotDataDir implements server.SnapshotDataDirAt, or server.SnapshotDataDir if point is nil.
+func SnapshotDataDir(ctx context.Context, dir, tempDir, version string, point *RestorePoint, to io.Writer) (DataDirReport, error) {
 	source, err := openStoppedDir(dir)
 	if err != nil {
 		return DataDirReport{}, err
@@ -49,7 +47,7 @@ func SnapshotDataDir(ctx context.Context, dir, tempDir, version string, to io.Wr
 	}
 	defer os.RemoveAll(scratch)
 
-	c := &offlineCopy{source: source, dir: &datadir.Dir{Path: scratch}}
+	c := &offlineCopy{source: source, dir: &datadir.Dir{Path: scratch}, point: point}
 	if err := source.copyTo(ctx, c.dir); err != nil {
 		return DataDirReport{}, fmt.Errorf("copy data directory %s: %w", dir, err)
 	}
@@ -84,8 +82,10 @@ func catchFatal(do func(fatal func(error)) error) error {
 type offlineCopy struct {
 	source *stoppedDir
 	dir    *datadir.Dir
+	point  *RestorePoint // nil to save the whole log
 
 	// These are set by build.
+	log         *offlineLog
 	report      DataDirReport
 	position    fsm.Position
 	hasErasures bool
@@ -94,84 +94,91 @@ type offlineCopy struct {
 // checkpointFolder holds the result of offlineCopy.build.
 const checkpointFolder = "checkpoint"
 
-// build applies the whole log to the state, verifies the result, and makes a checkpoint of it.
+// build applies the log to the state, verifies the result, and makes a checkpoint of it.
 func (c *offlineCopy) build(ctx context.Context, fatal func(error)) (err error) {
 	logs, err := logstore.Open(logstore.Config{Path: c.dir.Join(datadir.OldLogFile), Folder: c.dir.Join(datadir.LogFolder)})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, logs.Close()) }()
-	state, err := engine.Open(engine.Config{Dir: c.dir.Join(datadir.EngineFolder), Fatal: fatal})
+	own, err := openOfflineState(c.dir.Join(datadir.EngineFolder), fatal)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, state.Close()) }()
-	machine := fsm.New(state)
-	defer machine.Close()
+	defer func() { err = errors.Join(err, own.close()) }()
 
-	if format := machine.Position().Format; format > system.Format {
-		return fault.Conflict.New("it has format %d, and this release knows up to %d", format, system.Format)
+	applied := own.Position()
+	if applied.Format > system.Format {
+		return fault.Conflict.New("it has format %d, and this release knows up to %d", applied.Format, system.Format)
 	}
-	if err := c.replay(ctx, logs, machine); err != nil {
-		return err
-	}
-	c.position = machine.Position()
-	if c.position.Index == 0 {
-		return fault.Conflict.New("it is empty: node %s never received any data", c.source.owner.Node)
-	}
-	view := machine.View(command.Caller{})
-	defer view.Close()
-	if err := verifyState(ctx, state, view); err != nil {
-		return err
-	}
-	c.hasErasures = fsm.HasErasures(view)
-	return state.Checkpoint(c.dir.Join(checkpointFolder))
-}
-
-// replay goes beyond the commit mark: a follower holds an acknowledged write before it learns of the commit.
-func (c *offlineCopy) replay(ctx context.Context, logs *logstore.Store, machine *fsm.Machine) error {
-	snapshot := c.source.snapshot
-	if err := dropSupersededEntries(logs, snapshot); err != nil {
-		return err
-	}
-	first, last, err := logBounds(logs)
+	c.log, err = openOfflineLog(logs, c.source, applied)
 	if err != nil {
 		return err
 	}
-	applied := machine.Position()
-	// Entries that are not commands leave no trace in the state, so it can end before its snapshot record.
-	covered := max(applied.Index, snapshot.Index)
-	switch {
-	case applied.Index == 0 && snapshot.Index > 0 && first != 1:
-		return fmt.Errorf("it is damaged: the state up to entry %d is missing", snapshot.Index)
-	case first > covered+1:
-		return fmt.Errorf("it is damaged: the state ends at entry %d, and the log starts at %d", covered, first)
-	}
-
 	c.report = DataDirReport{
-		LastTerm:   max(last.Term, snapshot.Term, applied.Term),
-		LastIndex:  max(last.Index, covered),
+		LastTerm:   c.log.lastTerm,
+		LastIndex:  c.log.end,
+		Incomplete: c.source.incomplete || c.source.committed > c.log.end,
 		Superseded: c.source.site.Successor != nil,
 		Quarantine: c.source.quarantine,
 	}
-	c.report.Incomplete = c.source.incomplete || c.source.committed > c.report.LastIndex
-	for index := max(first, applied.Index+1); index <= last.Index; index++ {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		var entry raft.Log
-		if err := logs.GetLog(index, &entry); err != nil {
-			return fmt.Errorf("it is damaged: log entry %d: %w", index, err)
-		}
-		if entry.Type != raft.LogCommand {
-			continue
-		}
-		machine.Apply(entry.Index, entry.Term, entry.Data)
-		if index > max(covered, c.source.committed) {
-			c.report.Unconfirmed++
-		}
+	switch {
+	case c.point == nil:
+		return c.saveWholeLog(ctx, own)
+	case c.point.Backup == nil:
+		return c.savePointFromState(ctx, own)
 	}
-	return nil
+	return c.savePointFromBackup(ctx, own, fatal)
+}
+
+// saveWholeLog goes beyond the commit mark: a follower holds an acknowledged write before it learns of the commit.
+func (c *offlineCopy) saveWholeLog(ctx context.Context, own offlineState) (err error) {
+	if _, err := c.log.replay(ctx, own.Machine, c.log.committed); err != nil {
+		return err
+	}
+	c.report.Unconfirmed, err = c.log.replay(ctx, own.Machine, c.log.end)
+	if err != nil {
+		return err
+	}
+	return c.checkpoint(ctx, own)
+}
+
+// checkpoint verifies a state, and makes it the result.
+func (c *offlineCopy) checkpoint(ctx context.Context, state offlineState) error {
+	c.position = state.Position()
+	if c.position.Index == 0 {
+		return fault.Conflict.New("it is empty: node %s had not received any data", c.source.owner.Node)
+	}
+	view := state.View(command.Caller{})
+	defer view.Close()
+	if err := verifyState(ctx, state.engine, view); err != nil {
+		return err
+	}
+	c.hasErasures = fsm.HasErasures(view)
+	return state.engine.Checkpoint(c.dir.Join(checkpointFolder))
+}
+
+// offlineState is a state machine on a temporary engine.
+type offlineState struct {
+	*fsm.Machine
+	engine *engine.Pebble
+}
+
+func openOfflineState(dir string, fatal func(error)) (offlineState, error) {
+	e, err := engine.Open(engine.Config{Dir: dir, Fatal: fatal})
+	if err != nil {
+		return offlineState{}, err
+	}
+	machine, err := openMachine(e)
+	if err != nil {
+		return offlineState{}, errors.Join(err, e.Close())
+	}
+	return offlineState{machine, e}, nil
+}
+
+func (s offlineState) close() error {
+	s.Close()
+	return s.engine.Close()
 }
 
 // verifyState makes the checks of scrub at full speed.
@@ -205,7 +212,7 @@ func (c *offlineCopy) writeArchive(ctx context.Context, version string, to io.Wr
 		Cluster: c.source.owner.Cluster, Node: c.source.owner.Node, Version: version,
 		Addresses: c.source.site.addresses(),
 		Index:     at.Index, Term: at.Term, StateFormat: at.Format, Hash: at.Hash.String(),
-		UnixNanos: time.Now().UnixNano(), Files: files,
+		UnixNanos: time.Now().UnixNano(), LastWriteUnixNanos: at.Time, Files: files,
 	}
 	return archive.Write(to, manifest, dir)
 }

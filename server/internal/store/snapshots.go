@@ -229,7 +229,7 @@ func (s *Store) checkpoint(dir string) (manifest archive.Manifest, err error) {
 			manifest = archive.Manifest{
 				Cluster: s.config.Cluster, Node: s.config.Node, Version: s.config.Version, Addresses: s.siteAddresses(),
 				Index: at.Index, Term: at.Term, StateFormat: at.Format, Hash: at.Hash.String(),
-				UnixNanos: time.Now().UnixNano(),
+				UnixNanos: time.Now().UnixNano(), LastWriteUnixNanos: at.Time,
 			}
 			err = e.Checkpoint(dir)
 		})

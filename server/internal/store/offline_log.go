@@ -1,0 +1,95 @@
+package store
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/hashicorp/raft"
+
+	"acquired/fsm"
+	"acquired/server/logstore"
+)
+
+// offlineLog is the copy of a stopped node's log.
+type offlineLog struct {
+	store *logstore.Store
+	// first and last are the indexes of its entries. In an empty log, first is last + 1.
+	first, last uint64
+	// end and lastTerm identify the node's newest entry, which only its state may have.
+	end, lastTerm uint64
+	// committed is the newest entry that the node has and knows to be committed.
+	committed uint64
+}
+
+// openOfflineLog checks that the log continues the node's state, which is at applied.
+func openOfflineLog(logs *logstore.Store, source *stoppedDir, applied fsm.Position) (*offlineLog, error) {
+	snapshot := source.snapshot
+	if err := dropSupersededEntries(logs, snapshot); err != nil {
+		return nil, err
+	}
+	first, last, err := logBounds(logs)
+	if err != nil {
+		return nil, err
+	}
+	// Entries that are not commands leave no trace in the state, so it can end before its snapshot record.
+	covered := max(applied.Index, snapshot.Index)
+	switch {
+	case applied.Index == 0 && snapshot.Index > 0 && first != 1:
+		return nil, fmt.Errorf("it is damaged: the state up to entry %d is missing", snapshot.Index)
+	case first > covered+1:
+		return nil, fmt.Errorf("it is damaged: the state ends at entry %d, and the log starts at %d", covered, first)
+	}
+	l := &offlineLog{
+		store: logs, first: first, last: last.Index,
+		end: max(last.Index, covered), lastTerm: max(last.Term, snapshot.Term, applied.Term),
+	}
+	if first == 0 {
+		l.first, l.last = covered+1, covered
+	}
+	l.committed = max(covered, min(source.committed, l.end))
+	return l, nil
+}
+
+// eachCommand calls visit for the entries with commands after one index and up to another, until it returns false.
+func (l *offlineLog) eachCommand(ctx context.Context, after, through uint64, visit func(*raft.Log) (bool, error)) error {
+	for index := max(l.first, after+1); index <= min(l.last, through); index++ {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		var entry raft.Log
+		if err := l.store.GetLog(index, &entry); err != nil {
+			return fmt.Errorf("it is damaged: log entry %d: %w", index, err)
+		}
+		if entry.Type != raft.LogCommand {
+			continue
+		}
+		more, err := visit(&entry)
+		if err != nil {
+			return fmt.Errorf("log entry %d cannot be applied: %w; --until %d saves the state before it", index, err, min(index-1, l.committed))
+		}
+		if !more {
+			break
+		}
+	}
+	return nil
+}
+
+// replay advances a state to an index, and returns the number of entries that it applied.
+func (l *offlineLog) replay(ctx context.Context, machine *fsm.Machine, through uint64) (applied uint64, err error) {
+	err = l.eachCommand(ctx, machine.Index(), through, func(entry *raft.Log) (bool, error) {
+		applied++
+		return true, tryApply(machine, entry)
+	})
+	return applied, err
+}
+
+// tryApply turns a panic of the state machine into an error.
+func tryApply(machine *fsm.Machine, entry *raft.Log) (err error) {
+	defer func() {
+		if reason := recover(); reason != nil {
+			err = fmt.Errorf("%v", reason)
+		}
+	}()
+	machine.Apply(entry.Index, entry.Term, entry.Data)
+	return nil
+}
