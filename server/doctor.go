@@ -5,7 +5,9 @@ import (
 	"crypto/sha256"
 	"fmt"
 
+	"acquired/fsm/audit"
 	"acquired/fsm/command"
+	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -26,7 +28,34 @@ func (s *clusterService) Doctor(ctx context.Context, _ *pb.DoctorRequest) (*pb.D
 	}
 	res.Settings = n.config.Settings
 	res.SealingKeys = n.config.KeyEncryptionKey.IDs()
-	return res, nil
+	var err error
+	res.KeptLog, err = n.describeKeptLog(ctx)
+	return res, err
+}
+
+// describeKeptLog returns nil if the node keeps no log for restores to a point in time.
+func (n *Node) describeKeptLog(ctx context.Context) (*pb.KeptLog, error) {
+	if n.config.Limits.KeepLog <= 0 {
+		return nil, nil
+	}
+	first, err := n.store.FirstKeptIndex()
+	if err != nil {
+		return nil, err
+	}
+	kept := &pb.KeptLog{FirstIndex: first}
+	v := n.store.View(command.Caller{})
+	defer v.Close()
+	const newestFirst = true
+	for line := range audit.ByAccount.Scan(v, "/", nil, newestFirst) {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		if line.Command == system.RecordBackup.Name && line.Kind == "" {
+			kept.BackupIndex, kept.BackupUnixNanos = line.ID.Index, line.Time
+			break
+		}
+	}
+	return kept, nil
 }
 
 // keyTrouble says why the node cannot open the secrets of the cluster, or "".

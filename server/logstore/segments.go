@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -206,7 +207,38 @@ func (l *segments) put(index uint64, at place) {
 	l.places[index], l.last = at, max(l.last, index)
 }
 
+// lastIndexBeyond implements Store.LastIndexBeyond.
+func (l *segments) lastIndexBeyond(bytes uint64) uint64 {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	var size, excess uint64
+	for _, file := range slices.Backward(l.files) {
+		size += uint64(file.size)
+		if size > bytes {
+			excess += uint64(file.live)
+		}
+	}
+	if excess == 0 {
+		return 0
+	}
+	return l.first + excess - 1
+}
+
+// forgetOldest is forget for the start of a log without gaps. It does not visit the other entries, of
+// which a node can keep millions.
+func (l *segments) forgetOldest(most uint64) {
+	for ; l.first <= most; l.first++ {
+		l.places[l.first].in.live--
+		delete(l.places, l.first)
+	}
+}
+
 func (l *segments) forget(least, most uint64) {
+	hasNoGaps := l.last-l.first+1 == uint64(len(l.places))
+	if hasNoGaps && least <= l.first && most < l.last {
+		l.forgetOldest(most)
+		return
+	}
 	l.first, l.last = 0, 0
 	maps.DeleteFunc(l.places, func(index uint64, at place) bool {
 		if least <= index && index <= most {

@@ -59,10 +59,11 @@ func (s *Store) setTrailingLogs() {
 	s.retention.mu.Lock()
 	defer s.retention.mu.Unlock()
 	entries, gaveUp := s.retention.entries(s.logs.Stats(), time.Now())
+	s.retention.trailing = entries
 	if gaveUp {
 		s.log.LogAttrs(s.life, slog.LevelWarn, "the log grew too long while a state was sent: the node that gets it may need another")
 	}
-	if err := s.reloadRaftConfig(func(c *raft.ReloadableConfig) { c.TrailingLogs = entries }); err != nil {
+	if err := s.reloadRaftConfig(func(c *raft.ReloadableConfig) { c.TrailingLogs = s.trailingForRaft(entries) }); err != nil {
 		s.log.LogAttrs(s.life, slog.LevelWarn, "the length of the log was not changed", slog.Any("error", err))
 	}
 }
@@ -81,6 +82,8 @@ type logRetention struct {
 	until time.Time
 	// free is the amount written when the log could last be compacted.
 	free logstore.Stats
+	// trailing is the last result of entries.
+	trailing uint64
 }
 
 // entries also says whether the log had to stop waiting for a state.

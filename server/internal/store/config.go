@@ -103,6 +103,10 @@ type Limits struct {
 	// MinFreeBytes is the free disk space below which a voter makes the cluster refuse writes that add
 	// data: a quarter of the disk, but at least 128 MiB and at most 1 GiB.
 	MinFreeBytes uint64
+	// KeepLog is how long entries stay in the log for restores to a point in time: 0. They are deleted
+	// sooner if the log exceeds KeepLogBytes: 1 GiB.
+	KeepLog      time.Duration
+	KeepLogBytes uint64
 }
 
 // DefaultTiming fills in the zero fields.
@@ -126,6 +130,7 @@ func DefaultLimits(l Limits) Limits {
 	orDefault(&l.SnapshotEntries, 16384)
 	orDefault(&l.TrailingEntries, 10240)
 	orDefault(&l.SnapshotBytes, 128<<20)
+	orDefault(&l.KeepLogBytes, 1<<30)
 	return l
 }
 

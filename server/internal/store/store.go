@@ -117,6 +117,7 @@ func New(config Config, node call.Lifetime) *Store {
 	s.transfers.turn = make(chan struct{}, 1)
 	s.applied.index = func() uint64 { return s.machine.Index() }
 	s.retention.limits = config.Limits
+	s.retention.trailing = config.Limits.TrailingEntries
 	s.peers = &peers{store: s, conns: make(map[string]*grpc.ClientConn)}
 	s.reads = newReadIndexer(s)
 	s.snapshots = &snapshots{store: s}
@@ -303,7 +304,7 @@ func (s *Store) raftConfig() *raft.Config {
 	c.MaxAppendEntries = maxAppendEntries
 	c.SnapshotInterval = timing.SnapshotInterval
 	c.SnapshotThreshold = s.config.Limits.SnapshotEntries
-	c.TrailingLogs = s.config.Limits.TrailingEntries
+	c.TrailingLogs = s.trailingForRaft(s.config.Limits.TrailingEntries)
 	// The state is already on disk, so there is nothing to restore: see snapshots.go.
 	c.NoSnapshotRestoreOnStart = true
 	c.NoLegacyTelemetry = true
@@ -341,6 +342,7 @@ func (s *Store) startRaft(bootstrap bool) error {
 	s.running.Go(s.watchClocks)
 	s.running.Go(s.compareHashes)
 	s.running.Go(s.compactLoop)
+	s.running.Go(s.trimKeptLog)
 	s.running.Go(s.watchWrites)
 	s.running.Go(s.watchForLeaderExit)
 	s.running.Go(s.retireWhenSuperseded)
@@ -355,6 +357,15 @@ func (s *Store) reportRemoval(ctx context.Context, by string) {
 			go s.config.Left()
 		}
 	})
+}
+
+// logOutcome logs the success of an action, or a warning with its error.
+func (s *Store) logOutcome(ctx context.Context, err error, success, failure string, attrs ...slog.Attr) {
+	if err != nil {
+		s.log.LogAttrs(ctx, slog.LevelWarn, failure, append(attrs, slog.Any("error", err))...)
+		return
+	}
+	s.log.LogAttrs(ctx, slog.LevelInfo, success, attrs...)
 }
 
 // fatal exits the process, through Config.Fatal.
