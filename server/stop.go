@@ -81,7 +81,7 @@ func (n *Node) stopServing(ctx context.Context) {
 	}
 	if n.ssh != nil {
 		if err := n.ssh.Close(ctx); err != nil {
-			n.log.LogAttrs(ctx, slog.LevelInfo, "ssh login ended", slog.Any("error", err))
+			n.log.LogAttrs(ctx, slog.LevelInfo, "SSH logins did not stop cleanly", slog.Any("error", err))
 		}
 	}
 	if n.rpc != nil {

@@ -164,8 +164,8 @@ func (s *Store) markFresh(q *freshnessProbe) {
 		// A failed removal is only logged. After a restart, the leftover file makes the node wait for another
 		// confirmation, which retries the removal.
 		err := errors.Join(os.Remove(s.data.Join(incompleteFile)), durable.SyncFolder(s.data.Path))
-		s.log.LogAttrs(s.life, slog.LevelInfo, "the state has caught up with the cluster",
-			slog.Uint64("index", s.machine.Position().Index), slog.Any("error", err))
+		s.logOutcome(s.life, err, "the state has caught up with the cluster", "cannot record that the state is complete",
+			slog.Uint64("index", s.machine.Position().Index))
 	}
 	s.fresh.asOf, s.fresh.incomplete = q.asked, false
 	if s.fresh.confirmed != nil {

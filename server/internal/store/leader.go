@@ -192,11 +192,12 @@ func (s *Store) stepDownForClock(ctx context.Context) {
 			return
 		}
 		err := s.transferLeadership(ctx, string(member.ID))
-		s.log.LogAttrs(ctx, slog.LevelWarn, "leadership handed over, as the clock of this node is wrong",
-			slog.String("to", string(member.ID)), slog.Any("error", err))
+		to := slog.String("to", string(member.ID))
 		if err == nil {
+			s.log.LogAttrs(ctx, slog.LevelWarn, "leadership handed over, as the clock of this node is wrong", to)
 			return
 		}
+		s.log.LogAttrs(ctx, slog.LevelWarn, "cannot hand over the leadership, although the clock of this node is wrong", to, slog.Any("error", err))
 	}
 }
 

@@ -73,5 +73,5 @@ func (s *Store) promote(ctx context.Context, node raft.Server, joins uint64) {
 		return
 	}
 	err := s.awaitConfigChange(r.AddVoter(node.ID, node.Address, 0, membershipTimeout))
-	s.log.LogAttrs(ctx, slog.LevelInfo, "node promoted to voter", slog.String("node", id), slog.Any("error", err))
+	s.logOutcome(ctx, err, "node promoted to voter", "cannot promote the node to voter", slog.String("node", id))
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"io"
 	"log/slog"
 	"sync"
@@ -56,21 +57,23 @@ func (s sender) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, arg
 	if s.isPastTerm(args.Term) {
 		return raft.ErrLeadershipLost
 	}
-	log := func(message string, attrs ...slog.Attr) {
-		s.store.log.LogAttrs(s.store.life, slog.LevelInfo, message, append([]slog.Attr{slog.String("node", string(id))}, attrs...)...)
-	}
+	node := slog.String("node", string(id))
 	// Raft tries it on members that are away, too; to them there is no connection.
 	begun := time.Time{}
 	err := s.RaftTransport.InstallSnapshot(id, target, args, resp, onFirstRead(data, func() {
 		begun = time.Now()
 		s.store.metrics.sent.Inc()
-		log("sending the state to a node that lacks too much of the log", slog.Int64("bytes", args.Size))
+		s.store.log.LogAttrs(s.store.life, slog.LevelInfo, "sending the state to a node that lacks too much of the log", node, slog.Int64("bytes", args.Size))
 	}))
 	if err != nil && err.Error() == errHeld.Error() {
 		*resp, err = raft.InstallSnapshotResponse{RPCHeader: resp.RPCHeader, Term: args.Term, Success: true}, nil
 	}
 	if !begun.IsZero() {
-		log("the state was sent", slog.Duration("duration", time.Since(begun)), slog.Any("error", err))
+		outcome := err
+		if err == nil && !resp.Success {
+			outcome = errors.New("the node refused it")
+		}
+		s.store.logOutcome(s.store.life, outcome, "the state was sent", "cannot send the state", node, slog.Duration("duration", time.Since(begun)))
 	}
 	return err
 }

@@ -74,7 +74,7 @@ func (s *Store) checkQuorumWithout(ctx context.Context, configuration raft.Confi
 // it. It returns nil only once a majority of the remaining voters has the change.
 func (s *Store) FinishRemoval(ctx context.Context, id string) error {
 	err := s.commitRemoval(id)
-	s.log.LogAttrs(ctx, slog.LevelInfo, "node taken out", slog.String("node", id), slog.Any("error", err))
+	s.logOutcome(ctx, err, "node taken out", "cannot finish the removal of the node", slog.String("node", id))
 	if err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (s *Store) removeExpelledNodes(ctx context.Context) {
 		}
 		if id == s.config.Node {
 			err := s.transferLeadership(ctx, "")
-			s.log.LogAttrs(ctx, slog.LevelInfo, "leadership handed over before leaving", slog.Any("error", err))
+			s.logOutcome(ctx, err, "leadership handed over before leaving", "cannot hand over the leadership before leaving")
 			return
 		}
 		_ = s.FinishRemoval(ctx, id) // it logs a failure, and the next round tries again

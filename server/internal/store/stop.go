@@ -57,7 +57,7 @@ func (s *Store) CloseNetwork(ctx context.Context) (err error) {
 	if s.gossip != nil {
 		// The others also notice a node that leaves without telling them.
 		if err := s.gossip.Stop(ctx); err != nil {
-			s.log.LogAttrs(ctx, slog.LevelInfo, "gossip ended", slog.Any("error", err))
+			s.log.LogAttrs(ctx, slog.LevelInfo, "cannot announce the shutdown by gossip", slog.Any("error", err))
 		}
 	}
 	s.peers.close()
