@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"acquired/fsm/command"
+	"acquired/fsm/identity"
 	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -170,9 +171,16 @@ func (s *clusterService) Upgrade(ctx context.Context, _ *pb.UpgradeRequest) (*pb
 	if err := s.mayChange(ctx); err != nil {
 		return nil, err
 	}
+	oldFormat := s.node.store.Position().Format
 	if err := s.node.store.Upgrade(ctx); err != nil {
 		return nil, err
 	}
 	call.SetIndex(ctx, s.node.store.Position().Index)
-	return &pb.UpgradeResponse{Format: system.Format}, nil
+	res := &pb.UpgradeResponse{Format: system.Format}
+	if oldFormat < identity.StandingFormat {
+		v := s.node.store.View(command.Caller{})
+		defer v.Close()
+		res.EndedCertificates = identity.CertificatesEndedByUpgrade(v)
+	}
+	return res, nil
 }

@@ -115,7 +115,7 @@ func (s *clusterService) RestoreSnapshot(stream grpc.ClientStreamingServer[pb.Sn
 	return stream.SendAndClose(&pb.RestoreSnapshotResponse{
 		Index: index, Hash: hash, RemovedIssuers: restored.RemovedIssuers, Paused: s.node.pausedParts(ctx, false),
 		Rebuild: restored.Rebuild, DroppedAuditLines: restored.DroppedAuditLines, StillRevoked: restored.StillRevoked, CameBack: restored.CameBack,
-		Dropped: restored.Dropped, DroppedChanges: restored.DroppedChanges,
+		Dropped: restored.Dropped, DroppedChanges: restored.DroppedChanges, EndedCertificates: restored.EndedCertificates,
 	})
 }
 

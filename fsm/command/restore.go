@@ -101,6 +101,8 @@ type RestoreReport struct {
 	// Dropped counts the commands since the backup, and DroppedChanges are the last audited ones.
 	Dropped        []*pb.DroppedCount
 	DroppedChanges []*pb.DroppedChange
+	// EndedCertificates is nil unless some principals need new certificates.
+	EndedCertificates *pb.EndedCertificates
 }
 
 // An AccessKind is a kind of credential or permission.

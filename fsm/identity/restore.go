@@ -46,6 +46,7 @@ func OnRestore(tx *command.Tx, r *command.Restore) {
 	revokeDisabledNewcomers(tx, r)
 	vacateDroppedPaths(tx, r)
 	restoreUpgrade(tx, r)
+	r.Report.EndedCertificates = certificatesEndedByRestore(tx, r)
 	restoreClients(tx, r)
 	restorePlainNames(tx, r)
 	tenure.Restore(tx, r, holderOf)

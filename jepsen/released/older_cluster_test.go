@@ -151,3 +151,14 @@ func testUpgradeKeepsSettings(t *testing.T, format int) {
 	wantAsBefore("after the restore")
 	today.verify(t)
 }
+
+func TestUpgradeNamesNotesAndCertificates(t *testing.T) {
+	t.Parallel()
+	old, today := startRelease(t, 5)
+	old.must(t, "acquired identity create /workload/ci")
+	old.must(t, "acquired acl rm /workload/ci")
+	old.must(t, "acquired identity create /workload/ci")
+	today.wantOutput(t, "acquired cluster upgrade --check", "  docs/upgrade/from-5.md\n  docs/upgrade/from-6.md")
+	today.restart()
+	today.wantOutput(t, "acquired cluster upgrade", "no longer work:\n  /workload/ci\n")
+}

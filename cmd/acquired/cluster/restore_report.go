@@ -3,6 +3,7 @@ package cluster
 import (
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"acquired/cmd/acquired/cli"
@@ -15,6 +16,7 @@ func printRestoreReport(w io.Writer, res *pb.RestoreSnapshotResponse) {
 		cli.Row(w, "dropped audit lines", cli.Number(res.DroppedAuditLines))
 	}
 	printDropped(w, res)
+	printEndedCertificates(w, res.EndedCertificates)
 	if len(res.StillRevoked) > 0 {
 		cli.Row(w)
 		cli.Row(w, "Revoked or replaced since the backup, and still so:")
@@ -60,6 +62,24 @@ func printDropped(w io.Writer, res *pb.RestoreSnapshotResponse) {
 	if len(res.Dropped) > 0 {
 		cli.Row(w, "Usage records and changes to files are dropped too, but not listed. To recover uploads: acquired drive salvage")
 	}
+}
+
+const principalsPerLine = 4
+
+func printEndedCertificates(w io.Writer, ended *pb.EndedCertificates) {
+	if ended == nil {
+		return
+	}
+	cli.Row(w)
+	cli.Row(w, "Any earlier client certificates of these users and workloads no longer work:")
+	for line := range slices.Chunk(ended.Principals, principalsPerLine) {
+		cli.Row(w, "  "+strings.Join(line, " "))
+	}
+	unnamed := ended.Count - uint64(len(ended.Principals))
+	if unnamed > 0 {
+		cli.Row(w, "  and "+cli.Number(unnamed)+" more")
+	}
+	cli.Row(w, "To issue a new one: acquired identity certificate PRINCIPAL --files DIR --context-file FILE")
 }
 
 func commandLine(arguments string) string {

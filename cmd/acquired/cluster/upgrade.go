@@ -32,7 +32,7 @@ If the access tree has no auditor role, or was created before projects existed, 
 prints the commands that add what it lacks. It never changes permissions itself.
 
 --check changes nothing. It lists what this cluster needs before and after the upgrade,
-with the command for each.`,
+with the command for each, and names the upgrade notes to read.`,
 		Args: cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
@@ -58,12 +58,15 @@ type upgraded struct {
 	AuditorSteps []string `json:"auditor_steps,omitempty"`
 	// DefaultsStep is the one that lets grants pass the clauses at the top of the tree.
 	DefaultsStep string `json:"defaults_step,omitempty"`
+	// EndedCertificates is nil unless the upgrade has ended some.
+	EndedCertificates *pb.EndedCertificates `json:"ended_certificates,omitempty" csv:"-"`
 
 	terms *pb.UsageTermsResponse
 }
 
 func (u upgraded) Table(w io.Writer) {
 	fmt.Fprintf(w, "The cluster is at format %d.\n", u.Format)
+	printEndedCertificates(w, u.EndedCertificates)
 	if u.terms.GetKeepDays() == format4KeepDays {
 		fmt.Fprintf(w, "\nIt deletes usage records %d days after their month closes. To keep them for two years, as new clusters do,\n", format4KeepDays)
 		fmt.Fprintf(w, "run: acquired usage set-terms --slack-days %d --keep-days 730\n", u.terms.SlackDays)
@@ -91,7 +94,7 @@ func upgrade(ctx context.Context, c *client.Client) (upgraded, error) {
 		}
 		return upgraded{}, fault.Conflict.New("the cluster is at format %d, not %d: its leader, %s, runs an older release", res.Format, system.Format, status.Leader)
 	}
-	done := upgraded{Format: res.Format}
+	done := upgraded{Format: res.Format, EndedCertificates: res.EndedCertificates}
 	if done.Steps, err = projectSteps(ctx, c); err == nil {
 		done.AuditorSteps, err = auditorSteps(ctx, c)
 	}

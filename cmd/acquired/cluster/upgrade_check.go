@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
@@ -114,6 +115,8 @@ type checkedUpgrade struct {
 	Format    uint32        `json:"format"`
 	NewFormat uint32        `json:"new_format"`
 	Notes     []upgradeNote `json:"notes" csv:"rows"`
+	// Documents are the pages of the manual with the upgrade notes, oldest first.
+	Documents []string `json:"documents,omitempty" csv:"-"`
 }
 
 func (u checkedUpgrade) Table(w io.Writer) {
@@ -122,6 +125,10 @@ func (u checkedUpgrade) Table(w io.Writer) {
 		fmt.Fprintf(w, "The cluster is at format %d, and needs no upgrade.\n", u.Format)
 	} else {
 		fmt.Fprintf(w, "The cluster is at format %d.\n", u.Format)
+	}
+	if len(u.Documents) > 0 {
+		fmt.Fprintln(w, "\nRead the upgrade notes for further steps, and for results that change. The package has them in /usr/share/doc/acquired:")
+		fmt.Fprintf(w, "  %s\n", strings.Join(u.Documents, "\n  "))
 	}
 	u.printNotes(w, beforeUpgrade)
 	if !isUpgraded {
@@ -158,6 +165,9 @@ func checkUpgrade(ctx context.Context, c *client.Client) (checkedUpgrade, error)
 		return checkedUpgrade{}, err
 	}
 	result := checkedUpgrade{Format: status.Format, NewFormat: max(status.Format, system.Format), Notes: []upgradeNote{}}
+	for format := max(status.Format, 1); format < system.Format; format++ {
+		result.Documents = append(result.Documents, fmt.Sprintf("docs/upgrade/from-%d.md", format))
+	}
 	for _, check := range upgradeChecks {
 		if len(check.formats) > 0 && !slices.Contains(check.formats, status.Format) {
 			continue

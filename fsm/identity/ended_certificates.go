@@ -1,0 +1,47 @@
+package identity
+
+import (
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+)
+
+// maxEndedCertificates is how many paths a report names.
+const maxEndedCertificates = 1000
+
+// CertificatesEndedByUpgrade names the paths whose certificates the upgrade to StandingFormat has ended.
+// It returns nil if there are none.
+func CertificatesEndedByUpgrade(r kv.Reader) *pb.EndedCertificates {
+	at := upgradedAt(r)
+	return endedCertificates(r, func(p principal) bool { return p.vacatedAt != 0 && p.vacatedAt <= at })
+}
+
+// certificatesEndedByRestore also names the principals that come back without their certificates.
+func certificatesEndedByRestore(tx *command.Tx, r *command.Restore) *pb.EndedCertificates {
+	return endedCertificates(tx, func(p principal) bool {
+		workedInBackup := p.vacatedAt > recordOf(r.Backup, p.path).vacatedAt
+		workedInCluster := p.vacatedAt > recordOf(r.Cluster, p.path).vacatedAt
+		return workedInBackup && (workedInCluster || IsPrincipal(tree.Find(tx, p.path)))
+	})
+}
+
+func endedCertificates(r kv.Reader, hasEnded func(principal) bool) *pb.EndedCertificates {
+	var inUse, unused []string
+	for p := range principals.All(r) {
+		switch {
+		case !hasEnded(p):
+		case IsPrincipal(tree.Find(r, p.path)):
+			inUse = append(inUse, string(p.path))
+		default:
+			unused = append(unused, string(p.path))
+		}
+	}
+	all := slices.Concat(inUse, unused)
+	if len(all) == 0 {
+		return nil
+	}
+	return &pb.EndedCertificates{Principals: all[:min(len(all), maxEndedCertificates)], Count: uint64(len(all))}
+}
