@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 
 	"go.yaml.in/yaml/v3"
@@ -63,6 +64,16 @@ func (e *ExposedError) Error() string {
 	return fmt.Sprintf("%s holds a secret and others may read it (mode %04o)", e.Path, e.Mode.Perm())
 }
 
+// IsExposed reports whether a file is too open to hold a secret. Users often share a group, so the group
+// may read it only if root has provided the file to this process, as in a Kubernetes volume.
+func IsExposed(file fs.FileInfo) bool {
+	forbidden := fs.FileMode(0o077)
+	if isProvidedByRoot(file) {
+		forbidden = 0o037
+	}
+	return file.Mode()&forbidden != 0
+}
+
 // Read reads a context. The error for one whose secret others can read is an ExposedError.
 func Read(path string) (File, error) {
 	opened, err := os.Open(path)
@@ -87,7 +98,7 @@ func Read(path string) (File, error) {
 	if err != nil {
 		return File{}, fmt.Errorf("%s: %w", path, err)
 	}
-	if info.Mode().Perm()&0o077 != 0 && f.Key+f.Token != "" {
+	if IsExposed(info) && f.Key+f.Token != "" {
 		return File{}, &ExposedError{path, info.Mode()}
 	}
 	return f, nil

@@ -14,6 +14,7 @@ import (
 
 	"acquired/proto/fault"
 	"acquired/server/durable"
+	"acquired/server/pki"
 )
 
 const maxHostKeyFile = 64 << 10
@@ -44,8 +45,8 @@ func loadHostKey(path string) (ssh.Signer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open host key: %w", err)
 	}
-	if mode := info.Mode(); !mode.IsRegular() || mode.Perm()&0o077 != 0 {
-		return nil, fault.Invalid.New("host key %s has mode %v: it must be a file that its owner alone may use, -rw-------", path, mode)
+	if mode := info.Mode(); !mode.IsRegular() || pki.IsKeyExposed(info) {
+		return nil, fault.Invalid.New("host key %s has mode %v: it must be a file that only its owner and the agent's group may use, such as -rw-------", path, mode)
 	}
 	encoded, err := io.ReadAll(io.LimitReader(file, maxHostKeyFile))
 	if err != nil {

@@ -74,7 +74,7 @@ func TestHostKeyRefuses(t *testing.T) {
 		"empty":    {nil, 0o600},
 		"ECDSA":    {encode(ssh.KeyAlgoECDSA256), 0o600},
 		"cut":      {good[:len(good)/2], 0o600},
-		"readable": {good, 0o640},
+		"readable": {good, 0o644},
 		"of all":   {good, 0o602},
 	} {
 		path := filepath.Join(t.TempDir(), "host_key")

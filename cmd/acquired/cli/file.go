@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"acquired/client/contextfile"
 	"acquired/proto/fault"
 	"acquired/server/durable"
 	"acquired/server/textfile"
@@ -38,7 +39,7 @@ func ReadSecretBytes(path string) ([]byte, error) {
 	if err != nil {
 		return nil, &UsageError{err}
 	}
-	if info.Mode().Perm()&0o077 != 0 {
+	if contextfile.IsExposed(info) {
 		return nil, WithHint(Usage("%s holds a secret and others may read it (mode %04o)", path, info.Mode().Perm()),
 			"chmod 600 %s", path)
 	}
