@@ -41,7 +41,7 @@ type finding struct {
 	// Node is empty for what concerns the cluster.
 	Node string `json:"node,omitempty"`
 	// Check is a word for programs: answer, leader, state, reach, clock, certificate,
-	// disk, keys, version, vote, generation, drill or store.
+	// disk, keys, version, vote, generation, drill, store or log.
 	Check   string `json:"check"`
 	Problem string `json:"problem"`
 	Advice  string `json:"advice"`
@@ -85,6 +85,8 @@ type examinedNode struct {
 	DiskMinFree uint64 `json:"disk_min_free_bytes,omitempty"`
 	// SlowDisk describes a disk that is much slower than those of the other voters.
 	SlowDisk string `json:"slow_disk,omitempty"`
+	// KeptLog is set for a node with limits.keep_log.
+	KeptLog *keptLog `json:"kept_log,omitempty" csv:"-"`
 }
 
 func (d clusterDoctor) Table(w io.Writer) {
@@ -127,8 +129,8 @@ func doctorCommand(g *cli.Globals) *cobra.Command {
 		Short:       "Diagnose problems with the nodes, and suggest fixes",
 		Annotations: help.Everyday(),
 		Long: `doctor checks each node's clock, certificate, disk, release, keys, state and connections to the other
-nodes. It also names whatever is paused or read-only after a restore. It exits with status 1 if it finds
-a problem.
+nodes. It also names whatever is paused or read-only after a restore, and a kept log that does not
+reach the last backup. It exits with status 1 if it finds a problem.
 
 It also warns of each node whose settings or keys differ from the others, of nodes that send
 clients to localhost for files, of a disk that is much slower than the others, and of prices that
@@ -212,6 +214,7 @@ func examineNode(ctx context.Context, c *client.Client, status NodeStatus) exami
 	e.DiskFree, e.DiskSize, e.StateBytes, e.LogBytes = answer.DiskFree, answer.DiskSize, answer.StateBytes, answer.LogBytes
 	e.StopsWrites, e.DiskMinFree = slices.Contains(answer.LowDiskVoters, answer.Node), answer.DiskMinFree
 	e.SlowDisk = answer.SlowDisk
+	e.KeptLog = keptLogOf(answer)
 	e.nodeGenerations = generationsOf(answer)
 	e.LogWrite = time.Duration(answer.LogWriteMicroseconds) * time.Microsecond
 	e.CertificateExpires = time.Unix(answer.CertificateExpires, 0).UTC()
@@ -247,6 +250,7 @@ func diagnose(leader string, nodes []examinedNode, now time.Time) []finding {
 		}
 		diagnoseService(n, leader, answering, say)
 		diagnoseMachine(n, usual, now, say)
+		diagnoseKeptLog(n.KeptLog, say)
 	}
 	return append(found, diagnoseVersions(answering)...)
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,6 +51,9 @@ type snapshot struct {
 	Verified bool `json:"verified"`
 	// StateFormat is the format of the cluster when the snapshot was saved. Format is the file's.
 	StateFormat uint32 `json:"state_format"`
+	// LastWrite is the age of the data, whereas Time is when the file was saved. It is empty for a file
+	// from a release before format 7.
+	LastWrite string `json:"last_write"`
 }
 
 func (s snapshot) Table(w io.Writer) {
@@ -62,6 +66,7 @@ func (s snapshot) Table(w io.Writer) {
 	cli.Row(w, "state format", cli.Number(uint64(s.StateFormat)))
 	cli.Row(w, "file format", cli.Number(s.Format))
 	cli.Row(w, "hash", s.Hash)
+	cli.Row(w, "last write", cmp.Or(s.LastWrite, "not recorded"))
 	cli.Row(w, "time", s.Time)
 	cli.Row(w, "version", cli.OrDash(s.Version))
 	cli.Row(w, "verified", "yes")
@@ -90,7 +95,7 @@ func inspectOpen(file *os.File, identity identityFlag) (snapshot, error) {
 	s := snapshot{
 		File: path, Cluster: manifest.Cluster, Node: manifest.Node, Index: manifest.Index, Term: manifest.Term,
 		Format: uint64(manifest.Format), Hash: manifest.Hash, Version: manifest.Version, Verified: true, StateFormat: manifest.StateFormat,
-		Time: time.Unix(0, manifest.UnixNanos).UTC().Format(time.RFC3339),
+		Time: time.Unix(0, manifest.UnixNanos).UTC().Format(time.RFC3339), LastWrite: cli.FormatTime(manifest.LastWriteUnixNanos),
 	}
 	for _, part := range manifest.Files {
 		s.Size += uint64(part.Size)
@@ -119,19 +124,24 @@ func snapshotInspectCommand(g *cli.Globals) *cobra.Command {
 }
 
 func snapshotSaveCommand(g *cli.Globals) *cobra.Command {
-	var dataDir string
+	var offline offlineFlags
 	cmd := &cobra.Command{
 		Use:         "save FILE",
 		Short:       "Back up the cluster's state to a new file",
 		Annotations: help.Everyday(),
 		Example: `  acquired cluster snapshot save backup.tar
-  acquired cluster snapshot save survivor.tar --data /var/lib/acquired/node1/data`,
+  acquired cluster snapshot save survivor.tar --data /var/lib/acquired/node1/data
+  acquired cluster snapshot save point.tar --data /var/lib/acquired/node1/data --from backup.tar --until 2027-01-31T14:04:00Z`,
 		Long: `save writes FILE.partial-N, verifies it and renames it to FILE, so FILE is always a complete snapshot.
 FILE - is the standard output, which is complete only if save exits with 0.
 
 With --data, it saves every write on a stopped node's disk, and needs no cluster, context or keys.
 It leaves that directory unchanged, and works on a copy beside FILE (in $TMPDIR for -).
-Among several nodes, choose the one with the highest last term, and then the highest last index.`,
+Among several nodes, choose the one with the highest last term, and then the highest last index.
+
+With --until, it saves the state at an earlier point, by applying the node's log to the backup in --from.
+The result includes the entry with that index, or the writes before that time. The log must reach back to
+the backup: see limits.keep_log in agent.yaml.`,
 		Args: cli.Arguments(1, 1, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "-" && cli.IsTerminal(cmd.OutOrStdout()) {
@@ -140,8 +150,11 @@ Among several nodes, choose the one with the highest last term, and then the hig
 			if args[0] != "-" && cli.FileExists(args[0]) {
 				return fault.Exists.New("%s exists", args[0])
 			}
-			if cmd.Flags().Changed("data") {
-				return saveDataDir(cmd, g, dataDir, args[0])
+			if err := offline.check(cmd.Flags()); err != nil {
+				return err
+			}
+			if offline.dir != "" {
+				return offline.save(cmd, g, args[0])
 			}
 			c, err := g.Connect(cmd.Context())
 			if err != nil {
@@ -158,7 +171,7 @@ Among several nodes, choose the one with the highest last term, and then the hig
 			return g.Output.Show(cmd.OutOrStdout(), cli.Say(s, "Saved and verified %s, with the state at index %d", s.File, s.Index))
 		},
 	}
-	cmd.Flags().StringVar(&dataDir, "data", "", "save the data `directory` of a stopped node (offline)")
+	offline.register(cmd)
 	return cmd
 }
 

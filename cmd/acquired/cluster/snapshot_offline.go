@@ -1,12 +1,16 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"acquired/cmd/acquired/cli"
 	"acquired/server"
@@ -23,22 +27,84 @@ type offlineSnapshot struct {
 	Quarantine  string `json:"quarantine"`
 }
 
-// saveDataDir is "snapshot save --data".
-func saveDataDir(cmd *cobra.Command, g *cli.Globals, dir, path string) error {
-	if dir == "" {
+// offlineFlags are the flags of "snapshot save" for a stopped node.
+type offlineFlags struct {
+	dir, backup, until string
+	identity           identityFlag
+}
+
+func (f *offlineFlags) register(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.dir, "data", "", "save the data `directory` of a stopped node (offline)")
+	cmd.Flags().StringVar(&f.until, "until", "", "with --data: stop after this log index, or before this time, such as 2027-01-31T14:04:00+01:00 or -2h. A date excludes that day (UTC)")
+	cmd.Flags().StringVar(&f.backup, "from", "", "with --until: the backup `file` to start from (default: the state on the node's disk)")
+	f.identity.register(cmd)
+}
+
+func (f *offlineFlags) check(flags *pflag.FlagSet) error {
+	switch {
+	case flags.Changed("data") && f.dir == "":
 		return cli.Usage("--data is empty: name the data directory of a stopped node")
+	case flags.Changed("until") && f.until == "":
+		return cli.Usage("--until is empty: give a log index or a time")
+	case f.until != "" && f.dir == "":
+		return cli.Usage("--until requires --data, the data directory of a stopped node")
+	case f.backup != "" && f.until == "":
+		return cli.Usage("--from requires --until")
+	case f.identity != "" && f.backup == "":
+		return cli.Usage("--identity requires --from")
 	}
+	return nil
+}
+
+// parsePoint reads --until, in which a number is an index.
+func parsePoint(until string, now time.Time) (server.RestorePoint, error) {
+	index, err := strconv.ParseUint(until, 10, 64)
+	if err == nil && index > 0 {
+		return server.RestorePoint{Index: index}, nil
+	}
+	nanos, err := cli.ParseInstant("until", until, now)
+	if err != nil {
+		return server.RestorePoint{}, cli.Usage("--until %q is neither a log index from 1 nor a time with its zone, such as 2027-01-31T14:04:00Z, 2027-01-31T15:04:00+01:00 or -2h", until)
+	}
+	return server.RestorePoint{Before: time.Unix(0, nanos)}, nil
+}
+
+// write writes the snapshot that the flags select.
+func (f *offlineFlags) write(ctx context.Context, tempDir string, to io.Writer) (report server.DataDirReport, err error) {
+	if f.until == "" {
+		return server.SnapshotDataDir(ctx, f.dir, tempDir, to)
+	}
+	point, err := parsePoint(f.until, time.Now())
+	if err != nil {
+		return report, err
+	}
+	if f.backup != "" {
+		file, err := os.Open(f.backup)
+		if err != nil {
+			return report, &cli.UsageError{Err: err}
+		}
+		defer file.Close()
+		point.Backup, err = f.identity.open(file)
+		if err != nil {
+			return report, err
+		}
+	}
+	return server.SnapshotDataDirAt(ctx, f.dir, tempDir, point, to)
+}
+
+// save is "snapshot save --data".
+func (f *offlineFlags) save(cmd *cobra.Command, g *cli.Globals, path string) error {
 	if path == "-" {
-		return streamDataDir(cmd, dir)
+		return f.stream(cmd)
 	}
 	// The temporary copy goes beside the file, because /tmp is often small or in memory.
 	tempDir := filepath.Dir(path)
-	if isInside(tempDir, dir) {
+	if isInside(tempDir, f.dir) {
 		return cli.Usage("%s is inside the data directory: save the snapshot elsewhere", path)
 	}
 	var report server.DataDirReport
 	saved, err := writeSnapshot(path, func(to io.Writer) (err error) {
-		report, err = server.SnapshotDataDir(cmd.Context(), dir, tempDir, to)
+		report, err = f.write(cmd.Context(), tempDir, to)
 		return err
 	})
 	if err != nil {
@@ -49,24 +115,27 @@ func saveDataDir(cmd *cobra.Command, g *cli.Globals, dir, path string) error {
 		snapshot: saved, LastTerm: report.LastTerm, LastIndex: report.LastIndex, Unconfirmed: report.Unconfirmed,
 		Incomplete: report.Incomplete, Superseded: report.Superseded, Quarantine: report.Quarantine,
 	}
-	const sentence = "Saved and verified %s, with the state of %s at index %d\n%s"
-	return g.Output.Show(cmd.OutOrStdout(), cli.Say(result, sentence, path, saved.Node, saved.Index, describeLogEnd(report)))
+	const sentence = "Saved and verified %s, with the state of %s at index %d\n%s\nLast write in the snapshot: %s"
+	return g.Output.Show(cmd.OutOrStdout(), cli.Say(result, sentence, path, saved.Node, saved.Index, f.describeLogEnd(report), saved.LastWrite))
 }
 
-func streamDataDir(cmd *cobra.Command, dir string) error {
-	if isInside(os.TempDir(), dir) {
+func (f *offlineFlags) stream(cmd *cobra.Command) error {
+	if isInside(os.TempDir(), f.dir) {
 		return cli.Usage("%s is inside the data directory: set TMPDIR to another directory", os.TempDir())
 	}
-	report, err := server.SnapshotDataDir(cmd.Context(), dir, os.TempDir(), cmd.OutOrStdout())
+	report, err := f.write(cmd.Context(), os.TempDir(), cmd.OutOrStdout())
 	if err != nil {
 		return err
 	}
 	warnOfDataDir(cmd, report)
-	fmt.Fprintln(cmd.ErrOrStderr(), describeLogEnd(report))
+	fmt.Fprintln(cmd.ErrOrStderr(), f.describeLogEnd(report))
 	return nil
 }
 
-func describeLogEnd(report server.DataDirReport) string {
+func (f *offlineFlags) describeLogEnd(report server.DataDirReport) string {
+	if f.until != "" {
+		return fmt.Sprintf("The node's log ends at index %d", report.LastIndex)
+	}
 	return fmt.Sprintf("Last term %d, last index %d, unconfirmed entries: %d", report.LastTerm, report.LastIndex, report.Unconfirmed)
 }
 

@@ -1,0 +1,35 @@
+package cluster
+
+import (
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+)
+
+// keptLog is pb.KeptLog.
+type keptLog struct {
+	FirstIndex  uint64 `json:"first_index"`
+	BackupIndex uint64 `json:"backup_index"`
+	BackupTime  string `json:"backup_time"`
+}
+
+func keptLogOf(answer *pb.DoctorResponse) *keptLog {
+	kept := answer.KeptLog
+	if kept == nil {
+		return nil
+	}
+	return &keptLog{kept.FirstIndex, kept.BackupIndex, cli.FormatTime(kept.BackupUnixNanos)}
+}
+
+// diagnoseKeptLog reports a log from which no point in time could be restored.
+func diagnoseKeptLog(kept *keptLog, say say) {
+	switch {
+	case kept == nil:
+	case kept.BackupIndex == 0:
+		say("log", "save a backup, and schedule them; see docs/operate/backups.md",
+			"it keeps its log, but the audit log has no backup from which to restore to a point in time")
+	case kept.FirstIndex > kept.BackupIndex+1:
+		say("log", "save a backup now; if this recurs, back up more often, or raise limits.keep_log and limits.keep_log_bytes",
+			"its log starts at index %d, and does not reach the last backup (index %d, %s), so it cannot restore to a point in time",
+			kept.FirstIndex, kept.BackupIndex, kept.BackupTime)
+	}
+}
