@@ -129,21 +129,33 @@ func (s Status) Table(w io.Writer) {
 	}
 }
 
+func statusOf(s *pb.StatusResponse) Status {
+	return Status{s.ClusterId, s.Node, s.Leader, s.Term, s.Index, s.Format, describeNodes(s.Nodes), s.AwaitsResume}
+}
+
 func statusCommand(g *cli.Globals) *cobra.Command {
-	return &cobra.Command{
+	var wait bool
+	cmd := &cobra.Command{
 		Use:         "status",
 		Short:       "Show the leader, and each node's health and lag",
 		Annotations: help.Everyday(),
-		Example:     `  acquired cluster status`,
-		Long:        "status shows the cluster as seen by the node that responds. It works without a leader.",
-		Args:        cli.Arguments(0, 0, "no arguments"),
+		Example:     "  acquired cluster status\n  acquired cluster status --wait --timeout 10m",
+		Long: `status shows the cluster as seen by the node that responds. It works without a leader.
+
+With --wait, it first waits until it is safe to restart a node: there is a leader, and every member,
+including any standby, is healthy and has all earlier writes. After 5 minutes, or after --timeout if you
+set that, it names what is missing and exits with status 3.`,
+		Args: cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if wait {
+				return showWhenHealthy(cmd, g)
+			}
 			err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				s, err := c.Cluster.Status(ctx, &pb.StatusRequest{})
 				if err != nil {
 					return nil, err
 				}
-				return Status{s.ClusterId, s.Node, s.Leader, s.Term, s.Index, s.Format, describeNodes(s.Nodes), s.AwaitsResume}, nil
+				return statusOf(s), nil
 			})
 			if errors.Is(err, fault.Unavailable) {
 				return cli.WithHint(err, "start an agent, or see which nodes are asked: acquired context show")
@@ -151,6 +163,8 @@ func statusCommand(g *cli.Globals) *cobra.Command {
 			return err
 		},
 	}
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until every member is healthy and has caught up")
+	return cmd
 }
 
 // clusterMembers are the nodes and those that may not come back unasked.

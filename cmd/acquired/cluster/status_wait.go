@@ -1,0 +1,97 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+const (
+	defaultHealthyTimeout = 5 * time.Minute
+	healthyPollInterval   = 300 * time.Millisecond
+)
+
+// showWhenHealthy is "cluster status --wait". It uses only what every release reports, because it runs
+// during upgrades.
+func showWhenHealthy(cmd *cobra.Command, g *cli.Globals) error {
+	timeout := defaultHealthyTimeout
+	if g.Flags.Changed("timeout") {
+		timeout = g.Timeout
+	}
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
+	defer cancel()
+	var missing string
+	for {
+		waited := time.Since(began)
+		status, err := askStatus(ctx, g)
+		switch {
+		case err == nil:
+			missing = whyUnhealthy(status, waited)
+		case ctx.Err() != nil && missing != "": // the previous attempt says more
+		case ctx.Err() != nil, errors.Is(err, fault.Unavailable):
+			missing = err.Error()
+		default:
+			return err
+		}
+		if missing == "" {
+			return g.Output.Show(cmd.OutOrStdout(), statusOf(status))
+		}
+		select {
+		case <-time.After(healthyPollInterval):
+		case <-ctx.Done():
+			err := fault.Unavailable.New("the cluster is not healthy after %s: %s", time.Since(began).Round(time.Second), missing)
+			return cli.WithHint(err, "do not restart another node; to find the cause: acquired cluster doctor")
+		}
+	}
+}
+
+// askStatus connects each time, because no node may be running yet.
+func askStatus(ctx context.Context, g *cli.Globals) (*pb.StatusResponse, error) {
+	c, err := g.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return c.Cluster.Status(ctx, &pb.StatusRequest{})
+}
+
+// whyUnhealthy returns "" if every member has the writes from before the wait began.
+func whyUnhealthy(status *pb.StatusResponse, waited time.Duration) string {
+	var reasons []string
+	if status.Leader == "" {
+		reasons = append(reasons, "there is no leader")
+	}
+	for _, node := range status.Nodes {
+		answers := node.Version != ""
+		switch {
+		case node.Suffrage == "none" && !answers: // gossip remembers nodes that were removed
+		case !answers:
+			reasons = append(reasons, node.Id+" does not answer")
+		case node.Suffrage == "none", node.Suffrage == "nonvoter":
+			reasons = append(reasons, node.Id+" is still joining")
+		case !node.Healthy:
+			reasons = append(reasons, node.Id+" is not healthy")
+		case status.Leader != "" && !hasCaughtUp(node, status.Format, waited):
+			reasons = append(reasons, fmt.Sprintf("%s has not caught up (lag %d)", node.Id, node.Lag))
+		}
+	}
+	return strings.Join(reasons, "; ")
+}
+
+// hasCaughtUp goes by the age of the node's state. Its lag is rarely 0 under writes, and is 0 in an idle
+// cluster even before the leader has reached the node.
+func hasCaughtUp(node *pb.NodeStatus, format uint32, waited time.Duration) bool {
+	if node.AgeMilliseconds == nil {
+		return format <= 1 && node.Lag == 0 // the first release reports no age
+	}
+	return time.Duration(*node.AgeMilliseconds)*time.Millisecond < waited
+}
