@@ -32,10 +32,10 @@ const stopTimeout = 30 * time.Second
 // AgentCommand is "agent", which runs a node.
 func AgentCommand() *cobra.Command {
 	var config string
-	var dev, check bool
+	var dev, check, strict bool
 	var flags devFlags
 	cmd := &cobra.Command{
-		Use:         "agent --config FILE [--check] | --dev [--sample]",
+		Use:         "agent --config FILE [--check [COPY]] | --dev [--sample]",
 		Short:       "Run a node",
 		Annotations: help.Everyday(),
 		Example: `  acquired agent --dev --sample
@@ -47,12 +47,18 @@ It exits with status 4 if it cannot trust its storage or its state.
 Environment variables override agent.yaml: ACQUIRED_GOSSIP_JOIN=a:7401,b:7401 sets gossip.join.
 
 --check validates agent.yaml, its key files and the environment, and exits. It opens no port and
-writes nothing, so you can run it beside a running node.
+writes nothing, so you can run it beside a running node. With COPY, it validates that file as if it had
+replaced agent.yaml. A variable ACQUIRED_... that names no setting is a warning, or with --strict an error.
 
 --dev runs a single-node trial cluster that needs no configuration. With --sample, it is a centre
 with a year of generated history, and a login for each role.`,
-		Args: cli.Arguments(0, 0, "no arguments"),
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Args: func(cmd *cobra.Command, args []string) error {
+			if check {
+				return cli.Arguments(0, 1, "at most COPY")(cmd, args)
+			}
+			return cli.Arguments(0, 0, "no arguments")(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
 			if config == "" && !dev {
 				config = os.Getenv(configVariable)
 			}
@@ -61,6 +67,9 @@ with a year of generated history, and a login for each role.`,
 			}
 			if dev && check {
 				return cli.Usage("--check is for --config: --dev has no configuration to check")
+			}
+			if strict && !check {
+				return cli.Usage("--strict requires --check")
 			}
 			if dev {
 				flags.basePortGiven = cmd.Flags().Changed("base-port")
@@ -72,15 +81,11 @@ with a year of generated history, and a login for each role.`,
 			if cmd.Flags().Changed("base-port") || cmd.Flags().Changed("data") {
 				return cli.Usage("--base-port and --data are for --dev; the configuration file has its own")
 			}
+			if check {
+				return checkAgentConfig(cmd, config, cli.Optional(args, 0), strict)
+			}
 			c, err := readAgentConfig(config, os.Getenv)
 			if err != nil {
-				return err
-			}
-			if check {
-				if err := c.check(cmd.Context(), cmd.ErrOrStderr()); err != nil {
-					return err
-				}
-				_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is valid\n", config)
 				return err
 			}
 			return c.run(cmd.Context(), cmd.ErrOrStderr(), func(node *server.Node) error {
@@ -93,6 +98,7 @@ with a year of generated history, and a login for each role.`,
 	}
 	cmd.Flags().StringVar(&config, "config", "", "the agent.yaml of the node (default: $ACQUIRED_CONFIG)")
 	cmd.Flags().BoolVar(&check, "check", false, "validate the configuration without starting the node")
+	cmd.Flags().BoolVar(&strict, "strict", false, "with --check: fail if an environment variable names no setting")
 	cmd.Flags().BoolVar(&dev, "dev", false, "run one node on loopback, with a generated configuration")
 	cmd.Flags().BoolVar(&flags.sample, "sample", false, "with --dev: start with a sample centre, and print a login for each role")
 	cmd.Flags().IntVar(&flags.basePort, "base-port", defaultBasePort, "with --dev: the node's first port")
@@ -112,6 +118,7 @@ func (c AgentConfig) run(ctx context.Context, logTo io.Writer, started func(*ser
 		return err
 	}
 	c.warnOfLoopback(ctx, log, net.DefaultResolver.LookupNetIP)
+	c.warnOfUnknownVariables(ctx, log)
 	traces, err := c.tracer(ctx, log)
 	if err != nil {
 		return err
@@ -172,7 +179,7 @@ func (c AgentConfig) server(log *slog.Logger) (server.Config, error) {
 	if err != nil {
 		return server.Config{}, err
 	}
-	encoded, err := cli.ReadSecret(c.Path(c.SealingKey))
+	encoded, err := c.readKey(c.SealingKey)
 	if err != nil {
 		return server.Config{}, err
 	}
@@ -181,6 +188,10 @@ func (c AgentConfig) server(log *slog.Logger) (server.Config, error) {
 		return server.Config{}, cli.Usage("%s: %w", c.Path(c.SealingKey), err)
 	}
 	https, err := c.https()
+	if err != nil {
+		return server.Config{}, err
+	}
+	keepLog, err := c.Limits.keepLog()
 	if err != nil {
 		return server.Config{}, err
 	}
@@ -214,6 +225,8 @@ func (c AgentConfig) server(log *slog.Logger) (server.Config, error) {
 			SnapshotBytes:   c.Limits.SnapshotBytes,
 			TrailingEntries: c.Limits.TrailingEntries,
 			MinFreeBytes:    c.Limits.MinFreeBytes,
+			KeepLog:         keepLog,
+			KeepLogBytes:    c.Limits.KeepLogBytes,
 		},
 		AuthenticateMonitoring: c.AuthenticateMonitoring,
 		Log:                    log,
@@ -241,6 +254,16 @@ func (c AgentConfig) filesFolder() string {
 	return filepath.Clean(c.Path(c.Files.Folder))
 }
 
+// readKey reads one of the node's key files.
+func (c AgentConfig) readKey(name string) ([]byte, error) {
+	path := c.Path(name)
+	info, err := os.Stat(path)
+	if err == nil && !pki.IsKeyExposed(info) {
+		return cli.ReadInput(nil, path)
+	}
+	return cli.ReadSecret(path) // it explains the refusal
+}
+
 func (c AgentConfig) credentials() (*pki.Credentials, error) {
 	authority, err := cli.ReadInput(nil, c.Path(c.TLS.CA))
 	if err != nil {
@@ -250,7 +273,7 @@ func (c AgentConfig) credentials() (*pki.Credentials, error) {
 	if err != nil {
 		return nil, err
 	}
-	key, err := cli.ReadSecret(c.Path(c.TLS.Key))
+	key, err := c.readKey(c.TLS.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -294,7 +317,7 @@ func (c AgentConfig) webCertificate() (*tls.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	key, err := cli.ReadSecret(c.Path(c.HTTPS.Key))
+	key, err := c.readKey(c.HTTPS.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -306,7 +329,7 @@ func (c AgentConfig) webCertificate() (*tls.Certificate, error) {
 }
 
 func (c AgentConfig) gossip() (*server.GossipConfig, error) {
-	encoded, err := cli.ReadSecret(c.Path(c.Gossip.Key))
+	encoded, err := c.readKey(c.Gossip.Key)
 	if err != nil {
 		return nil, err
 	}

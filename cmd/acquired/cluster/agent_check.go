@@ -1,19 +1,55 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
+	"acquired/cmd/acquired/cli"
 	"acquired/server/pki"
 )
 
 // lookupTimeout limits how long a slow DNS server delays a start for the sake of a warning.
 const lookupTimeout = 2 * time.Second
+
+// checkAgentConfig is "agent --check". If candidate is not empty, that file is checked in place of config.
+func checkAgentConfig(cmd *cobra.Command, config, candidate string, strict bool) error {
+	file := cmp.Or(candidate, config)
+	c, err := readAgentConfig(file, os.Getenv)
+	if err != nil {
+		return err
+	}
+	c.folder, err = filepath.Abs(filepath.Dir(config))
+	if err != nil {
+		return err
+	}
+	unknown := unknownVariables(os.Environ())
+	if strict && len(unknown) > 0 {
+		return cli.WithHint(cli.Usage("these environment variables name no setting: %s", strings.Join(unknown, ", ")),
+			"ACQUIRED_GOSSIP_JOIN sets gossip.join; see docs/reference/agent-yaml.md for the other keys")
+	}
+	err = c.check(cmd.Context(), cmd.ErrOrStderr())
+	if errors.Is(err, fs.ErrNotExist) && candidate == "" {
+		return cli.WithHint(err, "paths start at the file's directory; to check a copy that is elsewhere: acquired agent --config NODE/agent.yaml --check %s", file)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is valid\n", file)
+	return err
+}
 
 // check returns the error that a start would, without starting the node.
 func (c AgentConfig) check(ctx context.Context, logTo io.Writer) error {
@@ -26,6 +62,7 @@ func (c AgentConfig) check(ctx context.Context, logTo io.Writer) error {
 		return err
 	}
 	c.warnOfLoopback(ctx, log, net.DefaultResolver.LookupNetIP)
+	c.warnOfUnknownVariables(ctx, log)
 	if err := config.Check(ctx); err != nil {
 		return c.explainStartError("check", err)
 	}

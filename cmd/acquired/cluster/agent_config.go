@@ -2,12 +2,14 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
 	"path/filepath"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -122,6 +124,31 @@ type limitsConfig struct {
 	// MinFreeBytes is the free disk space below which writes that add data are refused; 0 is a
 	// quarter of the disk, from 128 MiB to 1 GiB.
 	MinFreeBytes uint64 `yaml:"min_free_bytes,omitempty" scope:"cluster"`
+	// KeepLog is how long entries stay in the log for restores to a point in time, such as 48h.
+	// KeepLogBytes limits the size of that log; 0 is 1 GiB.
+	KeepLog      string `yaml:"keep_log,omitempty" scope:"node"`
+	KeepLogBytes uint64 `yaml:"keep_log_bytes,omitempty" scope:"node"`
+}
+
+// The range of limits.keep_log_bytes. The log is deleted in files of 8 MiB, and its index is in memory.
+const (
+	minKeepLogBytes = 16 << 20
+	maxKeepLogBytes = 64 << 30
+)
+
+// keepLog checks both settings of the kept log, and returns its duration.
+func (l limitsConfig) keepLog() (time.Duration, error) {
+	duration, err := cli.ParseDays(cmp.Or(l.KeepLog, "0"))
+	switch {
+	case err != nil:
+		return 0, cli.Usage("limits.keep_log %q is not a duration, such as 48h or 7d", l.KeepLog)
+	case l.KeepLogBytes == 0:
+	case l.KeepLog == "":
+		return 0, cli.Usage("limits.keep_log_bytes requires limits.keep_log")
+	case l.KeepLogBytes < minKeepLogBytes || l.KeepLogBytes > maxKeepLogBytes:
+		return 0, cli.Usage("limits.keep_log_bytes is %d: it must be from %d (16 MiB) to %d (64 GiB)", l.KeepLogBytes, minKeepLogBytes, uint64(maxKeepLogBytes))
+	}
+	return duration, nil
 }
 
 // readAgentConfig reads the file. What getenv has goes before it; nil has nothing.

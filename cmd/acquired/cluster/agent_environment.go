@@ -1,11 +1,16 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
+	"os"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
+	"acquired/client/contextfile"
 	"acquired/cmd/acquired/cli"
 )
 
@@ -57,4 +62,31 @@ func overrideFields(of reflect.Value, prefix string, getenv func(string) string)
 		}
 	}
 	return nil
+}
+
+// commandLineVariables are no settings, but may well be set where an agent starts.
+var commandLineVariables = []string{configVariable, "ACQUIRED_CONTEXT", "ACQUIRED_HOME", "ACQUIRED_CONFIRM", contextfile.TokenVariable}
+
+// unknownVariables returns the names in an environment that look like settings, but are not.
+func unknownVariables(environment []string) (unknown []string) {
+	known := slices.Clone(commandLineVariables)
+	for _, s := range new(AgentConfig).settings() {
+		known = append(known, "ACQUIRED_"+strings.ToUpper(strings.ReplaceAll(s.key, ".", "_")))
+	}
+	for _, variable := range environment {
+		name, value, _ := strings.Cut(variable, "=")
+		if value != "" && strings.HasPrefix(strings.ToUpper(name), "ACQUIRED_") && !slices.Contains(known, name) {
+			unknown = append(unknown, name)
+		}
+	}
+	slices.Sort(unknown)
+	return unknown
+}
+
+// warnOfUnknownVariables does not refuse them, because Kubernetes sets some for a service named acquired.
+func (c AgentConfig) warnOfUnknownVariables(ctx context.Context, log *slog.Logger) {
+	unknown := unknownVariables(os.Environ())
+	if len(unknown) > 0 && !c.dev {
+		log.LogAttrs(ctx, slog.LevelWarn, "these environment variables name no setting, and are ignored", slog.String("variables", strings.Join(unknown, ",")))
+	}
 }
