@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -17,6 +18,7 @@ import (
 	"acquired/cmd/acquired/internal/emptyflag"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 	"acquired/server/advice"
 )
 
@@ -59,7 +61,7 @@ func identityCreateCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
 	var roles []string
 	var keyFile string
-	var parents, withProject bool
+	var parents, withProject, ifNotExists bool
 	cmd := &cobra.Command{
 		Use:         "create PATH",
 		Short:       "Create a user or workload, with its roles and ssh keys",
@@ -89,6 +91,9 @@ func identityCreateCommand(g *cli.Globals) *cobra.Command {
 				change.Changes = append(change.Changes, addKeys(p, keys)...)
 			}
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				if ifNotExists {
+					return ensurePrincipal(ctx, c, cmd, &request, change, withProject)
+				}
 				answer, err := acl.SendChange(&request, ctx, c, change)
 				if err == nil {
 					cli.Warn(cmd, advice.GlobalRoles(ctx, c.Project, change))
@@ -105,7 +110,33 @@ func identityCreateCommand(g *cli.Globals) *cobra.Command {
 	cmd.Flags().StringArrayVar(&roles, "role", nil, "role to grant; may be repeated")
 	cmd.Flags().StringVar(&keyFile, "ssh-key", "", `file of public ssh keys to log in with; "-" is standard input`)
 	cmd.Flags().BoolVar(&parents, "parents", false, "also create missing directories above the path")
+	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed without a change if it already exists with these roles and keys")
 	return cmd
+}
+
+// ensurePrincipal is "identity create --if-not-exists".
+func ensurePrincipal(ctx context.Context, c *client.Client, cmd *cobra.Command, request *cli.RequestFlag, change *pb.ChangeRequest, withProject bool) (cli.Shape, error) {
+	ensured, err := acl.EnsureNode(ctx, c, request, change)
+	if err != nil {
+		return nil, err
+	}
+	if ensured.Changed {
+		cli.Warn(cmd, advice.GlobalRoles(ctx, c.Project, change))
+	}
+	if !withProject {
+		return ensured, nil
+	}
+	principal := change.Changes[0].GetCreate().Path
+	own := "/project/" + path.Base(principal)
+	if ensured.Changed {
+		_, err := createOwnProject(request, ctx, c, principal)
+		return cli.Say(ensured, "Created %s and its project %s", principal, own), err
+	}
+	_, err = c.Acl.Describe(ctx, &pb.DescribeRequest{Path: own})
+	if errors.Is(err, fault.NotFound) {
+		return nil, cli.WithHint(fault.Exists.New("%s exists, but its project does not", principal), "acquired project create %s --manager %s", own, principal)
+	}
+	return ensured, err
 }
 
 // createOwnProject makes a project named like its manager. It is a request of its own, which the

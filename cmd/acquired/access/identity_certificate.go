@@ -1,6 +1,8 @@
 package access
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"io"
 	"path/filepath"
 	"strings"
@@ -21,15 +23,21 @@ type issuedCertificate struct {
 	Expires   string `json:"expires"`
 	// ContextFile holds the certificate and its key.
 	ContextFile string `json:"context_file"`
+	// Changed is false if --if-not-exists found the file of an earlier run.
+	Changed bool `json:"changed" csv:"-"`
 }
 
 func (c issuedCertificate) Table(w io.Writer) {
+	if !c.Changed {
+		cli.Row(w, c.ContextFile+" already has a certificate for "+c.Principal+", issued to last until "+c.Expires+"; nothing changed")
+		return
+	}
 	cli.Row(w, "Wrote a certificate for "+c.Principal+" to "+c.ContextFile+", valid until "+c.Expires)
 }
 
 func identityCertificateCommand(g *cli.Globals) *cobra.Command {
 	var files, contextPath string
-	var operator bool
+	var operator, ifNotExists bool
 	cmd := &cobra.Command{
 		Use:         "certificate PRINCIPAL",
 		Short:       "Create a client certificate, signed with the cluster's CA key",
@@ -46,14 +54,18 @@ Renaming or removing the principal also ends the certificate.`,
 			if files == "" || contextPath == "" {
 				return cli.Usage("--files and --context-file are needed")
 			}
+			ensure := writeCertificate
 			if cli.FileExists(contextPath) {
-				return fault.Exists.New("%s exists", contextPath)
+				if !ifNotExists {
+					return fault.Exists.New("%s exists", contextPath)
+				}
+				ensure = matchCertificate
 			}
 			principal, err := cli.ParsePath(args[0])
 			if err != nil {
 				return err
 			}
-			issued, err := writeCertificate(files, principal, operator, contextPath)
+			issued, err := ensure(files, principal, operator, contextPath)
 			if err != nil {
 				return err
 			}
@@ -63,6 +75,7 @@ Renaming or removing the principal also ends the certificate.`,
 	cmd.Flags().StringVar(&files, "files", "", "the directory that cluster init created")
 	cmd.Flags().StringVar(&contextPath, "context-file", "", "write the context to this new file")
 	cmd.Flags().BoolVar(&operator, "operator", false, "create an operator, who has every permission; PRINCIPAL must be /user/NAME")
+	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed without a change if the file already has such a certificate")
 	return cmd
 }
 
@@ -93,9 +106,45 @@ func writeCertificate(files, principal string, operator bool, contextPath string
 	if err != nil {
 		return issued, err
 	}
-	issued = issuedCertificate{Principal: principal, ContextFile: contextPath}
+	issued = issuedCertificate{Principal: principal, ContextFile: contextPath, Changed: true}
 	if _, issued.Expires, err = cli.DescribeCertificate(c.Certificate); err != nil {
 		return issued, err
 	}
 	return issued, cli.WriteSecret(contextPath, content)
+}
+
+// matchCertificate checks that writeCertificate has written the context with the same arguments. It accepts
+// an expired certificate, because services renew theirs without changing the file. It needs no ca.key.
+func matchCertificate(files, principal string, operator bool, contextPath string) (issuedCertificate, error) {
+	first, err := cli.ReadContextFile(filepath.Join(files, cluster.OperatorContextFile))
+	if err != nil {
+		return issuedCertificate{}, err
+	}
+	existing, err := cli.ReadContextFile(contextPath)
+	if err != nil {
+		return issuedCertificate{}, err
+	}
+	pair, err := tls.X509KeyPair([]byte(existing.Certificate), []byte(existing.Key))
+	if err != nil {
+		return issuedCertificate{}, fault.Exists.New("%s exists, but has no certificate with its key", contextPath)
+	}
+	authorities := x509.NewCertPool()
+	authorities.AppendCertsFromPEM([]byte(first.CA))
+	options := x509.VerifyOptions{Roots: authorities, CurrentTime: pki.IssuedAt(pair.Leaf), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
+	if _, err := pair.Leaf.Verify(options); err != nil {
+		return issuedCertificate{}, fault.Exists.New("%s exists, but its certificate is not from the CA in %s", contextPath, files)
+	}
+	holder, err := pki.IdentityOf(pair.Leaf)
+	if err != nil {
+		return issuedCertificate{}, err
+	}
+	wanted := pki.Identity{Cluster: first.Cluster, Role: pki.RolePrincipal, Name: principal}
+	if operator {
+		wanted.Role, wanted.Name = pki.RoleOperator, strings.TrimPrefix(principal, "/user/")
+	}
+	if holder != wanted {
+		return issuedCertificate{}, fault.Exists.New("%s exists, but its certificate is for the %s %s, not for the %s %s",
+			contextPath, holder.Role, holder.Name, wanted.Role, wanted.Name)
+	}
+	return issuedCertificate{Principal: principal, Expires: cli.FormatUnix(pair.Leaf.NotAfter.Unix()), ContextFile: contextPath}, nil
 }

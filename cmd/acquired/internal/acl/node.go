@@ -33,15 +33,22 @@ func aclCreateCommand(g *cli.Globals) *cobra.Command {
 
 func createCommand(g *cli.Globals, directory bool) *cobra.Command {
 	var request cli.RequestFlag
-	var parents bool
+	var parents, ifNotExists bool
 	cmd := &cobra.Command{
 		Args: cli.Arguments(1, 1, "PATH"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return changeTree(g, cmd, &request, ChangesOf(CreateChange(args[0], directory, parents)), saying("Created %s", args[0]))
+			change := ChangesOf(CreateChange(args[0], directory, parents))
+			if !ifNotExists {
+				return changeTree(g, cmd, &request, change, saying("Created %s", args[0]))
+			}
+			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+				return EnsureNode(ctx, c, &request, change)
+			})
 		},
 	}
 	request.Register(cmd.Flags())
 	cmd.Flags().BoolVar(&parents, "parents", false, "also create missing directories above the path")
+	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed without a change if it already exists")
 	return cmd
 }
 
