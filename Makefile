@@ -104,7 +104,7 @@ clean: ## remove what was built
 ### Long test runs
 .PHONY: test-new-seeds test-permissions test-billing test-billing-properties test-identity-sources test-raft test-operators test-faults test-fault-scenarios test-mutants
 .PHONY: test-centre test-centre-upgrade test-debian-package test-active-directory test-s3-stores test-job-results test-job-forwarding test-autoscaling fuzz
-.PHONY: test-released-verbs
+.PHONY: test-released-verbs test-ansible test-restore-points packages-to-install
 
 test-new-seeds: ## the tests on CHECKS random histories each, others every time
 	RAPID_CHECKS=$(CHECKS) go test -count 1 -timeout 120m $$(go list ./... | grep -v /jepsen)
@@ -152,14 +152,22 @@ test-centre: ## a year of a centre with OpenLDAP, Slurm and MinIO, checked with 
 test-centre-upgrade: playwright ## upgrade a centre of the last release across a month's end, with LDAP, OpenID, Slurm and MinIO; needs root and libfaketime
 	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v -run '^TestUpgrade$$' ./jepsen/estate/year -args -upgrade $(RELEASED)
 
-test-debian-package: ## boot a Debian, and run, upgrade and crash the package under systemd; needs root, debootstrap and systemd-container
+packages-to-install:
 	rm -rf dist/installed
 	git clone -q . dist/installed/source && git -C dist/installed/source checkout -q $(RELEASED)
 	sh dist/installed/source/cmd/acquired/packaging/package.sh $(CURDIR)/dist/installed/released
 	rm -rf dist/installed/source
 	sh cmd/acquired/packaging/package.sh dist/installed/current
-	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v ./jepsen/installed -args \
-		-package $(CURDIR)/dist/installed/current/*.deb -released-package $(CURDIR)/dist/installed/released/*.deb
+
+INSTALLED = ./jepsen/installed -args -package $(CURDIR)/dist/installed/current/*.deb -released-package $(CURDIR)/dist/installed/released/*.deb
+test-debian-package: packages-to-install ## boot a Debian, and run, upgrade and crash the package under systemd; needs root, debootstrap and systemd-container
+	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v -run '^TestPackage$$' $(INSTALLED)
+
+test-ansible: packages-to-install ## form and upgrade a cluster of such machines with the Ansible role; also needs ansible-core
+	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v -run '^TestAnsible$$' $(INSTALLED)
+
+test-restore-points: ## restore to random points of all histories that the last release recorded
+	go test -count 1 -timeout 60m -v -run '^TestRestorePoints$$' ./server/internal/store -args -histories 1000
 
 test-active-directory: ## sync and log in against Samba as Active Directory; needs root, samba-ad-dc and samba-ad-provision
 	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 15m -v -exec 'unshare --net' -run '^TestSamba$$' ./jepsen/estate/sso -args -samba
@@ -184,7 +192,7 @@ fuzz: ## fuzz each target for FUZZTIME
 	sh .ci/fuzz $(FUZZTIME)
 
 ### Benchmarks
-.PHONY: bench bench-centre bench-etcd-postgres bench-machines bench-spicedb bench-plots bench-file-transfers bench-restart
+.PHONY: bench bench-centre bench-etcd-postgres bench-machines bench-spicedb bench-plots bench-file-transfers bench-restart bench-restore-point
 
 bench: ## benchmarks
 	go test -run '^$$' -bench . -benchmem ./...
@@ -220,6 +228,9 @@ bench-file-transfers: ## uploads and downloads beside rclone, on MinIO
 
 bench-restart: ## time and memory of reopening a node with 10 million transfers
 	go test -run '^TestReopen$$' -timeout 60m -v ./jepsen/scenarios -args -reopen 1000000,10000000
+
+bench-restore-point: build ## time and memory of a restore to a point in time, for up to a million entries; needs GNU time
+	go test -run '^$$' -bench RestorePoint -benchtime 1x -timeout 60m ./server/internal/store -args -program $(CURDIR)/bin/acquired
 
 ### Parts of make check
 .PHONY: $(CHECK) compiled tools

@@ -1,5 +1,6 @@
 // Package installed tests the Debian package as a centre runs it: under systemd, in a Debian that
-// debootstrap makes and systemd-nspawn boots without a network. Run it with `make test-debian-package`.
+// debootstrap makes and systemd-nspawn boots without a network. Run it with `make test-debian-package`
+// and `make test-ansible`.
 package installed
 
 import (
@@ -37,7 +38,7 @@ func TestPackage(t *testing.T) {
 		t.Skip("it boots a Debian: run make test-debian-package")
 	}
 	estate.Need(t, "debootstrap", "systemd-nspawn", "nsenter", "pgrep")
-	c := &centre{machine: newMachine(t)}
+	c := &centre{machine: newMachine(t, debianWith(t, slurmPackages))}
 	c.copyIn(t, *currentPackage, "current.deb")
 	c.copyIn(t, *releasedPackage, "released.deb")
 	c.copyIn(t, "testdata/slurm.sh", "slurm.sh")

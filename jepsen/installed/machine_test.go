@@ -1,6 +1,7 @@
 package installed
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -16,35 +17,42 @@ import (
 	"acquired/jepsen/internal/testutil"
 )
 
-var debianDir = flag.String("debian", "", "keep the result of debootstrap in this `directory`, and use it again")
+var debianDir = flag.String("debian", "", "keep the result of debootstrap in this `directory`, and use it again for the same test")
 
 const (
 	debianSuite    = "bookworm"
-	debianPackages = "systemd,systemd-sysv,dbus,iproute2,procps,openssh-client,munge,mariadb-server,slurmctld,slurmdbd,slurmd,slurm-client"
+	slurmPackages  = "systemd,systemd-sysv,dbus,iproute2,procps,openssh-client,munge,mariadb-server,slurmctld,slurmdbd,slurmd,slurm-client"
+	serverPackages = "systemd,systemd-sysv,dbus,iproute2,procps,openssh-server,python3,python3-apt,xz-utils"
 	// patience bounds every command and every wait.
 	patience = 3 * time.Minute
 )
 
-// A machine is a Debian with systemd, whose only network is its own loopback.
+// A machine is a Debian with systemd, and without a way to the host's network.
 type machine struct {
 	root   string
 	nspawn *exec.Cmd
 	// initPID is systemd's process id, as the host sees it.
-	initPID string
+	initPID       string
+	controlGroups []string
 }
 
-func newMachine(t *testing.T) *machine {
+// debianWith returns a directory with a Debian, for newMachine to copy.
+func debianWith(t *testing.T, packages string) string {
 	t.Helper()
-	m := &machine{root: filepath.Join(t.TempDir(), "root")}
-	if *debianDir == "" {
-		debootstrap(t, m.root)
-	} else {
-		if _, err := os.Stat(*debianDir); err != nil {
-			debootstrap(t, *debianDir+".partial")
-			onHost(t, "mv", *debianDir+".partial", *debianDir)
-		}
-		onHost(t, "cp", "-a", *debianDir, m.root)
+	dir := cmp.Or(*debianDir, filepath.Join(t.TempDir(), "debian"))
+	if _, err := os.Stat(dir); err != nil {
+		debootstrap(t, dir+".partial", packages)
+		onHost(t, "mv", dir+".partial", dir)
 	}
+	return dir
+}
+
+func newMachine(t *testing.T, debian string) *machine {
+	t.Helper()
+	parent := t.TempDir()
+	// systemd-nspawn names the machine after its directory.
+	m := &machine{root: filepath.Join(parent, fmt.Sprintf("acquired-%d-%s", os.Getpid(), filepath.Base(parent)))}
+	onHost(t, "cp", "-a", debian, m.root)
 	t.Cleanup(func() {
 		if t.Failed() && m.initPID != "" {
 			journal, _ := m.run("journalctl --no-pager -n 120 -u 'acquired*' -u 'slurm*'")
@@ -56,13 +64,13 @@ func newMachine(t *testing.T) *machine {
 }
 
 // debootstrap installs Debian from the mirror that this host uses.
-func debootstrap(t *testing.T, dir string) {
+func debootstrap(t *testing.T, dir, packages string) {
 	t.Helper()
 	mirrors := strings.Fields(onHost(t, "apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian"))
 	if len(mirrors) == 0 {
 		t.Fatal("apt knows no mirror of Debian: run apt-get update")
 	}
-	onHost(t, "debootstrap", "--variant=minbase", "--include="+debianPackages, debianSuite, dir, mirrors[0])
+	onHost(t, "debootstrap", "--variant=minbase", "--include="+packages, debianSuite, dir, mirrors[0])
 }
 
 func onHost(t *testing.T, program string, args ...string) string {
@@ -73,7 +81,10 @@ func onHost(t *testing.T, program string, args ...string) string {
 // boot returns when systemd has started all units.
 func (m *machine) boot(t *testing.T) {
 	t.Helper()
-	m.nspawn = exec.Command("systemd-nspawn", "--directory", m.root, "--boot", "--private-network",
+	m.controlGroups = newControlGroups(t, filepath.Base(m.root))
+	const inGroups = `for group in $0; do echo $$ >"$group/cgroup.procs"; done; exec "$@"`
+	m.nspawn = exec.Command("sh", "-ec", inGroups, strings.Join(m.controlGroups, " "),
+		"systemd-nspawn", "--directory", m.root, "--boot", "--private-network",
 		"--register=no", "--keep-unit", "--resolv-conf=off", "--timezone=off", "--link-journal=no", "--console=pipe", "--quiet")
 	m.nspawn.Stderr = os.Stderr
 	if err := m.nspawn.Start(); err != nil {
@@ -99,6 +110,7 @@ func (m *machine) shutDown(t *testing.T) {
 	if err := m.nspawn.Wait(); err != nil {
 		t.Errorf("systemd-nspawn: %v", err)
 	}
+	removeControlGroups(t, m.controlGroups)
 	m.nspawn, m.initPID = nil, ""
 }
 

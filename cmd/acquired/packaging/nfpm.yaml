@@ -27,6 +27,7 @@ contents:
   - {src: CONTRIBUTING.md, dst: /usr/share/doc/acquired/CONTRIBUTING.md}
   - {src: README.md, dst: /usr/share/doc/acquired/README.md}
   - {src: packaging/monitoring, dst: /usr/share/doc/acquired/monitoring, type: tree}
+  - {src: packaging/ansible, dst: /usr/share/doc/acquired/ansible, type: tree}
   - {src: docs, dst: /usr/share/doc/acquired/docs, type: tree}
   - {src: proto, dst: /usr/share/doc/acquired/proto, type: tree}
   - {src: client, dst: /usr/share/doc/acquired/client, type: tree}

@@ -1,0 +1,71 @@
+- name: Copy the package
+  ansible.builtin.copy:
+    src: "{{ acquired_package }}"
+    dest: /var/cache/acquired.deb
+    mode: "0644"
+
+- name: Install the package, which restarts nothing
+  ansible.builtin.apt:
+    deb: /var/cache/acquired.deb
+  when: not ansible_check_mode
+
+- name: Create the node's directory
+  ansible.builtin.file:
+    path: "{{ acquired_node_dir }}"
+    state: directory
+    owner: acquired
+    group: acquired
+    mode: "0700"
+
+# A running node reloads these by itself.
+- name: Copy the certificates and keys
+  ansible.builtin.copy:
+    src: "{{ item }}"
+    dest: "{{ acquired_node_dir }}/"
+    owner: acquired
+    group: acquired
+    mode: "0600"
+    backup: true
+  loop: "{{ query('fileglob', acquired_source_dir + '/*') | reject('search', '/agent[.]yaml$') | sort }}"
+  diff: false
+
+- name: Write agent.yaml
+  ansible.builtin.copy:
+    content: "{{ acquired_file | from_yaml | combine(acquired_settings, recursive=true) | to_nice_yaml(indent=2) if acquired_settings else acquired_file }}"
+    dest: "{{ acquired_node_dir }}/agent.yaml"
+    owner: acquired
+    group: acquired
+    mode: "0600"
+    backup: true
+    validate: "{{ acquired_check }} %s"
+  vars:
+    acquired_file: "{{ lookup('file', acquired_source_dir + '/agent.yaml', rstrip=false) }}"
+
+- name: Check the configuration with the installed release
+  ansible.builtin.command: "{{ acquired_check }}"
+  changed_when: false
+
+- name: Look whether the node runs
+  ansible.builtin.command: systemctl is-active {{ acquired_unit }}
+  register: acquired_active
+  changed_when: false
+  failed_when: false
+  check_mode: false
+
+- name: Start the node
+  ansible.builtin.import_tasks: start.yaml
+  when: acquired_active.rc != 0
+
+- name: Start the node at boot
+  ansible.builtin.systemd:
+    name: "{{ acquired_unit }}"
+    enabled: true
+
+- name: Look whether the node runs the installed program and settings
+  ansible.builtin.shell: |
+    test "/proc/$(systemctl show --value --property MainPID {{ acquired_unit }})/exe" -ef /usr/bin/acquired &&
+    test "$({{ acquired_settings_sum }})" = "$(cat {{ acquired_node_dir }}/started.sha256)"
+  register: acquired_current
+  changed_when: false
+  failed_when: false
+  check_mode: false

@@ -1,0 +1,32 @@
+- name: Bring all nodes up to date, and stop at the first failure
+  any_errors_fatal: true
+  block:
+    - name: Check the variables and the machines
+      ansible.builtin.import_tasks: check.yaml
+
+    - name: Create the cluster's files on the control machine
+      ansible.builtin.import_tasks: files.yaml
+      delegate_to: localhost
+      vars:
+        ansible_become: false
+
+    - name: Install and start the nodes
+      ansible.builtin.import_tasks: install.yaml
+
+    - name: Wait for the cluster
+      ansible.builtin.import_tasks: wait.yaml
+
+    # Each turn ends on all machines before the next one begins.
+    - name: Restart the outdated nodes, one at a time
+      ansible.builtin.include_tasks: restart.yaml
+      loop: "{{ ansible_play_hosts }}"
+      loop_control:
+        loop_var: acquired_turn
+      when: acquired_turn == inventory_hostname and acquired_current.rc != 0
+
+    - name: Raise the format
+      ansible.builtin.import_tasks: format.yaml
+      when: acquired_raise_format | bool and not ansible_check_mode and inventory_hostname == ansible_play_hosts[0]
+      delegate_to: localhost
+      vars:
+        ansible_become: false
