@@ -64,6 +64,12 @@ func (s ansibleSite) mistakes(t *testing.T) {
 	s.machines[1].must(t, "echo ACQUIRED_LOG_LEVLE=debug >/etc/default/acquired")
 	s.wantHarmlessFailure(t, "", "ACQUIRED_LOG_LEVLE")
 	s.machines[1].must(t, "rm /etc/default/acquired")
+	s.machines[0].must(t, "echo >>/var/lib/acquired/node1/gossip.key")
+	s.wantHarmlessFailure(t, "", "node1/gossip.key differs")
+	s.must(t, "echo >>centre/node1/gossip.key; echo >>centre/node1/sealing.key")
+	s.wantHarmlessFailure(t, "", "node1/sealing.key differs")
+	// The next step copies the renewed certificates.
+	s.must(t, "cp centre/node2/sealing.key centre/node1; acquired cluster renew --files centre")
 }
 
 // failedRestart uses a port that sshd has, which only a start can notice.

@@ -7,37 +7,45 @@
       - acquired_node is match('[a-z0-9-]+$')
       - not acquired_raise_format | bool or acquired_backup_dir is abs
 
-- name: Find the nodes that are already installed
-  ansible.builtin.find:
-    paths: /var/lib/acquired
-    patterns: sealing.key
-    recurse: true
-    depth: 2
-    get_checksum: true
-  register: acquired_installed
-
-- name: Find the node's key in the cluster directory
-  ansible.builtin.stat:
-    path: "{{ acquired_source_dir }}/sealing.key"
-    follow: true
-  register: acquired_source_key
+- name: Require a package that has the commands of this role
+  ansible.builtin.command: dpkg-deb --field {{ acquired_package | quote }} Version
+  register: acquired_version
+  changed_when: false
+  failed_when: acquired_version.rc != 0 or acquired_version.stdout is version('0.7.0', '<')
+  check_mode: false
   delegate_to: localhost
   vars:
     ansible_become: false
 
-# With another sealing key, a node could no longer decrypt its data.
-- name: Refuse to replace another node or its sealing key
-  ansible.builtin.assert:
-    quiet: true
-    that:
-      - item.path | dirname == acquired_node_dir
-      - item.checksum == acquired_source_key.stat.checksum | default('')
-    fail_msg: >-
-      This machine has {{ item.path }}, which is not from {{ acquired_source_dir }}.
-      Check acquired_cluster_dir and acquired_node. If you have rotated the key, copy it to the cluster directory.
-  loop: "{{ acquired_installed.files }}"
-  loop_control:
-    label: "{{ item.path }}"
+# A mistake in these variables must not create a second cluster, or a second node on one machine.
+- name: Refuse a machine whose node is not in the cluster directory
+  ansible.builtin.shell: |
+    for config in /var/lib/acquired/*/agent.yaml; do
+      test -e "$config" || continue
+      test "$config" = {{ acquired_node_dir }}/agent.yaml && {{ (acquired_source_dir is directory) | lower }} && continue
+      echo "This machine has $config, which is not from the cluster directory. Check acquired_cluster_dir and acquired_node." >&2
+      exit 1
+    done
+  changed_when: false
+  check_mode: false
+
+# An outdated cluster directory would undo a rotation. With another sealing key, a node could not decrypt its data.
+- name: Refuse to replace a key that this role has not copied, or any sealing key
+  ansible.builtin.shell: |
+    cd {{ acquired_node_dir }} 2>/dev/null || exit 0
+    while read -r wanted name; do
+      test -f "$name" || continue
+      found=$(sha256sum "$name")
+      test "$found" = "$wanted  $name" && continue
+      test "$name" != sealing.key && grep -qsxF "$found" copied.sha256 && continue
+      echo "$PWD/$name differs from the cluster directory. Check acquired_cluster_dir, or finish the rotation by hand, so that both have the newer file." >&2
+      exit 1
+    done
+  args:
+    stdin: "{{ acquired_key_sums }}"
+  when: acquired_source_dir is directory
+  changed_when: false
+  check_mode: false
 
 - name: Describe the node to the other machines' tasks
   ansible.builtin.set_fact:

@@ -25,9 +25,15 @@
     owner: acquired
     group: acquired
     mode: "0600"
-    backup: true
-  loop: "{{ query('fileglob', acquired_source_dir + '/*') | reject('search', '/agent[.]yaml$') | sort }}"
+    follow: true
+  loop: "{{ acquired_keys }}"
   diff: false
+
+- name: Record which keys this role has copied
+  ansible.builtin.copy:
+    content: "{{ acquired_key_sums }}"
+    dest: "{{ acquired_node_dir }}/copied.sha256"
+    mode: "0600"
 
 - name: Write agent.yaml
   ansible.builtin.copy:
@@ -45,7 +51,7 @@
   ansible.builtin.command: "{{ acquired_check }}"
   changed_when: false
 
-- name: Look whether the node runs
+- name: Check whether the node is running
   ansible.builtin.command: systemctl is-active {{ acquired_unit }}
   register: acquired_active
   changed_when: false
@@ -61,7 +67,7 @@
     name: "{{ acquired_unit }}"
     enabled: true
 
-- name: Look whether the node runs the installed program and settings
+- name: Check whether the node runs the installed program and settings
   ansible.builtin.shell: |
     test "/proc/$(systemctl show --value --property MainPID {{ acquired_unit }})/exe" -ef /usr/bin/acquired &&
     test "$({{ acquired_settings_sum }})" = "$(cat {{ acquired_node_dir }}/started.sha256)"

@@ -26,7 +26,7 @@
 
     - name: Raise the format
       ansible.builtin.import_tasks: format.yaml
-      when: acquired_raise_format | bool and not ansible_check_mode and inventory_hostname == ansible_play_hosts[0]
+      when: acquired_raise_format | bool and not ansible_check_mode and inventory_hostname == ansible_play_hosts[-1]
       delegate_to: localhost
       vars:
         ansible_become: false

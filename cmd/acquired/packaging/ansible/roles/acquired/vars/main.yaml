@@ -8,3 +8,8 @@ acquired_settings_sum: sha256sum {{ acquired_node_dir }}/agent.yaml $(ls /etc/de
 acquired_check: >-
   systemd-run --quiet --wait --pipe --collect --property=EnvironmentFile=-/etc/default/acquired --property=Group=acquired
   /usr/bin/acquired agent --config {{ acquired_node_dir }}/agent.yaml --strict --check
+acquired_keys: "{{ query('fileglob', acquired_source_dir + '/*') | reject('search', '/agent[.]yaml$') | sort }}"
+acquired_key_sums: |
+  {% for key in acquired_keys %}
+  {{ lookup('file', key, rstrip=false) | hash('sha256') }}  {{ key | basename }}
+  {% endfor %}
