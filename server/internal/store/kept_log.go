@@ -58,10 +58,7 @@ func (s *Store) trimKeptLogOnce() error {
 	}
 	tooLarge := min(unneeded, s.logs.LastIndexBeyond(s.config.Limits.KeepLogBytes))
 	tooOld, err := s.lastExpiredEntry(first, min(unneeded, first+maxExpiredAtOnce))
-	if err != nil {
-		return err
-	}
-	return s.logs.DeleteRange(first, max(tooLarge, tooOld))
+	return errors.Join(err, s.logs.DeleteRange(first, max(tooLarge, tooOld)))
 }
 
 // lastUnneededEntry returns the index up to which Raft itself would compact the log.
@@ -83,7 +80,7 @@ func (s *Store) lastUnneededEntry() (uint64, error) {
 // lastExpiredEntry returns the newest entry of a range that is older than Limits.KeepLog, or 0. Raft's own
 // entries have no log time, so they expire with the next command.
 func (s *Store) lastExpiredEntry(first, last uint64) (expired uint64, err error) {
-	// The age counts from the last write, so neither an outage nor this node's clock can expire the whole log.
+	// The age counts from the last write, so this node's clock alone cannot expire the whole log.
 	oldest := s.machine.Position().Time - s.config.Limits.KeepLog.Nanoseconds()
 	for index := first; index <= last; index++ {
 		var entry raft.Log

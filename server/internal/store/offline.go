@@ -52,6 +52,9 @@ func SnapshotDataDir(ctx context.Context, dir, tempDir, version string, point *R
 		return DataDirReport{}, fmt.Errorf("copy data directory %s: %w", dir, err)
 	}
 	if err := catchFatal(func(fatal func(error)) error { return c.build(ctx, fatal) }); err != nil {
+		if point != nil {
+			return DataDirReport{}, fmt.Errorf("cannot save that point from %s: %w", dir, err)
+		}
 		return DataDirReport{}, fmt.Errorf("data directory %s cannot be saved: %w", dir, err)
 	}
 	if err := catchFatal(func(func(error)) error { return c.writeArchive(ctx, version, to) }); err != nil {

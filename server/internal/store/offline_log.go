@@ -19,6 +19,8 @@ type offlineLog struct {
 	end, lastTerm uint64
 	// committed is the newest entry that the node has and knows to be committed.
 	committed uint64
+	// applied is the index of the node's own state.
+	applied uint64
 }
 
 // openOfflineLog checks that the log continues the node's state, which is at applied.
@@ -40,7 +42,7 @@ func openOfflineLog(logs *logstore.Store, source *stoppedDir, applied fsm.Positi
 		return nil, fmt.Errorf("it is damaged: the state ends at entry %d, and the log starts at %d", covered, first)
 	}
 	l := &offlineLog{
-		store: logs, first: first, last: last.Index,
+		store: logs, first: first, last: last.Index, applied: applied.Index,
 		end: max(last.Index, covered), lastTerm: max(last.Term, snapshot.Term, applied.Term),
 	}
 	if first == 0 {
@@ -65,13 +67,25 @@ func (l *offlineLog) eachCommand(ctx context.Context, after, through uint64, vis
 		}
 		more, err := visit(&entry)
 		if err != nil {
-			return fmt.Errorf("log entry %d cannot be applied: %w; --until %d saves the state before it", index, err, min(index-1, l.committed))
+			return fmt.Errorf("log entry %d cannot be applied: %w; %s", index, err, l.adviceFor(index))
 		}
 		if !more {
 			break
 		}
 	}
 	return nil
+}
+
+// adviceFor says what to do about an entry that cannot be applied.
+func (l *offlineLog) adviceFor(index uint64) string {
+	switch {
+	case index <= l.applied:
+		return "the node itself has applied it, so the backup may be from another site"
+	case index-1 > l.committed:
+		return fmt.Sprintf("prefer another node: --until %d works here, but leaves out %d earlier entries, whose writes may have been acknowledged",
+			l.committed, index-1-l.committed)
+	}
+	return fmt.Sprintf("--until %d saves the state before it", index-1)
 }
 
 // replay advances a state to an index, and returns the number of entries that it applied.
