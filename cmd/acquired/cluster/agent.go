@@ -48,7 +48,7 @@ Environment variables override agent.yaml: ACQUIRED_GOSSIP_JOIN=a:7401,b:7401 se
 
 --check validates agent.yaml, its key files and the environment, and exits. It opens no port and
 writes nothing, so you can run it beside a running node. With COPY, it validates that file as if it had
-replaced agent.yaml. A variable ACQUIRED_... that names no setting is a warning, or with --strict an error.
+replaced agent.yaml. A variable ACQUIRED_... that matches no setting is a warning, or with --strict an error.
 
 --dev runs a single-node trial cluster that needs no configuration. With --sample, it is a centre
 with a year of generated history, and a login for each role.`,
@@ -98,7 +98,7 @@ with a year of generated history, and a login for each role.`,
 	}
 	cmd.Flags().StringVar(&config, "config", "", "the agent.yaml of the node (default: $ACQUIRED_CONFIG)")
 	cmd.Flags().BoolVar(&check, "check", false, "validate the configuration without starting the node")
-	cmd.Flags().BoolVar(&strict, "strict", false, "with --check: fail if an environment variable names no setting")
+	cmd.Flags().BoolVar(&strict, "strict", false, "with --check: fail if an environment variable matches no setting")
 	cmd.Flags().BoolVar(&dev, "dev", false, "run one node on loopback, with a generated configuration")
 	cmd.Flags().BoolVar(&flags.sample, "sample", false, "with --dev: start with a sample centre, and print a login for each role")
 	cmd.Flags().IntVar(&flags.basePort, "base-port", defaultBasePort, "with --dev: the node's first port")

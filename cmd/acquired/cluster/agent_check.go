@@ -37,7 +37,7 @@ func checkAgentConfig(cmd *cobra.Command, config, candidate string, strict bool)
 	}
 	unknown := unknownVariables(os.Environ())
 	if strict && len(unknown) > 0 {
-		return cli.WithHint(cli.Usage("these environment variables name no setting: %s", strings.Join(unknown, ", ")),
+		return cli.WithHint(cli.Usage("these environment variables match no setting: %s", strings.Join(unknown, ", ")),
 			"ACQUIRED_GOSSIP_JOIN sets gossip.join; see docs/reference/agent-yaml.md for the other keys")
 	}
 	err = c.check(cmd.Context(), cmd.ErrOrStderr())

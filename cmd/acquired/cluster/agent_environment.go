@@ -64,7 +64,7 @@ func overrideFields(of reflect.Value, prefix string, getenv func(string) string)
 	return nil
 }
 
-// commandLineVariables are no settings, but may well be set where an agent starts.
+// commandLineVariables are not settings, but may well be set where an agent starts.
 var commandLineVariables = []string{configVariable, "ACQUIRED_CONTEXT", "ACQUIRED_HOME", "ACQUIRED_CONFIRM", contextfile.TokenVariable}
 
 // unknownVariables returns the names in an environment that look like settings, but are not.
@@ -87,6 +87,6 @@ func unknownVariables(environment []string) (unknown []string) {
 func (c AgentConfig) warnOfUnknownVariables(ctx context.Context, log *slog.Logger) {
 	unknown := unknownVariables(os.Environ())
 	if len(unknown) > 0 && !c.dev {
-		log.LogAttrs(ctx, slog.LevelWarn, "these environment variables name no setting, and are ignored", slog.String("variables", strings.Join(unknown, ",")))
+		log.LogAttrs(ctx, slog.LevelWarn, "these environment variables match no setting, and are ignored", slog.String("variables", strings.Join(unknown, ",")))
 	}
 }

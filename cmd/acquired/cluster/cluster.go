@@ -144,7 +144,8 @@ func statusCommand(g *cli.Globals) *cobra.Command {
 
 With --wait, it first waits until it is safe to restart a node: there is a leader, and every member,
 including any standby, is healthy and has all earlier writes. After 5 minutes, or after --timeout if you
-set that, it names what is missing and exits with status 3.`,
+set that, it names what is missing and exits with status 3. With fewer than three voters, a restart still
+interrupts the service.`,
 		Args: cli.Arguments(0, 0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if wait {
