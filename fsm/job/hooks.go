@@ -79,6 +79,7 @@ func inUse(p path.Path, format string, args ...any) error {
 
 func onRemove(tx *command.Tx, p path.Path) {
 	weights.Delete(tx.Tx, p)
+	dropRemainders(tx, p)
 	if tx.Format < 3 {
 		return
 	}

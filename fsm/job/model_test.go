@@ -75,17 +75,18 @@ func (j *modelJob) lose() {
 	}
 }
 
-// money gives the cents that are reserved, and those that were paid.
+// money gives the cents that are reserved, and those that were paid. Only the total is rounded down.
 func (m *model) money() (held, paid int64) {
+	cost := new(big.Int)
 	for _, t := range m.tabs {
 		if t.open == 0 {
-			paid += new(big.Int).Quo(t.used, big.NewInt(1e9)).Int64()
+			cost.Add(cost, t.used)
 			continue
 		}
 		sum := new(big.Int).Add(t.used, t.most)
 		held += sum.Quo(sum.Add(sum, big.NewInt(1e9-1)), big.NewInt(1e9)).Int64()
 	}
-	return held, paid
+	return held, cost.Quo(cost, big.NewInt(1e9)).Int64()
 }
 
 // in gives the jobs that are in a state, in order.

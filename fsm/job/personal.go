@@ -19,7 +19,7 @@ var Personal = &personal.Hook{Rules: []personal.TableRule{
 	personal.For(workers, personal.Rule[worker]{Kind: "workers", Erase: eraseWorker}),
 	personal.Named("jobs", benches),
 	personal.For(tabs, personal.Rule[tab]{Kind: "payments", Export: exportTab}),
-	personal.Skip(places, dues, dependents, sweeps, tabCosts),
+	personal.Skip(places, dues, dependents, sweeps, tabCosts, remainders),
 }}
 
 func isSubmitter(r kv.Reader, p *personal.Person, job command.ID) bool {
@@ -95,6 +95,9 @@ func eraseResult(tx *command.Tx, p *personal.Person, j *record) bool {
 		j.dropResult()
 	}
 	p.ScrubAll(j.ended, &j.tail)
+	if j.host != "" && j.worker.subject.Born == p.ID {
+		j.host = p.ScrubOwn(j.host)
+	}
 	return true
 }
 

@@ -44,6 +44,8 @@ type tab struct {
 	reserved usage.Reservation
 	// purchase is what the tab pays for, without its name. It is zero in a tab from before format 4.
 	purchase usage.Purchase
+	// roundsUp is set if the tab also pays the fractions of earlier ones: see remainder.go.
+	roundsUp bool
 }
 
 func (t *tab) fields(f kv.Fields) kv.Fields {
@@ -55,7 +57,11 @@ func (t *tab) fields(f kv.Fields) kv.Fields {
 	if f = f.Path(&t.resource).Text(&t.plan).With(t.reserved.Fields); f.End(!t.hasPurchase() && !t.reserved.HasShares()) {
 		return f
 	}
-	return f.With(t.reserved.ShareFields, t.purchase.Fields)
+	f = f.With(t.reserved.ShareFields, t.purchase.Fields)
+	if f.End(!t.roundsUp) {
+		return f
+	}
+	return f.Bool(&t.roundsUp)
 }
 
 var tabs = kv.NewTable(&Schema, "job/tab", (*tab).fields, func(t tab) command.ID { return t.id }, 0)
@@ -132,6 +138,7 @@ func (t *tab) free(tx *command.Tx, held, unpaid money.Amount) {
 // refused is tried again later: a job always ends.
 func (t *tab) settle(tx *command.Tx) {
 	if t.open == 0 {
+		t.carryRemainder(tx)
 		t.pay(tx)
 		return
 	}
@@ -148,7 +155,7 @@ func (t *tab) settle(tx *command.Tx) {
 }
 
 func (t *tab) pay(tx *command.Tx) {
-	cost := wholes(t.used, usage.Down)
+	cost := t.cost()
 	if t.usesFunds() {
 		t.captureFunds(tx, cost)
 		return

@@ -194,6 +194,8 @@ type record struct {
 	parked bool
 	// doubtful is set while a restore keeps the job from starting: see restore.go.
 	doubtful bool
+	// host is that of the newest run. Since format 7.
+	host string
 }
 
 func (j *record) fields(f kv.Fields) kv.Fields {
@@ -202,7 +204,8 @@ func (j *record) fields(f kv.Fields) kv.Fields {
 	f = f.Amount(&j.most, &j.cost).Bool(&j.unfunded).Uint32(&j.failures, &j.again, &j.losses, &j.runs)
 	f = f.Uint(&j.token).Bytes(&j.completed).With(j.worker.fields).Int32(&j.exit).Uint(&j.used).Bool(&j.capped)
 	f = f.Int(&j.submitted, &j.started, &j.ended, &j.startBy).Bytes(&j.result).Text(&j.log, &j.tail)
-	endsAtClass := j.partner == "" && !j.parked && !j.doubtful && j.price.corrections.IsZero()
+	endsAtDoubtful := j.price.corrections.IsZero() && j.host == ""
+	endsAtClass := j.partner == "" && !j.parked && !j.doubtful && endsAtDoubtful
 	plain := j.array == command.ID{} && !j.forwarded && j.price.class == "" && endsAtClass
 	if f.End(j.output == "" && plain) {
 		return f
@@ -217,14 +220,18 @@ func (j *record) fields(f kv.Fields) kv.Fields {
 		return f
 	}
 	f = f.Text(&j.partner).Bool(&j.parked)
-	if f.End(!j.doubtful && j.price.corrections.IsZero()) {
+	if f.End(!j.doubtful && endsAtDoubtful) {
 		return f
 	}
 	f = f.Bool(&j.doubtful)
-	if f.End(j.price.corrections.IsZero()) {
+	if f.End(endsAtDoubtful) {
 		return f
 	}
-	return f.With(j.price.corrections.Fields)
+	f = f.With(j.price.corrections.Fields)
+	if f.End(j.host == "") {
+		return f
+	}
+	return f.Text(&j.host)
 }
 
 // due is when something happens to a job, a tab or a sweep.

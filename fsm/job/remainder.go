@@ -1,0 +1,94 @@
+package job
+
+import (
+	"slices"
+
+	"acquired/fsm/command"
+	"acquired/fsm/kv"
+	"acquired/fsm/ledger"
+	"acquired/fsm/money"
+	"acquired/fsm/path"
+	"acquired/fsm/tree"
+	"acquired/fsm/usage"
+)
+
+// A tab pays whole minor units. The fraction that is left is carried to the next tab of the same payer
+// and resource, or short jobs would be free. The fraction is below one unit, and a tab has reserved its
+// cost rounded up, so it can always pay.
+
+// remainderFormat is the first format that carries fractions.
+const remainderFormat = 7
+
+type remainderKey struct {
+	// payer is the id of the jobs' project, or of the account that they named.
+	payer, resource uint64
+	asset           string
+}
+
+// AppendKey implements kv.Key.
+func (k remainderKey) AppendKey(b []byte) []byte {
+	return kv.AppendString(kv.AppendUint64Key(kv.AppendUint64Key(b, k.payer), k.resource), k.asset)
+}
+
+// remainder is what a payer's jobs have cost and not paid, in parts of the asset.
+type remainder struct {
+	remainderKey
+	unpaid uint64
+}
+
+func (r *remainder) fields(f kv.Fields) kv.Fields {
+	return f.Uint(&r.payer, &r.resource).Text(&r.asset).Uint(&r.unpaid)
+}
+
+var remainders = kv.NewTable(&Schema, "job/remainder", (*remainder).fields,
+	func(r remainder) remainderKey { return r.remainderKey }, 0).Since(remainderFormat)
+
+// carryRemainder decides how the cost of a tab is rounded. It must be called once, when its last job has ended.
+func (t *tab) carryRemainder(tx *command.Tx) {
+	if tx.Format < remainderFormat || !t.hasPurchase() {
+		return
+	}
+	whole, _ := times(wholes(t.used, usage.Down), parts)
+	fraction := less(t.used, whole).Lo
+	key := remainderKey{t.purchase.Purpose.Project.Born, t.purchase.Resource, t.asset}
+	if !t.usesFunds() {
+		key.payer = tree.RefTo(tx, t.payer).Born
+	}
+	isCovered := wholes(t.used, usage.Up).Cmp(t.held) <= 0
+	if fraction == 0 || key.payer == 0 || !isCovered {
+		return
+	}
+	carried, _ := remainders.Get(tx, key)
+	unpaid := carried.unpaid + fraction
+	t.roundsUp = unpaid >= parts
+	remainders.Put(tx.Tx, remainder{key, unpaid % parts})
+}
+
+// cost returns what the tab pays, in minor units.
+func (t *tab) cost() money.Amount {
+	if t.roundsUp {
+		return wholes(t.used, usage.Up)
+	}
+	return wholes(t.used, usage.Down)
+}
+
+// withRemainder returns a cost in parts. If that is the tab's whole cost, it includes the carried
+// fractions, so that a refund can return all that the tab paid.
+func (t *tab) withRemainder(cost money.Amount) money.Amount {
+	if !t.roundsUp || cost != t.used {
+		return cost
+	}
+	paid, _ := times(t.cost(), parts)
+	return paid
+}
+
+// dropRemainders forgives the fractions of a project or an account that is removed.
+func dropRemainders(tx *command.Tx, p path.Path) {
+	if tx.Format < remainderFormat || !tree.IsProject(p) && !ledger.Accounts.Covers(p) {
+		return
+	}
+	payer := tree.RefTo(tx, p).Born
+	for _, r := range slices.Collect(remainders.Between(tx, remainderKey{payer: payer}, remainderKey{payer: payer + 1})) {
+		remainders.Delete(tx.Tx, r.remainderKey)
+	}
+}
