@@ -50,7 +50,7 @@ func (c *chooser) promiseTo(id command.ID) *promise {
 		return nil
 	}
 	l, _ := lanesByNumber.Find(c.r, number(j.lane))
-	p := &promise{found: found{mustBench(c.r, l.bench), l, id}, queue: mustQueue(c.r, j.queue), room: c.roomFor(l.size)}
+	p := &promise{found: found{bench: mustBench(c.r, l.bench), lane: l, job: id}, queue: mustQueue(c.r, j.queue), room: c.roomFor(l.size)}
 	if p.room == 0 || p.queue.paused || !c.maySend(&p.queue, &p.bench, &l) || !c.w.who.may(c.r, c.now, command.Work, p.queue.path) {
 		return nil
 	}

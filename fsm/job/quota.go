@@ -2,6 +2,7 @@ package job
 
 import (
 	"acquired/fsm/acl"
+	"acquired/fsm/calendar"
 	"acquired/fsm/claim"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
@@ -18,7 +19,9 @@ import (
 // reasonQuota is worked out by queries, and never stored.
 const reasonQuota = "quota"
 
-func runClaimID(job command.ID) string { return "run#" + job.String() }
+const runClaimPrefix = "run#"
+
+func runClaimID(job command.ID) string { return runClaimPrefix + job.String() }
 
 // jobQuotas are the quotas for one submitter's jobs in one project and queue, in one state.
 type jobQuotas struct {
@@ -112,7 +115,7 @@ func (j *record) explainQuota(v *command.Reading, o *order) string {
 	quotas := q.quotasFor(v, &o.who, o.project)
 	obstacle, isTooLarge := quotas.headroom.Obstacle(v, quotas.amountsOf(o.size))
 	if obstacle == nil {
-		return j.explainYielding(v, &q)
+		return j.explainYielding(v, &q, o)
 	}
 	if !o.who.is(v, &v.Caller) && !acl.MayOne(v, &v.Caller, v.Time, command.Read)(o.project) {
 		return "it does not fit a quota of its project"
@@ -124,16 +127,27 @@ func (j *record) explainQuota(v *command.Reading, o *order) string {
 	return text
 }
 
-func (j *record) explainYielding(v *command.Reading, q *queue) string {
+func (j *record) explainYielding(v *command.Reading, q *queue, o *order) string {
 	l, inLane := lanesByNumber.Find(v, number(j.lane))
 	if !inLane {
 		return ""
 	}
 	b := mustBench(v, l.bench)
-	if quotaChooser(v).startable(q, &b, &l) > 0 {
+	c := quotaChooser(v)
+	if c.startable(q, &b, &l) > 0 {
 		return ""
 	}
-	return "the room in its quota is reserved for a larger job of its project, which is ahead of it"
+	for fitting := range c.inGap(q, &b, &l) {
+		if fitting.id == j.id {
+			return ""
+		}
+	}
+	text := "the room in its quota is reserved for a larger job of its project, which is ahead of it"
+	end := c.gapEnd(q, &b, &l)
+	if !o.endsBy(v.Time, end) {
+		text += "; only a job whose time limit ends by " + calendar.Format(end) + " can pass"
+	}
+	return text
 }
 
 // describeQuotaWait adds the answer of Why to a description, if that is a quota.
@@ -180,7 +194,13 @@ func (c *chooser) plan(forecast *claim.Forecast, q *queue, b *bench, l *lane) ui
 		return l.jobs
 	}
 	quotas := c.quotas.ofLane(c.r, q, b, l)
-	return forecast.Add(&quotas.headroom, quotas.amountsOf(l.size), c.startable(q, b, l))
+	wanted := c.startable(q, b, l)
+	if wanted == 0 {
+		for range c.inGap(q, b, l) {
+			wanted++
+		}
+	}
+	return forecast.Add(&quotas.headroom, quotas.amountsOf(l.size), wanted)
 }
 
 // countOverQuota returns how many ready jobs would still wait if the queue had enough workers.

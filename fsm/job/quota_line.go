@@ -3,8 +3,10 @@ package job
 import (
 	"iter"
 
+	"acquired/fsm/claim"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
+	"acquired/fsm/system"
 )
 
 // Small jobs could keep a quota from ever having room for a large one. So a job must leave room for
@@ -24,6 +26,9 @@ type quotaSearch struct {
 	overdue map[place]bool
 	// countingQueues is nil until it is needed.
 	countingQueues []queue
+	// mayBackfill and outlook are for quota_backfill.go. outlook is nil until it is needed.
+	mayBackfill bool
+	outlook     *claim.Outlook
 }
 
 func newQuotaSearch() quotaSearch {
@@ -33,7 +38,9 @@ func newQuotaSearch() quotaSearch {
 // quotaChooser returns a chooser without a worker, which can only answer questions about quotas.
 func quotaChooser(v *command.Reading) *chooser {
 	r := v.CountingWork()
-	return &chooser{r: r, now: v.Time, meter: kv.MeterOf(r), quotaSearch: newQuotaSearch()}
+	c := &chooser{r: r, now: v.Time, meter: kv.MeterOf(r), quotaSearch: newQuotaSearch()}
+	c.mayBackfill = system.CurrentFormat(r) >= quotaBackfillFormat
+	return c
 }
 
 // startable returns how many jobs of a lane fit the quotas, and leave room for the larger jobs ahead.
@@ -42,25 +49,45 @@ func (c *chooser) startable(q *queue, b *bench, l *lane) uint64 {
 	if n == 0 || !q.limits(l) {
 		return n
 	}
-	own := c.quotas.ofLane(c.r, q, b, l)
-	if !own.headroom.IsLimited() {
-		return n
-	}
-	for in, ahead := range c.lanesAhead(b, l) {
-		if ahead.lane.project != l.project || ahead.lane.size.fits(l.size) || !in.limits(&ahead.lane) {
-			continue
-		}
-		c.meter.Charge(costOfComparison)
-		larger := c.quotas.ofLane(c.r, in, &ahead.bench, &ahead.lane)
-		beside := own.headroom.CountBeside(c.r, own.amountsOf(l.size), &larger.headroom, larger.amountsOf(ahead.lane.size))
-		if beside < n && c.isOverdue(in, &ahead) {
-			n = beside
+	for larger := range c.largerAhead(q, b, l) {
+		if larger.beside < n && c.isOverdue(larger.queue, &larger.found) {
+			n = larger.beside
 		}
 		if n == 0 {
 			break
 		}
 	}
 	return n
+}
+
+// largerJob is the first job of a lane that is ahead of another lane.
+type largerJob struct {
+	found
+	queue  *queue
+	quotas *jobQuotas
+	// beside is how many jobs of the other lane would leave room for it.
+	beside uint64
+}
+
+// largerAhead returns the larger jobs of a lane's project that are served before it, if it has a quota.
+func (c *chooser) largerAhead(q *queue, b *bench, l *lane) iter.Seq[largerJob] {
+	return func(yield func(largerJob) bool) {
+		own := c.quotas.ofLane(c.r, q, b, l)
+		if !own.headroom.IsLimited() {
+			return
+		}
+		for in, ahead := range c.lanesAhead(b, l) {
+			if ahead.lane.project != l.project || ahead.lane.size.fits(l.size) || !in.limits(&ahead.lane) {
+				continue
+			}
+			c.meter.Charge(costOfComparison)
+			quotas := c.quotas.ofLane(c.r, in, &ahead.bench, &ahead.lane)
+			beside := own.headroom.CountBeside(c.r, own.amountsOf(l.size), &quotas.headroom, quotas.amountsOf(ahead.lane.size))
+			if !yield(largerJob{ahead, in, quotas, beside}) {
+				return
+			}
+		}
+	}
 }
 
 // lanesAhead returns the lanes of the same share that are served before a lane, in all queues that
@@ -80,7 +107,7 @@ func (c *chooser) lanesAhead(b *bench, l *lane) iter.Seq2[*queue, found] {
 					end = l.key()
 				}
 				for ahead := range lanes.Between(c.r, laneKey{bench: other.number}, end) {
-					if c.mustHurry() || !yield(&q, found{other, ahead, ahead.first}) {
+					if c.mustHurry() || !yield(&q, found{bench: other, lane: ahead, job: ahead.first}) {
 						return
 					}
 				}

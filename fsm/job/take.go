@@ -98,7 +98,9 @@ func (c *chooser) examine(spent *int64, step func()) bool {
 
 func chooserFor(r kv.Reader, now int64, w *worker, free size) *chooser {
 	c := &chooser{r: r, now: now, w: w, free: free, levels: w.certified(r, now), barred: make(map[uint64]bool), quotaSearch: newQuotaSearch()}
-	if system.CurrentFormat(r) >= 4 {
+	format := system.CurrentFormat(r)
+	c.mayBackfill = format >= quotaBackfillFormat && !w.forwards // a partner may start the job at any time
+	if format >= 4 {
 		c.meter = kv.MeterOf(r)
 		c.usedBefore = c.meter.Used()
 	}
@@ -113,6 +115,8 @@ type found struct {
 	bench bench
 	lane  lane
 	job   command.ID
+	// isBackfill is set if it uses room that a quota keeps for a larger job.
+	isBackfill bool
 }
 
 // lanes gives the lanes of a queue with jobs for the worker, in the order in which they are served.
@@ -180,17 +184,20 @@ func (c *chooser) atBench(q *queue, b *bench, endBy int64, spent *effort, yield 
 			continue
 		}
 		var id command.ID
-		var hasJob bool
+		var hasJob, isBackfill bool
 		examined := c.examine(&spent.fitting, func() {
 			if c.maySend(q, b, &l) {
 				id, hasJob = c.firstEndingBy(&l, c.deadline(q, endBy))
-				hasJob = hasJob && c.startable(q, b, &l) > 0
+				isBackfill = hasJob && c.startable(q, b, &l) == 0
+			}
+			if isBackfill {
+				id, hasJob = c.backfill(q, b, &l, c.deadline(q, endBy))
 			}
 		})
 		if !examined {
 			break
 		}
-		if hasJob && !yield(found{*b, l, id}) {
+		if hasJob && !yield(found{*b, l, id, isBackfill}) {
 			return false
 		}
 	}
@@ -303,11 +310,16 @@ func mayStart(tx *command.Tx) bool {
 	return c.runs < MaxRuns && (c.index != tx.Index || c.started < MaxStarted)
 }
 
+// hostFormat is the first format in which a job remembers the host of its run.
+const hostFormat = 7
+
 // start gives a job to a worker.
 func start(tx *command.Tx, q *queue, next *found, w *worker) (token uint64) {
 	j, _ := jobs.Get(tx, next.job)
 	o := mustOrder(tx, next.job)
-	next.bench.serve(tx)
+	if !next.isBackfill {
+		next.bench.serve(tx)
+	}
 	j.become(tx, q, running)
 	q.holdQuota(tx, &o)
 	c := clockOf(tx)
@@ -320,6 +332,9 @@ func start(tx *command.Tx, q *queue, next *found, w *worker) (token uint64) {
 	c.put(tx)
 	j.token, j.completed, j.worker, j.started = c.token, nil, w.who, tx.Time
 	j.runs++
+	if tx.Format >= hostFormat {
+		j.host = w.host
+	}
 	over := c.lease + o.limit*1e6 + patience
 	if j.forwarded = w.forwards; j.forwarded {
 		over = c.lease + unlimited
