@@ -91,6 +91,7 @@ func describe(r kv.Reader, told *acl.Names, j *record, o *order, as sight) *pb.J
 		d.Submitter, d.Project, d.Worker = told.Of(o.who.currentPath(r)), told.Of(o.project), told.Of(j.worker.currentPath(r))
 		d.SubmitterNow = past.IfRemoved(r, told, o.who.ref())
 		d.Failures, d.Losses = j.failures, j.losses
+		d.Size, d.TimeLimitSeconds, d.Host = o.size.describe(), o.limit/1000, j.host
 	}
 	if !as.money || j.price.isFree() {
 		return d
@@ -304,14 +305,14 @@ func mayListQueues(_ kv.Reader, req *pb.QueuesRequest) ([]command.Need, error) {
 	return []command.Need{{Operation: command.View, Path: p}}, err
 }
 
-// listQueues has the numbers of jobs for who may Read the queue.
+// listQueues counts the jobs of the queues that the caller may Read, administer or Submit to.
 func listQueues(v *command.Reading, req *pb.QueuesRequest) (*pb.QueuesResponse, error) {
 	limit, err := command.Lines(req.Limit)
 	if err != nil {
 		return nil, err
 	}
 	under := checked(cmp.Or(req.Under, string(tree.Queues)))
-	mayView, mayRead := acl.MayOne(v, &v.Caller, v.Time, command.View), acl.MayOne(v, &v.Caller, v.Time, command.Read, command.Admin)
+	mayView, mayRead := acl.MayOne(v, &v.Caller, v.Time, command.View), acl.MayOne(v, &v.Caller, v.Time, command.Read, command.Admin, command.Submit)
 	var all []queue
 	for q := range queues.All(v) {
 		if under.Covers(q.path) && string(q.path) > req.Cursor && mayView(q.path) {
@@ -360,13 +361,31 @@ func mayListWorkers(_ kv.Reader, req *pb.WorkersRequest) ([]command.Need, error)
 		return nil, err
 	}
 	p, err := parseQueue(req.Queue)
-	return []command.Need{{Operation: command.Read, Path: p}}, err
+	return []command.Need{{Operation: command.View, Path: p}}, err
 }
 
+// sizeOfRuns returns the sum of the sizes of the runs that occupy a worker.
+func sizeOfRuns(r kv.Reader, all []run) (sum size) {
+	for _, one := range all {
+		if !one.storing {
+			sum = sum.plus(mustOrder(r, one.job).size)
+		}
+	}
+	return sum
+}
+
+// listWorkers shows a caller with only Submit how busy the workers are, but not whose they are.
 func listWorkers(v *command.Reading, req *pb.WorkersRequest) (*pb.WorkersResponse, error) {
 	limit, err := command.Lines(req.Limit)
 	if err != nil {
 		return nil, err
+	}
+	at := checked(req.Queue)
+	seesDetails := acl.MayOne(v, &v.Caller, v.Time, command.Read, command.Admin)(at)
+	if !seesDetails && !acl.MayOne(v, &v.Caller, v.Time, command.Submit)(at) {
+		if err := acl.Allow(v, &v.Caller, v.Time, []command.Need{{Operation: command.Read, Path: at}}); err != nil {
+			return nil, err
+		}
 	}
 	q, err := findQueue(v, req.Queue)
 	if err != nil {
@@ -391,10 +410,16 @@ func listWorkers(v *command.Reading, req *pb.WorkersRequest) (*pb.WorkersRespons
 			res.Cursor = strconv.FormatUint(res.Workers[limit-1].Worker, 10)
 			break
 		}
-		d := &pb.WorkerDescription{Worker: w.number, Principal: told.Of(w.who.currentPath(v)), Size: w.size.describe(), Running: uint32(len(w.runs(v))), Fault: w.fault}
+		running := w.runs(v)
+		d := &pb.WorkerDescription{Worker: w.number, Size: w.size.describe(), Running: uint32(len(running)), InUse: sizeOfRuns(v, running).describe()}
 		d.Host, d.DrainUnixNanos, d.UntilUnixNanos = w.hostName(), w.drainedAt(v, &q), w.until
-		for _, p := range w.queues {
-			d.Queues = append(d.Queues, told.Of(p))
+		if seesDetails {
+			d.Principal, d.Fault = told.Of(w.who.currentPath(v)), w.fault
+			for _, p := range w.queues {
+				d.Queues = append(d.Queues, told.Of(p))
+			}
+		} else if w.fault != "" { // the reason can name a job's files
+			d.Fault = "out of service"
 		}
 		res.Workers = append(res.Workers, d)
 	}

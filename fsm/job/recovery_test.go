@@ -249,7 +249,7 @@ func TestTheDefaultTimeLimitFitsTheQueue(t *testing.T) {
 func TestHiddenCountsAreMarked(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t)
-	for who, want := range map[*fsmtest.Client]bool{c.paul: true, c.Operator: false} {
+	for who, want := range map[*fsmtest.Client]bool{c.one.Client: true, c.paul: false, c.Operator: false} {
 		res, err := fsmtest.Ask(who, job.Queues, &pb.QueuesRequest{})
 		if err != nil || res.Queues[0].CountsHidden != want {
 			t.Errorf("the queues are %v, %v; want hidden counts: %t", res, err, want)

@@ -4108,7 +4108,7 @@ class JobService(Service):
         timeout: t.Optional[float] = None,
     ) -> m.QueuesResponse:
         """Queues lists the queues at and below a path that the caller may View. Requires View on the path; job
-        counts require Read on the queue.
+        counts require Read, Admin or Submit on the queue.
 
         under: Empty means all.
         """
@@ -4142,7 +4142,9 @@ class JobService(Service):
         cursor: str = "",
         timeout: t.Optional[float] = None,
     ) -> m.WorkersResponse:
-        """Workers lists the workers of a queue. Requires Read on the queue."""
+        """Workers lists the workers of a queue, and their load. Requires Read or Admin on the queue. With only
+        Submit, it leaves out their principals, their queues and the reasons for their faults.
+        """
         return self._call(m.WorkersResponse, "job/workers", {
             "queue": queue or None,
             "limit": limit or None,

@@ -3866,6 +3866,11 @@ class JobDescription:
     """Set if the submitter was removed: the path followed by " (removed)". Its present holder is somebody
     else.
     """
+    size: t.Optional[JobSize] = None
+    """What one run asks for."""
+    time_limit_seconds: int = 0
+    host: str = ""
+    """The machine of the latest run, if that started at format 7 or later."""
 
 
 @dc.dataclass
@@ -3951,7 +3956,7 @@ class QueueDescription:
     ended: int = 0
     """Ended jobs that are still stored."""
     counts_hidden: bool = False
-    """The caller may not Read the queue, so the four counts are left out."""
+    """The caller lacks Read, Admin and Submit on the queue, so the four counts are left out."""
     audit: bool = False
     """Its jobs are audit scans."""
     brokered: t.Optional[bool] = None
@@ -3961,8 +3966,8 @@ class QueueDescription:
     count_gpus: str = ""
     count_jobs: str = ""
     over_quota: int = 0
-    """How many of the ready jobs would wait for a quota even with enough workers. Requires Read on the
-    queue.
+    """How many of the ready jobs would wait for a quota even with enough workers. It is hidden with the
+    other counts.
     """
 
 
@@ -4316,6 +4321,8 @@ class WorkerDescription:
     """If its host is drained: it starts only jobs that end by this time."""
     until_unix_nanos: int = 0
     """When it will stop, if it knows."""
+    in_use: t.Optional[JobSize] = None
+    """The part of its size that running jobs have, in all its queues."""
 
 
 @dc.dataclass

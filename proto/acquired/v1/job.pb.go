@@ -1841,7 +1841,12 @@ type JobDescription struct {
 	// With the reason "quota", "files" or "storing": what keeps it from starting, or its results from being stored.
 	WaitsFor string `protobuf:"bytes,34,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
 	// Set if the submitter was removed: the path followed by " (removed)". Its present holder is somebody else.
-	SubmitterNow  string `protobuf:"bytes,35,opt,name=submitter_now,json=submitterNow,proto3" json:"submitter_now,omitempty"`
+	SubmitterNow string `protobuf:"bytes,35,opt,name=submitter_now,json=submitterNow,proto3" json:"submitter_now,omitempty"`
+	// What one run asks for.
+	Size             *JobSize `protobuf:"bytes,70,opt,name=size,proto3" json:"size,omitempty"`
+	TimeLimitSeconds uint64   `protobuf:"varint,71,opt,name=time_limit_seconds,json=timeLimitSeconds,proto3" json:"time_limit_seconds,omitempty"`
+	// The machine of the latest run, if that started at format 7 or later.
+	Host          string `protobuf:"bytes,72,opt,name=host,proto3" json:"host,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2117,6 +2122,27 @@ func (x *JobDescription) GetWaitsFor() string {
 func (x *JobDescription) GetSubmitterNow() string {
 	if x != nil {
 		return x.SubmitterNow
+	}
+	return ""
+}
+
+func (x *JobDescription) GetSize() *JobSize {
+	if x != nil {
+		return x.Size
+	}
+	return nil
+}
+
+func (x *JobDescription) GetTimeLimitSeconds() uint64 {
+	if x != nil {
+		return x.TimeLimitSeconds
+	}
+	return 0
+}
+
+func (x *JobDescription) GetHost() string {
+	if x != nil {
+		return x.Host
 	}
 	return ""
 }
@@ -2622,7 +2648,7 @@ type QueueDescription struct {
 	Running        uint64                 `protobuf:"varint,10,opt,name=running,proto3" json:"running,omitempty"`
 	// Ended jobs that are still stored.
 	Ended uint64 `protobuf:"varint,11,opt,name=ended,proto3" json:"ended,omitempty"`
-	// The caller may not Read the queue, so the four counts are left out.
+	// The caller lacks Read, Admin and Submit on the queue, so the four counts are left out.
 	CountsHidden bool `protobuf:"varint,12,opt,name=counts_hidden,json=countsHidden,proto3" json:"counts_hidden,omitempty"`
 	// Its jobs are audit scans.
 	Audit bool `protobuf:"varint,13,opt,name=audit,proto3" json:"audit,omitempty"`
@@ -2632,7 +2658,7 @@ type QueueDescription struct {
 	CountMemory string `protobuf:"bytes,16,opt,name=count_memory,json=countMemory,proto3" json:"count_memory,omitempty"`
 	CountGpus   string `protobuf:"bytes,17,opt,name=count_gpus,json=countGpus,proto3" json:"count_gpus,omitempty"`
 	CountJobs   string `protobuf:"bytes,18,opt,name=count_jobs,json=countJobs,proto3" json:"count_jobs,omitempty"`
-	// How many of the ready jobs would wait for a quota even with enough workers. Requires Read on the queue.
+	// How many of the ready jobs would wait for a quota even with enough workers. It is hidden with the other counts.
 	OverQuota     uint64 `protobuf:"varint,19,opt,name=over_quota,json=overQuota,proto3" json:"over_quota,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3309,7 +3335,7 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\bdocument\x18\x01 \x01(\tR\bdocument\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\" \n" +
 	"\x0eShowJobRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\x9c\b\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\x9a\t\n" +
 	"\x0eJobDescription\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -3346,7 +3372,10 @@ const file_acquired_v1_job_proto_rawDesc = "" +
 	"\x06payers\x18  \x03(\tB\x04\x80\xa6&\x01R\x06payers\x12 \n" +
 	"\brefunded\x18! \x01(\tB\x04\x80\xa6&\x01R\brefunded\x12!\n" +
 	"\twaits_for\x18\" \x01(\tB\x04\x80\xa6&\x01R\bwaitsFor\x12)\n" +
-	"\rsubmitter_now\x18# \x01(\tB\x04\x80\xa6&\x01R\fsubmitterNow\"\xc2\x01\n" +
+	"\rsubmitter_now\x18# \x01(\tB\x04\x80\xa6&\x01R\fsubmitterNow\x12.\n" +
+	"\x04size\x18F \x01(\v2\x14.acquired.v1.JobSizeB\x04\x80\xa6&\x01R\x04size\x122\n" +
+	"\x12time_limit_seconds\x18G \x01(\x04B\x04\x80\xa6&\x01R\x10timeLimitSeconds\x12\x18\n" +
+	"\x04host\x18H \x01(\tB\x04\x80\xa6&\x01R\x04host\"\xc2\x01\n" +
 	"\bJobTasks\x12\x18\n" +
 	"\awaiting\x18\x01 \x01(\x04R\awaiting\x12\x14\n" +
 	"\x05ready\x18\x02 \x01(\x04R\x05ready\x12\x18\n" +
@@ -3562,77 +3591,78 @@ var file_acquired_v1_job_proto_depIdxs = []int32{
 	13, // 9: acquired.v1.QuoteJobsResponse.held:type_name -> acquired.v1.HeldForJobs
 	0,  // 10: acquired.v1.JobDescription.spec:type_name -> acquired.v1.JobSpec
 	28, // 11: acquired.v1.JobDescription.tasks:type_name -> acquired.v1.JobTasks
-	27, // 12: acquired.v1.JobsResponse.jobs:type_name -> acquired.v1.JobDescription
-	35, // 13: acquired.v1.QueuesResponse.queues:type_name -> acquired.v1.QueueDescription
-	38, // 14: acquired.v1.JobOutputResponse.parts:type_name -> acquired.v1.JobOutputPart
-	38, // 15: acquired.v1.JobAnswersResponse.parts:type_name -> acquired.v1.JobOutputPart
-	2,  // 16: acquired.v1.Job.CreateQueue:input_type -> acquired.v1.CreateQueueRequest
-	4,  // 17: acquired.v1.Job.ChangeQueue:input_type -> acquired.v1.ChangeQueueRequest
-	6,  // 18: acquired.v1.Job.RemoveQueue:input_type -> acquired.v1.RemoveQueueRequest
-	8,  // 19: acquired.v1.Job.SetShare:input_type -> acquired.v1.SetShareRequest
-	10, // 20: acquired.v1.Job.Submit:input_type -> acquired.v1.SubmitJobsRequest
-	17, // 21: acquired.v1.Job.Cancel:input_type -> acquired.v1.CancelJobsRequest
-	19, // 22: acquired.v1.Job.Retry:input_type -> acquired.v1.RetryJobsRequest
-	21, // 23: acquired.v1.Job.Requeue:input_type -> acquired.v1.RequeueJobsRequest
-	24, // 24: acquired.v1.Job.Receipt:input_type -> acquired.v1.JobReceiptRequest
-	23, // 25: acquired.v1.Job.Refund:input_type -> acquired.v1.RefundJobRequest
-	36, // 26: acquired.v1.Job.Follow:input_type -> acquired.v1.FollowJobRequest
-	39, // 27: acquired.v1.Job.Output:input_type -> acquired.v1.JobOutputRequest
-	41, // 28: acquired.v1.Job.Answers:input_type -> acquired.v1.JobAnswersRequest
-	45, // 29: acquired.v1.Job.Append:input_type -> acquired.v1.AppendOutputRequest
-	46, // 30: acquired.v1.Job.Drain:input_type -> acquired.v1.DrainHostRequest
-	47, // 31: acquired.v1.Job.AnnounceScaler:input_type -> acquired.v1.AnnounceScalerRequest
-	48, // 32: acquired.v1.Job.Join:input_type -> acquired.v1.JoinWorkersRequest
-	49, // 33: acquired.v1.Job.Take:input_type -> acquired.v1.TakeJobsRequest
-	50, // 34: acquired.v1.Job.Complete:input_type -> acquired.v1.CompleteJobRequest
-	51, // 35: acquired.v1.Job.GiveBack:input_type -> acquired.v1.GiveBackJobRequest
-	52, // 36: acquired.v1.Job.Reclaim:input_type -> acquired.v1.ReclaimJobRequest
-	53, // 37: acquired.v1.Job.ReportFault:input_type -> acquired.v1.ReportWorkerFaultRequest
-	54, // 38: acquired.v1.Job.Leave:input_type -> acquired.v1.LeaveWorkersRequest
-	55, // 39: acquired.v1.Job.Beat:input_type -> acquired.v1.BeatRequest
-	56, // 40: acquired.v1.Job.Wait:input_type -> acquired.v1.WaitForJobsRequest
-	15, // 41: acquired.v1.Job.Quote:input_type -> acquired.v1.QuoteJobsRequest
-	26, // 42: acquired.v1.Job.Show:input_type -> acquired.v1.ShowJobRequest
-	29, // 43: acquired.v1.Job.List:input_type -> acquired.v1.JobsRequest
-	31, // 44: acquired.v1.Job.Why:input_type -> acquired.v1.WhyJobRequest
-	33, // 45: acquired.v1.Job.Queues:input_type -> acquired.v1.QueuesRequest
-	57, // 46: acquired.v1.Job.Workers:input_type -> acquired.v1.WorkersRequest
-	3,  // 47: acquired.v1.Job.CreateQueue:output_type -> acquired.v1.CreateQueueResponse
-	5,  // 48: acquired.v1.Job.ChangeQueue:output_type -> acquired.v1.ChangeQueueResponse
-	7,  // 49: acquired.v1.Job.RemoveQueue:output_type -> acquired.v1.RemoveQueueResponse
-	9,  // 50: acquired.v1.Job.SetShare:output_type -> acquired.v1.SetShareResponse
-	11, // 51: acquired.v1.Job.Submit:output_type -> acquired.v1.SubmitJobsResponse
-	18, // 52: acquired.v1.Job.Cancel:output_type -> acquired.v1.CancelJobsResponse
-	20, // 53: acquired.v1.Job.Retry:output_type -> acquired.v1.RetryJobsResponse
-	22, // 54: acquired.v1.Job.Requeue:output_type -> acquired.v1.RequeueJobsResponse
-	25, // 55: acquired.v1.Job.Receipt:output_type -> acquired.v1.JobReceiptResponse
-	58, // 56: acquired.v1.Job.Refund:output_type -> acquired.v1.CreditResponse
-	37, // 57: acquired.v1.Job.Follow:output_type -> acquired.v1.FollowJobResponse
-	40, // 58: acquired.v1.Job.Output:output_type -> acquired.v1.JobOutputResponse
-	42, // 59: acquired.v1.Job.Answers:output_type -> acquired.v1.JobAnswersResponse
-	59, // 60: acquired.v1.Job.Append:output_type -> acquired.v1.AppendOutputResponse
-	60, // 61: acquired.v1.Job.Drain:output_type -> acquired.v1.DrainHostResponse
-	61, // 62: acquired.v1.Job.AnnounceScaler:output_type -> acquired.v1.AnnounceScalerResponse
-	62, // 63: acquired.v1.Job.Join:output_type -> acquired.v1.JoinWorkersResponse
-	63, // 64: acquired.v1.Job.Take:output_type -> acquired.v1.TakeJobsResponse
-	64, // 65: acquired.v1.Job.Complete:output_type -> acquired.v1.CompleteJobResponse
-	65, // 66: acquired.v1.Job.GiveBack:output_type -> acquired.v1.GiveBackJobResponse
-	66, // 67: acquired.v1.Job.Reclaim:output_type -> acquired.v1.ReclaimJobResponse
-	67, // 68: acquired.v1.Job.ReportFault:output_type -> acquired.v1.ReportWorkerFaultResponse
-	68, // 69: acquired.v1.Job.Leave:output_type -> acquired.v1.LeaveWorkersResponse
-	69, // 70: acquired.v1.Job.Beat:output_type -> acquired.v1.BeatResponse
-	70, // 71: acquired.v1.Job.Wait:output_type -> acquired.v1.WaitForJobsResponse
-	16, // 72: acquired.v1.Job.Quote:output_type -> acquired.v1.QuoteJobsResponse
-	27, // 73: acquired.v1.Job.Show:output_type -> acquired.v1.JobDescription
-	30, // 74: acquired.v1.Job.List:output_type -> acquired.v1.JobsResponse
-	32, // 75: acquired.v1.Job.Why:output_type -> acquired.v1.WhyJobResponse
-	34, // 76: acquired.v1.Job.Queues:output_type -> acquired.v1.QueuesResponse
-	71, // 77: acquired.v1.Job.Workers:output_type -> acquired.v1.WorkersResponse
-	47, // [47:78] is the sub-list for method output_type
-	16, // [16:47] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	44, // 12: acquired.v1.JobDescription.size:type_name -> acquired.v1.JobSize
+	27, // 13: acquired.v1.JobsResponse.jobs:type_name -> acquired.v1.JobDescription
+	35, // 14: acquired.v1.QueuesResponse.queues:type_name -> acquired.v1.QueueDescription
+	38, // 15: acquired.v1.JobOutputResponse.parts:type_name -> acquired.v1.JobOutputPart
+	38, // 16: acquired.v1.JobAnswersResponse.parts:type_name -> acquired.v1.JobOutputPart
+	2,  // 17: acquired.v1.Job.CreateQueue:input_type -> acquired.v1.CreateQueueRequest
+	4,  // 18: acquired.v1.Job.ChangeQueue:input_type -> acquired.v1.ChangeQueueRequest
+	6,  // 19: acquired.v1.Job.RemoveQueue:input_type -> acquired.v1.RemoveQueueRequest
+	8,  // 20: acquired.v1.Job.SetShare:input_type -> acquired.v1.SetShareRequest
+	10, // 21: acquired.v1.Job.Submit:input_type -> acquired.v1.SubmitJobsRequest
+	17, // 22: acquired.v1.Job.Cancel:input_type -> acquired.v1.CancelJobsRequest
+	19, // 23: acquired.v1.Job.Retry:input_type -> acquired.v1.RetryJobsRequest
+	21, // 24: acquired.v1.Job.Requeue:input_type -> acquired.v1.RequeueJobsRequest
+	24, // 25: acquired.v1.Job.Receipt:input_type -> acquired.v1.JobReceiptRequest
+	23, // 26: acquired.v1.Job.Refund:input_type -> acquired.v1.RefundJobRequest
+	36, // 27: acquired.v1.Job.Follow:input_type -> acquired.v1.FollowJobRequest
+	39, // 28: acquired.v1.Job.Output:input_type -> acquired.v1.JobOutputRequest
+	41, // 29: acquired.v1.Job.Answers:input_type -> acquired.v1.JobAnswersRequest
+	45, // 30: acquired.v1.Job.Append:input_type -> acquired.v1.AppendOutputRequest
+	46, // 31: acquired.v1.Job.Drain:input_type -> acquired.v1.DrainHostRequest
+	47, // 32: acquired.v1.Job.AnnounceScaler:input_type -> acquired.v1.AnnounceScalerRequest
+	48, // 33: acquired.v1.Job.Join:input_type -> acquired.v1.JoinWorkersRequest
+	49, // 34: acquired.v1.Job.Take:input_type -> acquired.v1.TakeJobsRequest
+	50, // 35: acquired.v1.Job.Complete:input_type -> acquired.v1.CompleteJobRequest
+	51, // 36: acquired.v1.Job.GiveBack:input_type -> acquired.v1.GiveBackJobRequest
+	52, // 37: acquired.v1.Job.Reclaim:input_type -> acquired.v1.ReclaimJobRequest
+	53, // 38: acquired.v1.Job.ReportFault:input_type -> acquired.v1.ReportWorkerFaultRequest
+	54, // 39: acquired.v1.Job.Leave:input_type -> acquired.v1.LeaveWorkersRequest
+	55, // 40: acquired.v1.Job.Beat:input_type -> acquired.v1.BeatRequest
+	56, // 41: acquired.v1.Job.Wait:input_type -> acquired.v1.WaitForJobsRequest
+	15, // 42: acquired.v1.Job.Quote:input_type -> acquired.v1.QuoteJobsRequest
+	26, // 43: acquired.v1.Job.Show:input_type -> acquired.v1.ShowJobRequest
+	29, // 44: acquired.v1.Job.List:input_type -> acquired.v1.JobsRequest
+	31, // 45: acquired.v1.Job.Why:input_type -> acquired.v1.WhyJobRequest
+	33, // 46: acquired.v1.Job.Queues:input_type -> acquired.v1.QueuesRequest
+	57, // 47: acquired.v1.Job.Workers:input_type -> acquired.v1.WorkersRequest
+	3,  // 48: acquired.v1.Job.CreateQueue:output_type -> acquired.v1.CreateQueueResponse
+	5,  // 49: acquired.v1.Job.ChangeQueue:output_type -> acquired.v1.ChangeQueueResponse
+	7,  // 50: acquired.v1.Job.RemoveQueue:output_type -> acquired.v1.RemoveQueueResponse
+	9,  // 51: acquired.v1.Job.SetShare:output_type -> acquired.v1.SetShareResponse
+	11, // 52: acquired.v1.Job.Submit:output_type -> acquired.v1.SubmitJobsResponse
+	18, // 53: acquired.v1.Job.Cancel:output_type -> acquired.v1.CancelJobsResponse
+	20, // 54: acquired.v1.Job.Retry:output_type -> acquired.v1.RetryJobsResponse
+	22, // 55: acquired.v1.Job.Requeue:output_type -> acquired.v1.RequeueJobsResponse
+	25, // 56: acquired.v1.Job.Receipt:output_type -> acquired.v1.JobReceiptResponse
+	58, // 57: acquired.v1.Job.Refund:output_type -> acquired.v1.CreditResponse
+	37, // 58: acquired.v1.Job.Follow:output_type -> acquired.v1.FollowJobResponse
+	40, // 59: acquired.v1.Job.Output:output_type -> acquired.v1.JobOutputResponse
+	42, // 60: acquired.v1.Job.Answers:output_type -> acquired.v1.JobAnswersResponse
+	59, // 61: acquired.v1.Job.Append:output_type -> acquired.v1.AppendOutputResponse
+	60, // 62: acquired.v1.Job.Drain:output_type -> acquired.v1.DrainHostResponse
+	61, // 63: acquired.v1.Job.AnnounceScaler:output_type -> acquired.v1.AnnounceScalerResponse
+	62, // 64: acquired.v1.Job.Join:output_type -> acquired.v1.JoinWorkersResponse
+	63, // 65: acquired.v1.Job.Take:output_type -> acquired.v1.TakeJobsResponse
+	64, // 66: acquired.v1.Job.Complete:output_type -> acquired.v1.CompleteJobResponse
+	65, // 67: acquired.v1.Job.GiveBack:output_type -> acquired.v1.GiveBackJobResponse
+	66, // 68: acquired.v1.Job.Reclaim:output_type -> acquired.v1.ReclaimJobResponse
+	67, // 69: acquired.v1.Job.ReportFault:output_type -> acquired.v1.ReportWorkerFaultResponse
+	68, // 70: acquired.v1.Job.Leave:output_type -> acquired.v1.LeaveWorkersResponse
+	69, // 71: acquired.v1.Job.Beat:output_type -> acquired.v1.BeatResponse
+	70, // 72: acquired.v1.Job.Wait:output_type -> acquired.v1.WaitForJobsResponse
+	16, // 73: acquired.v1.Job.Quote:output_type -> acquired.v1.QuoteJobsResponse
+	27, // 74: acquired.v1.Job.Show:output_type -> acquired.v1.JobDescription
+	30, // 75: acquired.v1.Job.List:output_type -> acquired.v1.JobsResponse
+	32, // 76: acquired.v1.Job.Why:output_type -> acquired.v1.WhyJobResponse
+	34, // 77: acquired.v1.Job.Queues:output_type -> acquired.v1.QueuesResponse
+	71, // 78: acquired.v1.Job.Workers:output_type -> acquired.v1.WorkersResponse
+	48, // [48:79] is the sub-list for method output_type
+	17, // [17:48] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_job_proto_init() }

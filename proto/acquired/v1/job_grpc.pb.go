@@ -145,9 +145,10 @@ type JobClient interface {
 	// not enough. Work on the queue returns only the state, and the reason of a running job.
 	Why(ctx context.Context, in *WhyJobRequest, opts ...grpc.CallOption) (*WhyJobResponse, error)
 	// Queues lists the queues at and below a path that the caller may View. Requires View on the
-	// path; job counts require Read on the queue.
+	// path; job counts require Read, Admin or Submit on the queue.
 	Queues(ctx context.Context, in *QueuesRequest, opts ...grpc.CallOption) (*QueuesResponse, error)
-	// Workers lists the workers of a queue. Requires Read on the queue.
+	// Workers lists the workers of a queue, and their load. Requires Read or Admin on the queue. With only
+	// Submit, it leaves out their principals, their queues and the reasons for their faults.
 	Workers(ctx context.Context, in *WorkersRequest, opts ...grpc.CallOption) (*WorkersResponse, error)
 }
 
@@ -562,9 +563,10 @@ type JobServer interface {
 	// not enough. Work on the queue returns only the state, and the reason of a running job.
 	Why(context.Context, *WhyJobRequest) (*WhyJobResponse, error)
 	// Queues lists the queues at and below a path that the caller may View. Requires View on the
-	// path; job counts require Read on the queue.
+	// path; job counts require Read, Admin or Submit on the queue.
 	Queues(context.Context, *QueuesRequest) (*QueuesResponse, error)
-	// Workers lists the workers of a queue. Requires Read on the queue.
+	// Workers lists the workers of a queue, and their load. Requires Read or Admin on the queue. With only
+	// Submit, it leaves out their principals, their queues and the reasons for their faults.
 	Workers(context.Context, *WorkersRequest) (*WorkersResponse, error)
 	mustEmbedUnimplementedJobServer()
 }

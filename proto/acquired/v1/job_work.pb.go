@@ -1806,8 +1806,10 @@ type WorkerDescription struct {
 	DrainUnixNanos int64 `protobuf:"varint,8,opt,name=drain_unix_nanos,json=drainUnixNanos,proto3" json:"drain_unix_nanos,omitempty"`
 	// When it will stop, if it knows.
 	UntilUnixNanos int64 `protobuf:"varint,12,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The part of its size that running jobs have, in all its queues.
+	InUse         *JobSize `protobuf:"bytes,70,opt,name=in_use,json=inUse,proto3" json:"in_use,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WorkerDescription) Reset() {
@@ -1901,6 +1903,13 @@ func (x *WorkerDescription) GetUntilUnixNanos() int64 {
 		return x.UntilUnixNanos
 	}
 	return 0
+}
+
+func (x *WorkerDescription) GetInUse() *JobSize {
+	if x != nil {
+		return x.InUse
+	}
+	return nil
 }
 
 type DrainHostRequest struct {
@@ -2477,7 +2486,7 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\x0fWorkersResponse\x128\n" +
 	"\aworkers\x18\x01 \x03(\v2\x1e.acquired.v1.WorkerDescriptionR\aworkers\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12)\n" +
-	"\rdrained_hosts\x18\x03 \x03(\tB\x04\x80\xa6&\x01R\fdrainedHosts\"\xb5\x02\n" +
+	"\rdrained_hosts\x18\x03 \x03(\tB\x04\x80\xa6&\x01R\fdrainedHosts\"\xe8\x02\n" +
 	"\x11WorkerDescription\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\x04R\x06worker\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x16\n" +
@@ -2487,7 +2496,8 @@ const file_acquired_v1_job_work_proto_rawDesc = "" +
 	"\x05fault\x18\x06 \x01(\tB\x04\x80\xa6&\x01R\x05fault\x12\x12\n" +
 	"\x04host\x18\a \x01(\tR\x04host\x12.\n" +
 	"\x10drain_unix_nanos\x18\b \x01(\x03B\x04\x80\xa6&\x01R\x0edrainUnixNanos\x12.\n" +
-	"\x10until_unix_nanos\x18\f \x01(\x03B\x04\x80\xa6&\x01R\x0euntilUnixNanos\"x\n" +
+	"\x10until_unix_nanos\x18\f \x01(\x03B\x04\x80\xa6&\x01R\x0euntilUnixNanos\x121\n" +
+	"\x06in_use\x18F \x01(\v2\x14.acquired.v1.JobSizeB\x04\x80\xa6&\x01R\x05inUse\"x\n" +
 	"\x10DrainHostRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
 	"\x04host\x18\x02 \x01(\tR\x04host\x12\"\n" +
@@ -2580,11 +2590,12 @@ var file_acquired_v1_job_work_proto_depIdxs = []int32{
 	0,  // 11: acquired.v1.WaitForJobsRequest.free:type_name -> acquired.v1.JobSize
 	24, // 12: acquired.v1.WorkersResponse.workers:type_name -> acquired.v1.WorkerDescription
 	0,  // 13: acquired.v1.WorkerDescription.size:type_name -> acquired.v1.JobSize
-	14, // [14:14] is the sub-list for method output_type
-	14, // [14:14] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	0,  // 14: acquired.v1.WorkerDescription.in_use:type_name -> acquired.v1.JobSize
+	15, // [15:15] is the sub-list for method output_type
+	15, // [15:15] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_acquired_v1_job_work_proto_init() }
