@@ -157,7 +157,7 @@ func (a *API) getByLink(w http.ResponseWriter, r *http.Request, l drive.Link, ta
 			return err
 		}
 		if file.Folder && r.URL.Query().Has("zip") {
-			respond = func() error { return a.sendZip(w, r, l, file) }
+			respond = func() error { return a.sendZip(w, r, linkSource{a, l}, file) }
 			return nil
 		}
 		if file.Folder {

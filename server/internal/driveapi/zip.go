@@ -11,11 +11,9 @@ import (
 	"time"
 
 	"acquired/fsm/command"
-	"acquired/fsm/drive"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/internal/call"
-	"acquired/server/internal/filestore"
 	"acquired/server/internal/limit"
 )
 
@@ -34,8 +32,19 @@ func errZipTooLarge() error {
 		maxZipEntries, maxZipNameBytes>>20)
 }
 
-// sendZip streams a folder of a link.
-func (a *API) sendZip(w http.ResponseWriter, r *http.Request, l drive.Link, folder *pb.DriveFile) error {
+// Zip streams a folder with the permissions of the client's caller.
+func (a *API) Zip(w http.ResponseWriter, r *http.Request, api pb.DriveClient, path string) error {
+	folder, err := a.statLatest(r.Context(), api, &pb.StatFileRequest{Path: path})
+	if err != nil {
+		return err
+	}
+	if !folder.Folder {
+		return fault.Invalid.New("%s is not a folder", fault.Quote(path))
+	}
+	return a.sendZip(w, r, callerSource{a.stores, api}, folder)
+}
+
+func (a *API) sendZip(w http.ResponseWriter, r *http.Request, source zipSource, folder *pb.DriveFile) error {
 	if folder.Files > maxZipEntries {
 		return errZipTooLarge()
 	}
@@ -44,7 +53,7 @@ func (a *API) sendZip(w http.ResponseWriter, r *http.Request, l drive.Link, fold
 		return call.Busy("too many zips are being downloaded: the limit is %d, and %d from one address", maxZips, maxZipsPerSource)
 	}
 	defer release()
-	z := &zipDownload{api: a, w: w, r: r, link: l, folder: folder}
+	z := &zipDownload{api: a, w: w, r: r, source: source, folder: folder}
 	if err := z.check(); err != nil {
 		return err
 	}
@@ -60,7 +69,7 @@ type zipDownload struct {
 	api    *API
 	w      http.ResponseWriter
 	r      *http.Request
-	link   drive.Link
+	source zipSource
 	folder *pb.DriveFile
 }
 
@@ -69,11 +78,7 @@ func (z *zipDownload) each(visit func(*pb.DriveFile) error) error {
 	req := &pb.ListFilesRequest{Path: z.folder.Path, Recursive: true, Limit: command.MaxLines}
 	entries, nameBytes := 0, 0
 	for {
-		var page *pb.ListFilesResponse
-		err := z.api.asLink(z.r.Context(), z.link, func(_ *command.Reading, access *drive.Access) (err error) {
-			page, err = access.List(req)
-			return err
-		})
+		page, err := z.source.list(z.r.Context(), req)
 		if err != nil {
 			return err
 		}
@@ -108,24 +113,13 @@ func (z *zipDownload) check() error {
 		if file.Folder || readAtOnce[file.Tier] && !file.Damaged {
 			return nil
 		}
-		c, tier, err := z.find(file)
+		found, err := z.source.find(z.r.Context(), file.Path)
 		if err != nil {
 			return err
 		}
-		readAtOnce[file.Tier] = tier.Wait == 0
-		return checkWarm(z.r.Context(), tier, &c)
+		readAtOnce[file.Tier] = found.tier.Wait == 0
+		return nil
 	})
-}
-
-// find returns the version that a file has now, which may be newer than the listing.
-func (z *zipDownload) find(listed *pb.DriveFile) (c drive.Content, tier *filestore.Tier, err error) {
-	err = z.api.asLink(z.r.Context(), z.link, func(v *command.Reading, access *drive.Access) (err error) {
-		if c, err = access.Content(&pb.StatFileRequest{Path: listed.Path}); err == nil {
-			tier, err = z.api.stores.Tier(v, c.Object.Tier)
-		}
-		return err
-	})
-	return c, tier, err
 }
 
 func (z *zipDownload) send() error {
@@ -172,21 +166,21 @@ func (z *zipDownload) header(file *pb.DriveFile) *zip.FileHeader {
 
 func (z *zipDownload) addFile(archive *zip.Writer, listed *pb.DriveFile) error {
 	ctx := z.r.Context()
-	c, tier, err := z.find(listed)
+	file, err := z.source.find(ctx, listed.Path)
 	if err != nil {
 		return err
 	}
-	transfer, err := z.api.stores.BeginTransfer(z.w, func() error { return z.api.mayStillRead(ctx, z.link, c.File) })
+	transfer, err := z.api.stores.BeginTransfer(z.w, file.authorize)
 	if err != nil {
 		return err
 	}
 	defer transfer.End()
-	content, err := tier.Read(ctx, downloadOf(&c))
+	content, err := file.tier.Read(ctx, file.download)
 	if err != nil {
 		return err
 	}
 	defer content.Close()
-	entry, err := archive.CreateHeader(z.header(c.File))
+	entry, err := archive.CreateHeader(z.header(file.DriveFile))
 	if err != nil {
 		return err
 	}

@@ -52,6 +52,18 @@ func (r *Registry) serve(w http.ResponseWriter, req *http.Request) error {
 	return fault.Denied.New("this URL was not signed for %.10s", req.Method)
 }
 
+// ResolveDownload returns what the last element of a relayed URL from SignGet stands for.
+func (r *Registry) ResolveDownload(text string) (*Tier, Download, error) {
+	content, tier, err := r.resolve(text)
+	if err != nil {
+		return nil, Download{}, err
+	}
+	if content.Download == nil {
+		return nil, Download{}, fault.Denied.New("this URL was not signed for a download")
+	}
+	return tier, *content.Download, nil
+}
+
 func (r *Registry) resolve(text string) (token, *Tier, error) {
 	v := r.backend.View(command.Caller{})
 	defer v.Close()

@@ -1,0 +1,78 @@
+package driveapi
+
+import (
+	"context"
+	"path"
+
+	"acquired/fsm/command"
+	"acquired/fsm/drive"
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/internal/filestore"
+)
+
+// A zipSource reads files with the permissions of whoever downloads a zip.
+type zipSource interface {
+	list(context.Context, *pb.ListFilesRequest) (*pb.ListFilesResponse, error)
+	// find returns the version that a file has now, which may be newer than the listing. It refuses an archived one.
+	find(ctx context.Context, path string) (zipFile, error)
+}
+
+type zipFile struct {
+	*pb.DriveFile
+	tier     *filestore.Tier
+	download filestore.Download
+	// authorize fails once the permission has ended.
+	authorize func() error
+}
+
+// linkSource reads through a public link.
+type linkSource struct {
+	api  *API
+	link drive.Link
+}
+
+func (s linkSource) list(ctx context.Context, req *pb.ListFilesRequest) (page *pb.ListFilesResponse, err error) {
+	err = s.api.asLink(ctx, s.link, func(_ *command.Reading, access *drive.Access) (err error) {
+		page, err = access.List(req)
+		return err
+	})
+	return page, err
+}
+
+func (s linkSource) find(ctx context.Context, file string) (zipFile, error) {
+	var content drive.Content
+	var tier *filestore.Tier
+	err := s.api.asLink(ctx, s.link, func(v *command.Reading, access *drive.Access) (err error) {
+		content, err = access.Content(&pb.StatFileRequest{Path: file})
+		if err == nil {
+			tier, err = s.api.stores.Tier(v, content.Object.Tier)
+		}
+		return err
+	})
+	if err != nil {
+		return zipFile{}, err
+	}
+	authorize := func() error { return s.api.mayStillRead(ctx, s.link, content.File) }
+	return zipFile{content.File, tier, downloadOf(&content), authorize}, checkWarm(ctx, tier, &content)
+}
+
+// callerSource reads through a user's own API calls, so each file is authorized and audited like a single download.
+type callerSource struct {
+	stores *filestore.Registry
+	client pb.DriveClient
+}
+
+func (s callerSource) list(ctx context.Context, req *pb.ListFilesRequest) (*pb.ListFilesResponse, error) {
+	return s.client.List(ctx, req)
+}
+
+func (s callerSource) find(ctx context.Context, file string) (zipFile, error) {
+	res, err := s.client.Sign(ctx, &pb.SignDownloadRequest{Files: []*pb.StatFileRequest{{Path: file}}, Relay: true})
+	if err != nil {
+		return zipFile{}, err
+	}
+	signed := res.Downloads[0]
+	tier, download, err := s.stores.ResolveDownload(path.Base(signed.Request.Url))
+	authorize := func() error { return s.stores.Authorize(ctx, download.Grant) }
+	return zipFile{signed.File, tier, download, authorize}, err
+}
