@@ -1,9 +1,10 @@
-// Package provision creates a resource with its pool and price, for "slurm init" and the console.
+// Package provision creates a resource with its pool and price, for "slurm init", "queue create" and the console.
 package provision
 
 import (
 	"context"
 	"errors"
+	"slices"
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -79,6 +80,16 @@ func (r *Resource) Create(ctx context.Context, api API) error {
 	}
 	_, err = api.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: plan})
 	return err
+}
+
+// CheckPool refuses a pool that exists for another purpose.
+func (r *Resource) CheckPool(policy *pb.RequestPolicy) error {
+	for _, pool := range policy.GetOffered() {
+		if pool.Account == r.Pool && (pool.Asset != r.Asset || !slices.Equal(pool.Resources, []string{r.Path})) {
+			return fault.Exists.New("the pool %s already exists for other resources or another currency: choose another name", r.Pool).With("field", "resource")
+		}
+	}
+	return nil
 }
 
 func openIfMissing(ctx context.Context, api API, account *pb.OpenAccountRequest) error {

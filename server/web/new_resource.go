@@ -5,7 +5,6 @@ import (
 	"errors"
 	"path"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -122,7 +121,7 @@ func typedMetrics(vs values) (metrics []*pb.UsageMetric, _ error) {
 
 func (v *visit) provisionResource(r *provision.Resource) error {
 	tx := client.NewTransaction(v.Caller)
-	if err := r.Create(v.Context(), provisionAPI(writeCollector{v.Caller, tx})); err != nil {
+	if err := r.AddTo(v.Context(), v.Caller, tx); err != nil {
 		return err
 	}
 	err := v.commit(tx)
@@ -160,11 +159,7 @@ func (v *visit) checkNewResource(r *provision.Resource, policy *pb.RequestPolicy
 	if err == nil && revenue.Asset != r.Asset {
 		return fault.Exists.New("the account %s already exists in %s: choose that currency or another name", r.Revenue, revenue.Asset).With("field", "asset")
 	}
-	pool := offeredPool(policy, r.Pool)
-	if pool != nil && (pool.Asset != r.Asset || !slices.Equal(pool.Resources, []string{r.Path})) {
-		return fault.Exists.New("the pool %s already exists for other resources or another currency: choose another name", r.Pool).With("field", "resource")
-	}
-	return nil
+	return r.CheckPool(policy)
 }
 
 // requireAhead checks permissions on paths that need not exist yet. A missing one will inherit those of the nearest above it.

@@ -1,0 +1,45 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"google.golang.org/grpc"
+
+	"acquired/client"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/api"
+	"acquired/proto/fault"
+)
+
+// AddTo is like Create, but only reads from conn, and adds its writes to a transaction.
+func (r *Resource) AddTo(ctx context.Context, conn grpc.ClientConnInterface, tx *client.Transaction) error {
+	c := writeCollector{conn, tx}
+	return r.Create(ctx, API{ACL: pb.NewAclClient(c), Ledger: pb.NewLedgerClient(c), Claim: pb.NewClaimClient(c), Usage: pb.NewUsageClient(c)})
+}
+
+// WithoutStep removes the number of the step from the refusal of a transaction, which means nothing to a
+// user who did not write the steps.
+func WithoutStep(err error) error {
+	refusal, ok := errors.AsType[*fault.Fault](err)
+	if !ok || refusal.Details["step"] == "" {
+		return err
+	}
+	_, message, _ := strings.Cut(refusal.Message, ": ") // the inverse of fault.In
+	return &fault.Fault{Kind: refusal.Kind, Message: message, Details: refusal.Details}
+}
+
+// A writeCollector sends reads to the cluster, and adds writes to a transaction.
+type writeCollector struct {
+	grpc.ClientConnInterface
+	tx *client.Transaction
+}
+
+// Invoke implements grpc.ClientConnInterface.
+func (c writeCollector) Invoke(ctx context.Context, method string, req, res any, options ...grpc.CallOption) error {
+	if call, _ := api.Find(method); call.Read {
+		return c.ClientConnInterface.Invoke(ctx, method, req, res, options...)
+	}
+	return c.tx.Invoke(ctx, method, req, res, options...)
+}
