@@ -170,7 +170,7 @@ func (n *Node) startHTTPS() error {
 	mux.Handle("/s/", limitConsoleRequests(n.drives.Links()))
 	if site != nil {
 		pages, err := web.New(web.Config{
-			URL: site, Provider: n.provider, API: n.rpc.REST(), Log: n.log, Upload: n.drives.Upload, Start: c.Start, Sample: c.Sample,
+			URL: site, Provider: n.provider, API: n.rpc.REST(), Log: n.log, Upload: n.drives.Upload, Zip: n.drives.Zip, Start: c.Start, Sample: c.Sample,
 			Sources: n.sources, Centre: n.centre, Format: n.clusterFormat,
 		})
 		if err != nil {

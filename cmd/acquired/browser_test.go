@@ -53,6 +53,11 @@ func TestOfficeNeedsNoTerminal(t *testing.T) {
 	browse(t, "office.js", *screens)
 }
 
+func TestJobsCanBeSeen(t *testing.T) {
+	t.Parallel()
+	browse(t, "jobs.js", *screens)
+}
+
 // TestScreens draws all pages.
 func TestScreens(t *testing.T) {
 	if *screens == "" {

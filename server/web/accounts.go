@@ -1,7 +1,6 @@
 package web
 
 import (
-	"errors"
 	"strings"
 	"time"
 
@@ -38,12 +37,12 @@ func accounts(v *visit) (err error) {
 	page := accountsPage{Path: "/account", Text: v.searched()}
 	if rest := strings.Trim(v.PathValue("path"), "/"); rest != "" {
 		page.Path += "/" + rest
-		one, err := v.ledger.Account(v.Context(), &pb.AccountRequest{Path: page.Path})
-		if err == nil {
-			return account(v, one)
-		}
-		if !errors.Is(err, fault.NotFound) {
+		one, err := v.accountAt(page.Path)
+		if err != nil {
 			return err
+		}
+		if one != nil {
+			return account(v, one)
 		}
 	}
 	fetch := v.accountsUnder(page.Path)
@@ -62,6 +61,19 @@ func accounts(v *visit) (err error) {
 		return err
 	}
 	return v.show("accounts", "Accounts", "acquired account list "+page.Path, page)
+}
+
+// accountAt returns nil for a directory of accounts, which can be listed without Read on it.
+func (v *visit) accountAt(path string) (*pb.AccountResponse, error) {
+	one, err := v.ledger.Account(v.Context(), &pb.AccountRequest{Path: path})
+	if !isHidden(err) {
+		return one, err
+	}
+	described, _ := v.acl.Describe(v.Context(), &pb.DescribeRequest{Path: path})
+	if described.GetNode().GetKind() == "directory" {
+		return nil, nil
+	}
+	return nil, err
 }
 
 func (v *visit) accountsUnder(path string) fetchFunc[*pb.AccountResponse] {

@@ -3,6 +3,7 @@ package web_test
 import (
 	"fmt"
 	"html"
+	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	pb "acquired/proto/acquired/v1"
+	"acquired/server"
 	"acquired/server/servertest"
 )
 
@@ -293,5 +295,27 @@ func TestQuotasHaveUnits(t *testing.T) {
 			must(api.Claim.SetLimit(t.Context(), &pb.SetLimitRequest{Project: "/project/p", Resource: "/resource/ram/fast", Total: "none", EachPrincipal: eachPrincipal}))
 			member.get("/projects/p").says(t, "65 GiB over quota", "claimed 32 GiB by default")
 		}
+	})
+}
+
+func TestHomeNamesANodeThatIsDown(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := servertest.Start(t, servertest.Options{Configure: func(c *server.Config) {
+			if c.Node == "node1" {
+				c.HTTPS = &server.HTTPSConfig{Listen: "localhost:7404", URL: console, AlsoTLS: true}
+			}
+		}})
+		cluster.Clause("/", "View")
+		cluster.Principal("/user/ada", "/role/admin")
+		for _, operation := range []string{"Read", "Write", "Admin"} {
+			cluster.Clause("/", operation, "/role/admin")
+		}
+		ada := logIn(t, cluster, "/user/ada")
+		if home := ada.get("/"); strings.Contains(home.html, "is down") {
+			t.Error("a node is said to be down while all run")
+		}
+		cluster.StopNode("node3")
+		ada.get("/").want(t, http.StatusOK, "Node node3 is down")
 	})
 }

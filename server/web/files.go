@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	driveclient "acquired/client/drive"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -80,6 +81,8 @@ type folderPage struct {
 	Text string
 	// Files are the contents of a folder, or the versions of a file.
 	Files list[*pb.DriveFile]
+	// Inner are the drives below a folder, on its first page.
+	Inner []*pb.DriveInfo
 	// DrivePath is the drive that has the folder, if the user may see it.
 	DrivePath string
 	// Drive, Trash and Shares are set at the top of a drive.
@@ -138,6 +141,12 @@ func browseFiles(v *visit) error {
 			return err
 		}
 	}
+	if page.Text == "" && !v.URL.Query().Has("cursor") {
+		page.Inner, err = driveclient.InnerDrives(v.Context(), v.drive, file.Path)
+		if err != nil && !isHidden(err) {
+			return err
+		}
+	}
 	return v.show("folder", title, "", page)
 }
 
@@ -187,4 +196,12 @@ func download(v *visit) error {
 	}
 	http.Redirect(v.w, v.Request, signed.Downloads[0].Request.Url, http.StatusSeeOther)
 	return nil
+}
+
+// downloadZip sends a whole folder, which may outlast pageTimeout.
+func downloadZip(v *visit) error {
+	if v.site.Zip == nil {
+		return missing(v)
+	}
+	return v.site.Zip(v.w, v.WithContext(v.connection), v.drive, v.URL.Query().Get("path"))
 }

@@ -17,6 +17,8 @@ type centreStatus struct {
 	Owed map[string]*total
 	// Steps are what a new centre does first.
 	Steps []setupStep
+	// Unhealthy are the members of the cluster that are down or behind.
+	Unhealthy []*pb.NodeStatus
 	health
 }
 
@@ -42,7 +44,16 @@ func centreStatusOf(v *visit) (*centreStatus, error) {
 	if c.Steps, err = v.setupSteps(); err != nil && !isHidden(err) && !fault.NeedsUpgrade(err) {
 		return nil, err
 	}
+	c.Unhealthy, err = v.unhealthyNodes()
+	if err != nil && !isHidden(err) {
+		return nil, err
+	}
 	return c, c.check(v, c.pollConnectors)
+}
+
+func (v *visit) unhealthyNodes() ([]*pb.NodeStatus, error) {
+	status, err := pb.NewClusterClient(v.Caller).Status(v.Context(), &pb.StatusRequest{})
+	return slices.DeleteFunc(status.GetNodes(), func(n *pb.NodeStatus) bool { return n.Healthy || n.Suffrage == "none" }), err
 }
 
 func mostUrgent(a, b *funding) int {

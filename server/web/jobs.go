@@ -2,9 +2,7 @@ package web
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -14,7 +12,6 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/statement"
-	"acquired/server/textfile"
 )
 
 var (
@@ -103,6 +100,8 @@ type jobsPage struct {
 	HasSlurm   bool
 	SlurmNotes []string
 	Queues     list[*pb.QueueDescription]
+	// Load is set on the page of a queue.
+	Load *queueLoad
 }
 
 func (v *visit) jobsOf(req *pb.JobsRequest) fetchFunc[*pb.JobDescription] {
@@ -159,6 +158,10 @@ func jobs(v *visit) (err error) {
 	if page.Queues, err = fetchOptionalList(v, "queues_cursor", rows, v.queues); err != nil {
 		return err
 	}
+	page.Load, err = v.loadOf(page.Queue)
+	if err != nil {
+		return err
+	}
 	for _, flag := range []field{{"queue", req.Queue}, {"project", req.Project}, {"array", req.Array}, {"state", req.State}, {"outcome", req.Outcome}} {
 		if flag.Value != "" {
 			shown += " --" + flag.Name + " " + flag.Value
@@ -209,55 +212,4 @@ func (l *slurmListing) search(text, person string) fetchFunc[*pb.SlurmJob] {
 	return filtered(l.fetch, maxItems, func(j *pb.SlurmJob) bool {
 		return j.User == login && j.UserNow == "" || matches(text, j.Id, j.Task, j.User, j.Project, j.Account, j.Partition)
 	})
-}
-
-// jobPage is one job.
-type jobPage struct {
-	*pb.JobDescription
-	// Why explains what the job is waiting for.
-	Command, Why string
-	// Size is what one run asks for.
-	Size string
-	// Unsuccessful counts the tasks of an array that can be retried.
-	Unsuccessful uint64
-	// Refundable reports that the job has cost something, and that the user is an administrator.
-	Refundable bool
-}
-
-func jobSize(spec *pb.JobSpec) string {
-	size := spec.GetSize()
-	text := "cores: " + strconv.FormatFloat(float64(size.GetCoreThousandths())/1000, 'f', -1, 64)
-	if size.GetMemoryMib() > 0 {
-		text += ", memory: " + textfile.FormatSize(size.MemoryMib<<20)
-	}
-	if size.GetGpus() > 0 {
-		text += fmt.Sprint(", GPUs: ", size.Gpus)
-	}
-	limit := spec.TimeLimitSeconds
-	return text + fmt.Sprintf(", time limit: %d:%02d:%02d", limit/3600, limit/60%60, limit%60)
-}
-
-func job(v *visit) error {
-	one, err := v.job.Show(v.Context(), &pb.ShowJobRequest{Id: v.PathValue("id")})
-	if err != nil {
-		return err
-	}
-	statement.RoundForDisplay(v.Context(), v.ledger, one)
-	page := jobPage{JobDescription: one, Command: shellescape.QuoteCommand(one.GetSpec().GetCommand()), Unsuccessful: unsuccessful(one.Tasks)}
-	if one.Spec != nil {
-		page.Size = jobSize(one.Spec)
-	}
-	if one.State != "ended" {
-		why, err := v.job.Why(v.Context(), &pb.WhyJobRequest{Id: one.Id})
-		if err != nil && !isHidden(err) {
-			return err
-		}
-		page.Why = why.GetText()
-	}
-	who, err := v.audience()
-	if err != nil {
-		return err
-	}
-	page.Refundable = who.Administers && one.State == "ended" && one.Asset != "" && !isZero(one.Cost)
-	return v.show("job", "Job "+one.Id, "acquired job show "+one.Id, page)
 }

@@ -33,6 +33,7 @@ var functions = template.FuncMap{
 	"do":            formAddress,
 	"address":       address,
 	"file":          filePage,
+	"plainlog":      plainLog,
 	"filename":      fileName,
 	"filecrumbs":    fileCrumbs,
 	"resource":      resourcePage,

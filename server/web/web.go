@@ -34,6 +34,8 @@ type Config struct {
 	Provider *oauthapi.Provider
 	// Upload stores the body of a request as a file. Nil disables uploads.
 	Upload func(http.ResponseWriter, *http.Request, pb.DriveClient, *pb.NewUpload) error
+	// Zip sends a folder as one file. Nil disables that.
+	Zip func(w http.ResponseWriter, r *http.Request, api pb.DriveClient, folder string) error
 	// Sources runs logins through identity providers. Nil disables them.
 	Sources *sourceapi.API
 	// Start, for development mode, returns the credential with which /start/KEY logs the browser in.
@@ -106,6 +108,7 @@ func New(config Config) (http.Handler, error) {
 		"GET /allocations/{$}":      allocations,
 		"GET /usage":                centreUsage,
 		"GET /files/{$}":            browseFiles,
+		"GET /files/zip":            downloadZip,
 		"GET /files/download":       download,
 		"POST " + uploadPath:        upload,
 		"GET /users/{path...}":      users,
@@ -307,8 +310,8 @@ type content struct {
 	// Sample is Config.Sample.
 	Sample bool
 	Data   any
-	// fillNames completes the rendered page. It is nil if the user is not logged in.
-	fillNames func(page string) string
+	// finish completes the rendered page. It is nil if the user is not logged in.
+	finish func(page string) string
 }
 
 // show answers with a page.
@@ -323,7 +326,7 @@ func (v *visit) showWithStatus(status int, name, title, command string, data any
 		v.site.setCookie(v.w, noticeCookie, "", -1)
 	}
 	v.site.write(v.w, status, name, content{
-		Title: title, At: partOf(v.URL.Path), Menu: v.menu(), Me: v.Me, Command: command, Data: data, fillNames: v.fillNames,
+		Title: title, At: partOf(v.URL.Path), Menu: v.menu(), Me: v.Me, Command: command, Data: data, finish: v.finishPage,
 		Notice: notice, Warnings: v.takeWarnings(), Correction: v.takeCorrection(),
 	})
 	return nil
@@ -361,8 +364,8 @@ func (s *site) write(w http.ResponseWriter, status int, name string, c content) 
 		return
 	}
 	page := b.String()
-	if c.fillNames != nil {
-		page = c.fillNames(page)
+	if c.finish != nil {
+		page = c.finish(page)
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
@@ -377,7 +380,7 @@ type refusal struct {
 }
 
 func (v *visit) refuse(err error) {
-	v.site.refuseTo(v.w, v.Request, content{Me: v.Me, Menu: v.menu(), fillNames: v.fillNames}, err)
+	v.site.refuseTo(v.w, v.Request, content{Me: v.Me, Menu: v.menu(), finish: v.finishPage}, err)
 }
 
 func (s *site) refuse(w http.ResponseWriter, r *http.Request, err error) {

@@ -1,0 +1,67 @@
+// node jobs.js START [SCREENS]
+//
+// A member finds the error of a failed array, the files of a finished job, and how busy a queue is.
+import assert from 'node:assert/strict';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { withPage } from './browser.js';
+import { password } from './centre.js';
+import { eventually } from './eventually.js';
+import { Person } from './person.js';
+
+const run = (words, ...more) => execFileSync('acquired', [...words.split(' '), ...more], { encoding: 'utf8', stdio: 'pipe' });
+
+run('queue create batch --submitters everyone --price', '2 CHF per core-hour');
+for (const [user, project] of [['ines', 'reef'], ['otto', 'undisclosed']]) {
+  run(`user add ${user}`);
+  run(`project create ${project} --manager /user/admin --member ${user}`);
+  run(`allocation grant ${project} 100 --from /account/centre/pool/batch --end +30d`);
+}
+execFileSync('acquired', ['identity', 'password', 'set', 'ines'], { input: password });
+run('identity vouch ines --save ines');
+run('identity vouch otto --save otto');
+run('drive create /drive/reef/data');
+run('drive create /drive/reef/data/patients');
+
+const worker = spawn('acquired', 'worker run batch --cores 8 --memory 16G --host node7 --no-limits'.split(' '), { stdio: 'ignore' });
+try {
+  const sweep = String.raw`printf 'fit 10%%\rfit 100%%\n' >&2; [ $ACQUIRED_TASK != 13 ] || { printf '\033[1;31mError:\033[0m the matrix is singular\n' >&2; exit 3; }`;
+  assert.throws(() => run('--context ines job submit batch --name sweep --array 11-14 --tries 1 --wait --out /drive/reef/data/sweep -- sh -c', sweep), /failed/);
+  run('--context ines job submit batch --name survey --wait --out /drive/reef/data/survey -- sh -c', 'mkdir out/north; echo corals,42 >out/north/count.csv');
+  run('--context otto job submit batch --name long --cores 3 --memory 4G -- sleep 3000');
+  await eventually(() => assert.match(run('--context otto job show long'), /^state +running/m));
+
+  await withPage({ baseURL: new URL(process.argv[2]).origin }, async (page) => {
+    const ines = new Person(page, process.argv[3]);
+    await ines.logIn('ines');
+
+    await ines.follow('sweep');
+    await ines.sees('1 of its 4 tasks failed', 'Task 13');
+    await ines.seesNo('exit status 0');
+    await ines.inspect('failed-array');
+    await ines.follow('Task 13');
+    await ines.sees('fit 100% Error: the matrix is singular', 'exit status 3', 'node7');
+    await ines.seesNo('fit 10% ');
+    assert.equal(await page.getByRole('link', { name: 'allocation-' }).count(), 0, 'she may not read the account that pays');
+    await ines.inspect('failed-task');
+
+    await ines.open('Jobs', 'survey');
+    assert.match(await ines.download('Download results'), /survey\/north\/count\.csv.*corals,42/s);
+    await ines.inspect('finished-job');
+    await ines.follow('Results');
+    await ines.sees('north/');
+    await ines.follow('data');
+    await ines.sees('patients/');
+    await ines.inspect('inner-drive');
+
+    await ines.open('Jobs', 'batch');
+    await ines.sees('node7', '3 of 8');
+    await ines.seesNo('undisclosed');
+    await ines.seesNo('otto');
+    await ines.inspect('queue');
+    assert.deepEqual(ines.problems, []);
+  });
+} finally {
+  worker.kill();
+  await once(worker, 'exit');
+}

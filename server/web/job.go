@@ -1,0 +1,139 @@
+package web
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"al.essio.dev/pkg/shellescape"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/statement"
+	"acquired/server/textfile"
+)
+
+// jobPage is one job.
+type jobPage struct {
+	*pb.JobDescription
+	// Why explains what the job is waiting for, or why it did not succeed.
+	Command, Why string
+	// Size is what one run asks for.
+	Size string
+	// Array and Number are set for a task.
+	Array, Number string
+	// Results is the folder that has the job's files, if it exists and the user may read it.
+	Results *pb.DriveFile
+	// Failed are the failed tasks of an array.
+	Failed list[failedTask]
+	// Unsuccessful counts the tasks of an array that can be retried.
+	Unsuccessful uint64
+	// Refundable reports that the job has cost something, and that the user is an administrator.
+	Refundable bool
+}
+
+// HasExitStatus is false for an array, and for a job that ended without its command's exit.
+func (p jobPage) HasExitStatus() bool {
+	return p.Tasks == nil && (p.Exit != 0 || p.Outcome == "succeeded")
+}
+
+type failedTask struct {
+	ID, Number, Host, Why string
+}
+
+// maxTaskFetches bounds the search for the failed tasks of one page: the API examines up to 10,000 in each call.
+const maxTaskFetches = 10
+
+func coresText(thousandths uint64) string {
+	return strconv.FormatFloat(float64(thousandths)/1000, 'f', -1, 64)
+}
+
+func jobSize(size *pb.JobSize, limit uint64) string {
+	text := "cores: " + coresText(size.CoreThousandths)
+	if size.MemoryMib > 0 {
+		text += ", memory: " + textfile.FormatSize(size.MemoryMib<<20)
+	}
+	if size.Gpus > 0 {
+		text += fmt.Sprint(", GPUs: ", size.Gpus)
+	}
+	return text + fmt.Sprintf(", time limit: %d:%02d:%02d", limit/3600, limit/60%60, limit%60)
+}
+
+func job(v *visit) error {
+	one, err := v.job.Show(v.Context(), &pb.ShowJobRequest{Id: v.PathValue("id")})
+	if err != nil {
+		return err
+	}
+	statement.RoundForDisplay(v.Context(), v.ledger, one)
+	page := jobPage{JobDescription: one, Command: shellescape.QuoteCommand(one.GetSpec().GetCommand()), Unsuccessful: unsuccessful(one.Tasks)}
+	page.Array, page.Number, _ = strings.Cut(one.Task, ":")
+	if one.Size != nil {
+		page.Size = jobSize(one.Size, one.TimeLimitSeconds)
+	}
+	if one.Outcome != "succeeded" {
+		page.Why, err = v.whyJob(one.Id)
+		if err != nil {
+			return err
+		}
+	}
+	if one.Tasks.GetFailed() > 0 {
+		page.Failed, err = scanList(v, "cursor", rows, maxTaskFetches, v.failedTasks(one.Id))
+		if err != nil {
+			return err
+		}
+	}
+	if err := page.findResults(v); err != nil {
+		return err
+	}
+	who, err := v.audience()
+	if err != nil {
+		return err
+	}
+	page.Refundable = who.Administers && one.State == "ended" && one.Asset != "" && !isZero(one.Cost)
+	name := cmp.Or(one.Task, one.Id)
+	return v.show("job", "Job "+name, "acquired job show "+name, page)
+}
+
+// whyJob returns "" if the user may not know.
+func (v *visit) whyJob(id string) (string, error) {
+	why, err := v.job.Why(v.Context(), &pb.WhyJobRequest{Id: id})
+	if isHidden(err) {
+		return "", nil
+	}
+	return why.GetText(), err
+}
+
+func (v *visit) failedTasks(array string) fetchFunc[failedTask] {
+	return func(cursor string, limit uint32) (failed []failedTask, _ string, _ error) {
+		res, err := v.job.List(v.Context(), &pb.JobsRequest{Array: array, Outcome: "failed", Cursor: cursor, Limit: limit})
+		if err != nil {
+			return nil, "", err
+		}
+		for _, task := range res.Jobs {
+			why, err := v.whyJob(task.Id)
+			if err != nil {
+				return nil, "", err
+			}
+			failed = append(failed, failedTask{task.Id, strings.TrimPrefix(task.Task, array+":"), task.Host, why})
+		}
+		return failed, res.Cursor, nil
+	}
+}
+
+func (p *jobPage) findResults(v *visit) error {
+	folder := p.GetSpec().GetOutput()
+	if folder == "" || p.StartedUnixNanos == 0 {
+		return nil
+	}
+	if p.Number != "" {
+		folder += "/" + p.Number
+	}
+	results, err := v.drive.Stat(v.Context(), &pb.StatFileRequest{Path: folder})
+	if isHidden(err) || isInvalid(err) {
+		return nil
+	}
+	if results.GetFolder() {
+		p.Results = results
+	}
+	return err
+}
