@@ -58,8 +58,9 @@ func putCommand(g *cli.Globals) *cobra.Command {
 		Use:         "put NAME",
 		Short:       "Test a store and register it, or replace its settings",
 		Annotations: help.Everyday(),
-		Long: `put registers a folder or an S3 service, after testing it from the leader. It replaces all settings
-of an existing store, so repeat those that you want to keep. It requires Admin on /resource/storage.
+		Long: `put registers a folder or an S3 service, after testing it from the leader, and names the nodes that cannot
+reach it. It replaces all settings of an existing store, so repeat those that you want to keep.
+It requires Admin on /resource/storage.
 
 An S3 store serves datasets in any of its buckets, and holds drives if you give it --bucket. The key
 file has the access key id and the secret key: as two words, or as an AWS credentials, environment or
@@ -75,6 +76,9 @@ CSV file.`,
 			}
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				res, err := c.Bucket.PutStore(ctx, req)
+				if err == nil {
+					res.Features.Warnings = append(res.Features.Warnings, checkReach(ctx, c, res.Store)...)
+				}
 				return cli.Answer{Message: res.ProtoReflect(), Print: printPut}, err
 			})
 		},

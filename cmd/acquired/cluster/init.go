@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -88,6 +89,14 @@ func (p clusterPlan) create(folder string) (cluster string, changed bool, err er
 	return cluster, true, err
 }
 
+// sharedFilesFolder is files.folder of nodes on one host. It is beside their directories.
+const sharedFilesFolder = "../files"
+
+// sharesOneHost is false for a single node, which keeps its files in its data directory.
+func (p clusterPlan) sharesOneHost() bool {
+	return p.nodes > 1 && !slices.ContainsFunc(p.hosts, func(host string) bool { return host != p.hosts[0] })
+}
+
 func (p clusterPlan) fill(folder string, authority *pki.Authority, keys clusterKeys) error {
 	var nodes []nodeAddresses
 	var ids, listens, gossips []string
@@ -103,6 +112,9 @@ func (p clusterPlan) fill(folder string, authority *pki.Authority, keys clusterK
 	}
 	for _, node := range nodes {
 		config := standardConfig(authority.Cluster(), node, membership{gossip: gossips, initial: ids}, p.log)
+		if p.sharesOneHost() {
+			config.Files.Folder = sharedFilesFolder
+		}
 		shared := []namedFile{{config.Gossip.Key, keys.gossip}, {config.SealingKey, keys.sealing}}
 		if err := writeNode(filepath.Join(folder, node.id), config, authority, shared); err != nil {
 			return err
@@ -203,7 +215,7 @@ func initCommand(g *cli.Globals) *cobra.Command {
 
 It works offline. A node serves gRPC and Raft on the base port, and gossip, HTTP, SSH logins and HTTPS
 on the next four ports. The last two listen on loopback only. Nodes that share a host are 10 ports
-apart.`,
+apart. If all do, they also share DIR/files for folder stores.`,
 		Example: "  acquired cluster init DIR --host 10.0.0.1,10.0.0.2,10.0.0.3",
 		Args:    cli.Arguments(1, 1, "DIR"),
 		RunE: func(cmd *cobra.Command, args []string) error {
