@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
+	"acquired/client/drive"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
@@ -33,14 +34,28 @@ func fileCommands(g *cli.Globals) []*cobra.Command {
 
 func lsCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.ListFilesRequest{}
+	var inner []*pb.DriveInfo
 	cmd := cli.Verb{
 		Method: pb.Drive_List_FullMethodName, Use: "ls PATH", Short: "List a folder",
 		Everyday: true,
-		Long:     "Lists the files and folders at PATH. The size of a folder is that of all files below it.\nDrives inside a drive are listed by acquired drive list.",
+		Long:     "Lists the files and folders at PATH. The size of a folder is that of all files below it.\nThe table also names the drives inside it, which have their own permissions.",
 		Hint:     cli.HintList("acquired drive list shows your drives"),
+		Warning: func(ctx context.Context, c *client.Client, _, _ proto.Message) string {
+			var err error
+			if !req.Recursive && g.Output == cli.FormatTable {
+				inner, err = drive.InnerDrives(ctx, c.Drive, req.Path)
+			}
+			if err != nil && !errors.Is(err, fault.Denied) && !errors.Is(err, fault.NotFound) {
+				return "inner drives are not listed: " + err.Error()
+			}
+			return ""
+		},
 		Print: func(w io.Writer, answer proto.Message) {
 			res := answer.(*pb.ListFilesResponse)
 			cli.Row(w, "NAME", "SIZE", "MODIFIED", "VERSION", "TIER")
+			for _, d := range inner {
+				cli.Row(w, strings.TrimPrefix(d.Path, asFolder(req.Path))+"/ (drive)", "-", "-", "-", cli.OrDash(d.Tier))
+			}
 			for _, f := range res.Files {
 				name := cli.Printable(strings.TrimPrefix(f.Path, asFolder(req.Path)))
 				if f.Damaged {
