@@ -96,7 +96,8 @@ func invoiceNoun(g *cli.Globals) *cobra.Command {
 }
 
 func queueNoun(g *cli.Globals) *cobra.Command {
-	return cli.Noun("queue", "Manage the queues that jobs are submitted to", takeAll(job.Command(g), queueMoves)...)
+	verbs := append(takeAll(job.Command(g), queueMoves), job.ShowQueueCommand(g))
+	return cli.Noun("queue", "Manage the queues that jobs are submitted to", verbs...)
 }
 
 func roleNoun(g *cli.Globals) *cobra.Command {

@@ -75,18 +75,6 @@ func termFlags(cmd *cobra.Command, fill func(maxTime, keep *uint64)) *cobra.Comm
 	return cmd
 }
 
-func createQueueCommand(g *cli.Globals) *cobra.Command {
-	req := &pb.CreateQueueRequest{}
-	return termFlags(createQueue.With(g, req), func(maxTime, keep *uint64) {
-		if maxTime != nil {
-			req.MaxTimeSeconds = *maxTime
-		}
-		if keep != nil {
-			req.KeepSeconds = *keep
-		}
-	})
-}
-
 func changeQueueCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.ChangeQueueRequest{}
 	cmd := emptyflag.Allow(changeQueue.With(g, req), "count-cores", "count-memory", "count-gpus", "count-jobs")
@@ -101,22 +89,23 @@ var (
 		Use:      "create-queue PATH",
 		Short:    "Create a queue",
 		Everyday: true,
-		Says:     "Created queue {path}\nUsers need Submit on it. If they lack that: acquired permission grant {path} --op Submit --to ROLE",
 		Long: `create-queue creates a queue. Users submit jobs to it, and workers take them from it. If the path
 already exists, it becomes a queue and keeps its access rules.
 
-With --resource and --plan, jobs are charged at the prices of that plan. It can have a price per run,
+--price also creates what charging needs: the currency, a resource with the queue's name, its price plan,
+a pool for allocations and an account for the revenue. Either everything is created, or nothing.
+
+With --resource and --plan, jobs are charged by an existing plan instead. It can have a price per run,
 core-hour, GiB-hour of memory and GPU-hour: see "acquired price set". Jobs pay for
 the size that they request.` + countingHelp,
-		Example: "  acquired queue create /queue/short --resource /resource/cluster --plan basic --max-time 4h",
+		Example: "  acquired queue create batch --price '0.05 EUR per core-hour' --submitters member --worker-context worker.context --files DIR\n" +
+			"  acquired queue create /queue/short --resource /resource/cluster --plan basic --max-time 4h",
 		Flags: withCountingFlags(map[string]string{
 			"resource": "the resource whose plan has the prices (default: jobs are free)", "plan": "the price plan of --resource",
 			"free-failures": "do not charge for runs that exit with an error",
 			"audit":         "its jobs are audit scans, for \"audit ask\"",
 			"brokered":      brokeredHelp,
 		}),
-		Hint:    cli.HintVisible,
-		Warning: warnOfPrices,
 	}
 	changeQueue = cli.Verb{
 		Method:   pb.Job_ChangeQueue_FullMethodName,
@@ -166,7 +155,7 @@ var verbs = []cli.Verb{{
 	Args:     "under",
 	Short:    "List queues with their job counts",
 	Everyday: true,
-	Long:     `queues lists the queues at and below a path. Counts require Read on the queue; otherwise they are "-".`,
+	Long:     `queues lists the queues at and below a path. Counts require Submit, Read or Admin on the queue; otherwise they are "-".`,
 	Example:  "  acquired queue list",
 	Print:    printQueues,
 }}
@@ -202,11 +191,16 @@ var listVerb = cli.Verb{
 func submitterOf(j *pb.JobDescription) string { return cmp.Or(j.SubmitterNow, j.Submitter) }
 
 func printJobList(w io.Writer, answer proto.Message) {
-	list := proto.CloneOf(answer.(*pb.JobsResponse))
+	list, now := answer.(*pb.JobsResponse), time.Now()
+	cli.Row(w, strings.Fields(strings.ToUpper(jobColumns+" submitted elapsed size host"))...)
 	for _, j := range list.Jobs {
-		j.Submitter = submitterOf(j)
+		cells := []string{
+			j.Id, j.Name, j.Queue, j.State, j.Outcome, submitterOf(j), j.Cost, j.Asset, j.Task,
+			cli.FormatTime(j.SubmittedUnixNanos), formatElapsed(j, now), formatSize(j.Size), j.Host,
+		}
+		cli.Row(w, cli.Described(cells, func(cell string) string { return cli.OrDash(cli.Printable(cell)) })...)
 	}
-	cli.Answer{Message: list.ProtoReflect(), Shows: jobColumns}.Table(w)
+	cli.RowCursor(w, list.Cursor)
 }
 
 func listCommand(g *cli.Globals) *cobra.Command {
@@ -238,7 +232,7 @@ func showCommand(g *cli.Globals) *cobra.Command {
 		Example:     "  acquired job show 81234.2",
 	}, func(ctx context.Context, c *client.Client, id string) (cli.Shape, error) {
 		j, err := c.Job.Show(ctx, &pb.ShowJobRequest{Id: id})
-		return cli.Answer{Message: j.ProtoReflect(), Print: printJob}, err
+		return describeJob(ctx, c, j), err
 	})
 }
 
@@ -278,8 +272,32 @@ func printQueues(w io.Writer, answer proto.Message) {
 	cli.RowCursor(w, list.Cursor)
 }
 
-func printJob(w io.Writer, answer proto.Message) {
-	j := answer.(*pb.JobDescription)
+// describeJob returns the output of "job show".
+func describeJob(ctx context.Context, c *client.Client, j *pb.JobDescription) cli.Answer {
+	return cli.Answer{Message: j.ProtoReflect(), Print: func(w io.Writer, _ proto.Message) { printJob(w, j, describeFailedTasks(ctx, c, j)) }}
+}
+
+// maxFailedTasks is how many failed tasks "job show" names.
+const maxFailedTasks = 20
+
+// describeFailedTasks returns the numbers of an array's failed tasks, or "".
+func describeFailedTasks(ctx context.Context, c *client.Client, array *pb.JobDescription) string {
+	failed := array.GetTasks().GetFailed()
+	if failed == 0 {
+		return ""
+	}
+	res, err := c.Job.List(ctx, &pb.JobsRequest{Array: array.Id, Outcome: "failed", Limit: maxFailedTasks})
+	if err != nil || uint64(len(res.Jobs)) < failed {
+		return "see acquired job list --array " + array.Id + " --outcome failed"
+	}
+	var numbers []string
+	for _, task := range slices.Backward(res.Jobs) {
+		numbers = append(numbers, strings.TrimPrefix(task.Task, array.Id+":"))
+	}
+	return fmt.Sprintf("%s (see acquired job show %s:%s)", strings.Join(numbers, ", "), array.Id, numbers[0])
+}
+
+func printJob(w io.Writer, j *pb.JobDescription, failedTasks string) {
 	row := func(name, value string) {
 		if value != "" {
 			cli.Row(w, name, cli.Printable(value))
@@ -295,6 +313,7 @@ func printJob(w io.Writer, answer proto.Message) {
 	}
 	row("waits for", j.WaitsFor)
 	row("tasks", describeTasks(j.Tasks))
+	row("failed", failedTasks)
 	for _, d := range j.GetSpec().GetAfter() {
 		row("after", d.Job+" ("+d.When+")")
 	}
@@ -303,10 +322,16 @@ func printJob(w io.Writer, answer proto.Message) {
 	}
 	row("submitter", submitterOf(j))
 	row("project", j.Project)
+	row("size", formatSize(j.Size))
+	if j.TimeLimitSeconds > 0 {
+		row("limit", formatSeconds(j.TimeLimitSeconds))
+	}
 	row("worker", j.Worker)
+	row("host", j.Host)
 	row("submitted", cli.FormatTime(j.SubmittedUnixNanos))
 	row("started", cli.FormatTime(j.StartedUnixNanos))
 	row("ended", cli.FormatTime(j.EndedUnixNanos))
+	row("elapsed", formatElapsed(j, time.Now()))
 	if j.Asset != "" {
 		row("payer", cmp.Or(strings.Join(j.Payers, ", "), j.Payer))
 		row("cost", j.Cost+" "+j.Asset)
@@ -322,6 +347,10 @@ func printJob(w io.Writer, answer proto.Message) {
 	}
 	if utf8.Valid(j.Result) {
 		row("result", string(j.Result))
+	}
+	if j.GetSpec().GetOutput() != "" {
+		_, task, _ := strings.Cut(j.Task, ":")
+		row("files", strings.TrimSuffix(j.Spec.Output+"/"+task, "/"))
 	}
 	row("log", j.Log)
 	if j.Output+j.Tail != "" {

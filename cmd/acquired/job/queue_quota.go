@@ -1,11 +1,19 @@
 package job
 
 import (
+	"context"
+	"errors"
 	"maps"
+	"slices"
 	"strings"
+	"sync"
 
+	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/fsm/bucket"
+	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 const countingHelp = `
@@ -35,4 +43,60 @@ func describeCounting(q *pb.QueueDescription) string {
 		}
 	}
 	return strings.Join(parts, ",")
+}
+
+// maxNamedQuotas is how many resources warnOfUncountedQuotas names.
+const maxNamedQuotas = 10
+
+// warnOfUncountedQuotas names the resources with quotas that a new queue does not count, as far as the
+// caller may see them. It leaves out storage and pools, which no queue can count.
+func warnOfUncountedQuotas(ctx context.Context, c *client.Client, q *pb.CreateQueueRequest) string {
+	var uncounted []string
+	ofProjects := sync.OnceValue(func() []*pb.ClaimLimit { return quotasOfProjects(ctx, c) })
+	for page, err := range client.Pages(ctx, c.Claim.Resources, &pb.ResourcesRequest{Limit: 1000}) {
+		if err != nil {
+			break
+		}
+		for _, r := range page.Resources {
+			resource := path.Path(r.Path)
+			isCounted := slices.ContainsFunc([]string{q.CountCores, q.CountMemory, q.CountGpus, q.CountJobs},
+				func(counted string) bool { return resource.Covers(path.Path(counted)) })
+			isCountable := len(r.Ranges) == 0 && !bucket.Resource.Covers(resource)
+			if isCountable && !isCounted && len(uncounted) <= maxNamedQuotas && hasQuota(ctx, c, r.Path, ofProjects) {
+				uncounted = append(uncounted, r.Path)
+			}
+		}
+	}
+	if len(uncounted) == 0 {
+		return ""
+	}
+	if len(uncounted) > maxNamedQuotas {
+		uncounted[maxNamedQuotas] = "and others"
+	}
+	return "jobs in " + q.Path + " do not count against the quotas for " + strings.Join(uncounted, ", ") +
+		": if they should, use acquired queue change with --count-cores, --count-memory, --count-gpus or --count-jobs"
+}
+
+// hasQuota falls back on the quotas of projects, because an administrator may lack Read on the resource.
+func hasQuota(ctx context.Context, c *client.Client, resource string, ofProjects func() []*pb.ClaimLimit) bool {
+	res, err := c.Claim.Limits(ctx, &pb.LimitsRequest{Resource: resource, Limit: 1000})
+	quotas := res.GetLimits()
+	if errors.Is(err, fault.Denied) {
+		quotas = ofProjects()
+	}
+	return slices.ContainsFunc(quotas, func(l *pb.ClaimLimit) bool {
+		hasNumber := strings.ContainsAny(l.Total+l.EachProject+l.EachPrincipal+l.Largest, "0123456789")
+		return l.Resource == resource && (hasNumber || len(l.Principals) > 0)
+	})
+}
+
+// quotasOfProjects returns the quotas that the caller may read: the defaults, and those of the first 1000 projects.
+func quotasOfProjects(ctx context.Context, c *client.Client) (quotas []*pb.ClaimLimit) {
+	listed, _ := c.Project.Projects(ctx, &pb.ProjectsRequest{Limit: 1000})
+	projects := cli.Described(listed.GetProjects(), (*pb.ProjectDescription).GetPath)
+	for _, project := range append(projects, "/project") {
+		res, _ := c.Claim.Limits(ctx, &pb.LimitsRequest{Project: project, Limit: 1000})
+		quotas = append(quotas, res.GetLimits()...)
+	}
+	return quotas
 }

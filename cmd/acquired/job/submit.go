@@ -266,7 +266,7 @@ func submitCommand(g *cli.Globals) *cobra.Command {
 				printWorkerNotes(cmd.ErrOrStderr(), ended)
 				return answer, nil
 			}
-			return cli.Answer{Message: ended.ProtoReflect(), Print: printJob}, nil
+			return describeJob(ctx, c, ended), nil
 		})
 		if err != nil || ended == nil {
 			return err

@@ -27,7 +27,7 @@ func isTooLarge(ctx context.Context, c *client.Client, spec *pb.JobSpec, id stri
 	if why.Reason == "size" {
 		return true
 	}
-	// Why names only the first obstacle, such as a dependency. This list requires Read on the queue.
+	// Why names only the first obstacle, such as a dependency.
 	listed, err := c.Job.Workers(ctx, &pb.WorkersRequest{Queue: spec.Queue, Limit: 1000})
 	if err != nil || listed.Cursor != "" || len(listed.Workers) == 0 {
 		return false

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,9 +54,36 @@ const (
 	lastLook  = time.Second
 )
 
-// waitFor gives a job when it has ended, and tells of runs that failed before.
+// explainInterval is how often waitFor asks why a job waits. One that starts sooner needs no explanation.
+const explainInterval = 3 * time.Second
+
+// waitExplainer prints why a job waits, whenever the reason changes.
+type waitExplainer struct {
+	asked  time.Time
+	reason string
+}
+
+func (e *waitExplainer) explain(ctx context.Context, c *client.Client, id string, tell io.Writer) {
+	if time.Since(e.asked) < explainInterval {
+		return
+	}
+	e.asked = time.Now()
+	why, err := c.Job.Why(ctx, &pb.WhyJobRequest{Id: id})
+	if err != nil || why.State == "ended" || why.Reason == cmp.Or(e.reason, "running") {
+		return
+	}
+	e.reason = why.Reason
+	if why.Reason == "running" {
+		fmt.Fprintf(tell, "job %s is running\n", id)
+		return
+	}
+	fmt.Fprintf(tell, "job %s is waiting: %s\n", id, cli.Printable(why.Text))
+}
+
+// waitFor returns a job when it has ended. Until then, it reports failed runs, and why the job waits.
 func waitFor(ctx context.Context, c *client.Client, id string, tell io.Writer) (*pb.JobDescription, error) {
 	failures := uint32(0)
+	explainer := waitExplainer{asked: time.Now()}
 	for pause := firstLook; ; pause = min(2*pause, lastLook) {
 		j, err := c.Job.Show(ctx, &pb.ShowJobRequest{Id: id})
 		switch {
@@ -66,6 +94,8 @@ func waitFor(ctx context.Context, c *client.Client, id string, tell io.Writer) (
 		case j.GetFailures() > failures:
 			failures = j.Failures
 			fmt.Fprintf(tell, "run %d ended with status %d: the job is tried again\n", failures, j.Exit)
+		case err == nil:
+			explainer.explain(ctx, c, id, tell)
 		}
 		select {
 		case <-time.After(pause):

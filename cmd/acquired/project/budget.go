@@ -114,6 +114,9 @@ func printNewBudget(w io.Writer, cmd *cobra.Command, g *cli.Globals, req *pb.Set
 		said.Most = strings.TrimSpace(req.Most + " " + stored.GetAsset())
 	}
 	fmt.Fprintln(w, cli.Expand("{project} is paid from {accounts} for {resources}[, with a monthly budget of {most}]", said.ProtoReflect()))
+	if req.Most != "" {
+		fmt.Fprintln(w, "The budget does not limit what the project spends from allocations, which pay first")
+	}
 	printReplaced(w, answer.Replaced)
 	adviseOnReplaced(w, req, answer.Replaced)
 }

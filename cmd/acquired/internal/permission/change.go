@@ -142,7 +142,7 @@ func withEdit(g *cli.Globals, cmd *cobra.Command, toHelp string, makeEdit func(t
 			return err
 		}
 		return dryRun.Run(g, cmd, func(ctx context.Context, c *client.Client) (preview.Plan, error) {
-			t.to, err = parseList(subjects, func(name string) (string, error) { return findSubject(ctx, c, name) })
+			t.to, err = parseList(subjects, func(name string) (string, error) { return findSubject(ctx, c, "to", name) })
 			if err != nil {
 				return preview.Plan{}, err
 			}

@@ -54,7 +54,7 @@ may perform an operation, use "acquired acl who-can".`,
 			}
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (_ cli.Shape, err error) {
 				if to != "" {
-					if req.To, err = findSubject(ctx, c, to); err != nil {
+					if req.To, err = findSubject(ctx, c, "to", to); err != nil {
 						return nil, err
 					}
 				}

@@ -16,9 +16,14 @@ import (
 // everyone names all principals as the subject of a grant.
 const everyone = "everyone"
 
-// findSubject returns the subject that a value of --to names. A name without a directory must be that of
+// FindSubjects returns the subjects that the values of a flag such as --to name.
+func FindSubjects(ctx context.Context, c *client.Client, flag string, values []string) ([]string, error) {
+	return parseList(values, func(name string) (string, error) { return findSubject(ctx, c, flag, name) })
+}
+
+// findSubject returns the subject that a value of a flag names. A name without a directory must be that of
 // either a role or a user, because a wrong guess would give access to somebody else.
-func findSubject(ctx context.Context, c *client.Client, name string) (string, error) {
+func findSubject(ctx context.Context, c *client.Client, flag, name string) (string, error) {
 	if name == everyone {
 		return everyone, nil
 	}
@@ -29,7 +34,7 @@ func findSubject(ctx context.Context, c *client.Client, name string) (string, er
 	for _, directory := range []string{"/role/", "/user/"} {
 		candidate, err := cli.ParsePath(directory + name)
 		if err != nil || name == "" {
-			return "", cli.Usage("--to %q is not a path, the name of a role or a user, or %q", name, everyone)
+			return "", cli.Usage("--%s %q is not a path, the name of a role or a user, or %q", flag, name, everyone)
 		}
 		_, err = c.Acl.Describe(ctx, &pb.DescribeRequest{Path: candidate})
 		if err == nil {

@@ -1,0 +1,236 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"acquired/client"
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/acl"
+	"acquired/cmd/acquired/internal/certificate"
+	"acquired/cmd/acquired/internal/permission"
+	"acquired/fsm/ledger"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/server/pricing"
+	"acquired/server/provision"
+)
+
+// queueSetup is "queue create", which can also create what a queue needs.
+type queueSetup struct {
+	prices, submitters   []string
+	workerContext, files string
+
+	queue  *pb.CreateQueueRequest
+	result createdQueue
+}
+
+// createdQueue is the result of a queueSetup.
+type createdQueue struct {
+	Index         uint64   `json:"index"`
+	Queue         string   `json:"queue"`
+	Resource      string   `json:"resource,omitempty"`
+	Pool          string   `json:"pool,omitempty"`
+	Revenue       string   `json:"revenue,omitempty"`
+	Submitters    []string `json:"submitters,omitempty"`
+	Worker        string   `json:"worker,omitempty"`
+	WorkerContext string   `json:"worker_context,omitempty"`
+
+	examples []string
+}
+
+func (q createdQueue) Table(w io.Writer) {
+	fmt.Fprintf(w, "Created queue %s\n", q.Queue)
+	for _, example := range q.examples {
+		fmt.Fprintln(w, example)
+	}
+	if q.Pool != "" {
+		fmt.Fprintf(w, "Its prices are on %s, and payments go to %s\n", q.Resource, q.Revenue)
+		fmt.Fprintf(w, "To fund a project: acquired allocation grant PROJECT AMOUNT --from %s --end DATE\n", q.Pool)
+	}
+	if len(q.Submitters) > 0 {
+		fmt.Fprintf(w, "Granted Submit to %s\n", strings.Join(q.Submitters, ", "))
+	} else {
+		fmt.Fprintf(w, "Users need Submit on it. If they lack that: acquired permission grant %s --op Submit --to ROLE\n", q.Queue)
+	}
+	if q.Worker != "" {
+		fmt.Fprintf(w, "To start a worker as %s: acquired --context %s worker run %s\n", q.Worker, q.WorkerContext, q.Queue)
+	}
+}
+
+func createQueueCommand(g *cli.Globals) *cobra.Command {
+	s := &queueSetup{queue: &pb.CreateQueueRequest{}}
+	var request cli.RequestFlag
+	cmd := createQueue.Fill(s.queue.ProtoReflect(), func(cmd *cobra.Command) error {
+		if err := s.checkWorkerFlags(g); err != nil {
+			return err
+		}
+		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+			if err := s.create(ctx, c, cmd, &request); err != nil {
+				return nil, cli.HintVisible(request.Explain(err))
+			}
+			cli.Warn(cmd, warnOfPrices(ctx, c, s.queue, nil))
+			cli.Warn(cmd, warnOfUncountedQuotas(ctx, c, s.queue))
+			return s.result, nil
+		})
+	})
+	termFlags(cmd, func(maxTime, keep *uint64) {
+		if maxTime != nil {
+			s.queue.MaxTimeSeconds = *maxTime
+		}
+		if keep != nil {
+			s.queue.KeepSeconds = *keep
+		}
+	})
+	flags := cmd.Flags()
+	request.Register(flags)
+	flags.StringArrayVar(&s.prices, "price", nil, `create a resource with this price, such as "0.05 EUR per core-hour"; repeat it for GPU-hour, GiB-hour or run`)
+	flags.StringArrayVar(&s.submitters, "submitters", nil, `grant Submit to this role, user or /project/NAME, or to "everyone"; may be repeated`)
+	flags.StringVar(&s.workerContext, "worker-context", "", "create a workload that may only work on this queue, and write its context to this new `file`")
+	flags.StringVar(&s.files, "files", "", "with --worker-context: the `directory` that cluster init created")
+	return cmd
+}
+
+// create makes all changes in one transaction.
+func (s *queueSetup) create(ctx context.Context, c *client.Client, cmd *cobra.Command, request *cli.RequestFlag) (err error) {
+	s.result.Queue, err = cli.ParsePath(s.queue.Path)
+	if err != nil {
+		return err
+	}
+	if len(s.prices)+len(s.submitters) == 0 && s.workerContext == "" { // one call also works at older formats, and as a request
+		created, err := c.Job.CreateQueue(client.WithRequestID(ctx, request.Resolve()), s.queue)
+		s.result.Index = created.GetIndex()
+		return err
+	}
+	if err := cli.CheckOneWrite(ctx, 2, "ask for queue create without --price, --submitters and --worker-context"); err != nil {
+		return err
+	}
+	tx := client.NewTransaction(c)
+	if err := s.addPrices(ctx, c, tx); err != nil {
+		return err
+	}
+	created, err := pb.NewJobClient(tx).CreateQueue(ctx, s.queue)
+	if err != nil {
+		return err
+	}
+	grants, err := s.addGrants(ctx, c, tx)
+	if err != nil {
+		return err
+	}
+	// The file comes first, because it is the only part that is easy to undo.
+	if s.workerContext != "" {
+		if _, err := certificate.Write(s.files, s.result.Worker, false, s.workerContext); err != nil {
+			return err
+		}
+	}
+	if err := tx.Commit(client.WithRequestID(ctx, request.Resolve())); err != nil {
+		if s.workerContext != "" && fault.OutcomeOf(err) != fault.Unknown {
+			_ = os.Remove(s.workerContext) // the refusal matters more
+		}
+		return acl.HintFormat(provision.WithoutStep(err))
+	}
+	s.result.Index = created.Index
+	for _, grant := range grants {
+		cli.Warn(cmd, strings.Join(grant.Warnings, "; "))
+	}
+	return nil
+}
+
+// flatName returns a path without its top directory, as one name.
+func flatName(p string) string {
+	_, below, _ := strings.Cut(strings.TrimPrefix(p, "/"), "/")
+	return strings.ReplaceAll(below, "/", "-")
+}
+
+// addPrices never changes an existing price, which other queues may use.
+func (s *queueSetup) addPrices(ctx context.Context, c *client.Client, tx *client.Transaction) error {
+	if len(s.prices) == 0 {
+		return nil
+	}
+	plan, asset, err := pricing.QueuePlan(s.prices)
+	if err != nil {
+		return cli.Usage("--price %w", err)
+	}
+	resource, err := cli.ParsePath(cmp.Or(s.queue.Resource, "/resource/"+flatName(s.result.Queue)))
+	if err != nil {
+		return err
+	}
+	existing, err := c.Usage.Plans(ctx, &pb.PlansRequest{Resource: resource, Limit: 1})
+	if err != nil && !errors.Is(err, fault.NotFound) {
+		return err
+	}
+	if len(existing.GetPlans()) > 0 {
+		return cli.WithHint(fault.Exists.New("%s already has prices", resource),
+			"to use them, replace --price with --resource %s --plan %s; to change them, use acquired price set", resource, existing.Plans[0].Name)
+	}
+	policy, err := c.Request.Policy(ctx, &pb.RequestPolicyRequest{})
+	if err != nil {
+		return err
+	}
+	priced := provision.Resource{
+		Path: resource, Plan: cmp.Or(s.queue.Plan, provision.DefaultPlan), Asset: asset, Metrics: plan.Metrics,
+		Pool: path.Join(policy.Pools, flatName(resource)), Revenue: path.Join(provision.RevenueDirectory, flatName(resource)),
+		PoolMetadata: []*pb.Metadatum{{Key: ledger.PoolResourcesKey, Value: resource}},
+	}
+	if err := priced.CheckPool(policy); err != nil {
+		return err
+	}
+	s.queue.Resource, s.queue.Plan = priced.Path, priced.Plan
+	s.result.Resource, s.result.Pool, s.result.Revenue = priced.Path, priced.Pool, priced.Revenue
+	for _, metric := range plan.Metrics {
+		s.result.examples = append(s.result.examples, plan.Example(metric, asset))
+	}
+	return priced.AddTo(ctx, c, tx)
+}
+
+// addGrants returns responses that the commit fills in.
+func (s *queueSetup) addGrants(ctx context.Context, c *client.Client, tx *client.Transaction) (grants []*pb.ChangePermissionResponse, err error) {
+	grant := func(operation string, to ...string) error {
+		res, err := pb.NewPermissionClient(tx).Grant(ctx, &pb.GrantPermissionRequest{Path: s.result.Queue, Operations: []string{operation}, To: to})
+		grants = append(grants, res)
+		return err
+	}
+	if len(s.submitters) > 0 {
+		s.result.Submitters, err = permission.FindSubjects(ctx, c, "submitters", s.submitters)
+		if err != nil {
+			return nil, err
+		}
+		if err := grant("Submit", s.result.Submitters...); err != nil {
+			return nil, err
+		}
+	}
+	if s.workerContext == "" {
+		return grants, nil
+	}
+	s.result.Worker, s.result.WorkerContext = "/workload/"+flatName(s.result.Queue)+"-worker", s.workerContext
+	if _, err := pb.NewAclClient(tx).Change(ctx, acl.ChangesOf(acl.CreateChange(s.result.Worker, false, false))); err != nil {
+		return nil, err
+	}
+	err = grant("Work", s.result.Worker)
+	return grants, err
+}
+
+// checkWorkerFlags refuses the directory of another cluster, whose certificate would not work.
+func (s *queueSetup) checkWorkerFlags(g *cli.Globals) error {
+	switch {
+	case (s.workerContext == "") != (s.files == ""):
+		return cli.Usage("--worker-context and --files require each other: the worker's certificate is signed with ca.key from the cluster directory")
+	case s.files == "":
+		return nil
+	case cli.FileExists(s.workerContext):
+		return fault.Exists.New("%s exists", s.workerContext)
+	}
+	own, err := g.LoadContext()
+	if err != nil {
+		return err
+	}
+	return certificate.CheckCluster(s.files, own.Cluster)
+}
