@@ -9,7 +9,7 @@ import (
 )
 
 // An Outlook predicts when quotas will have room, from the ends of their claims. It reads the claims of
-// a quota once, so it takes later ones to last for ever.
+// a quota once, so it is only valid until a claim is added.
 type Outlook struct {
 	// EndOf returns when the claim of a Holding will end at the latest, or 0 if that is not known.
 	EndOf func(id string) int64

@@ -7,44 +7,59 @@ import (
 
 	"acquired/fsm/claim"
 	"acquired/fsm/command"
-	"acquired/fsm/kv"
 )
 
 // The room that a quota keeps for a large job would be idle until enough runs have ended. So a job may
-// use it if its time limit ends by then. Such a start does not use up the submitter's turn: that could
-// put others ahead of the submitter's own large job.
+// use it if its time limit ends by then.
 
 // quotaBackfillFormat is the first format with this rule.
 const quotaBackfillFormat = 7
 
-// maxOutlookReads is how many claims one search reads to predict when quotas have room.
+// maxOutlookReads is how many claims the search for one job reads to predict when quotas have room.
 const maxOutlookReads = 2000
 
-// runEnd returns when the run with a claim reaches its time limit, or 0 for another kind of claim.
-func runEnd(r kv.Reader, claimID string) int64 {
+// gapSearch is what a chooser has predicted. It is valid for one queue, until a job starts.
+type gapSearch struct {
+	outlook claim.Outlook
+	// ends has the results of gapEnd, by lane.
+	ends map[uint64]int64
+}
+
+// runEnd returns when the run with a claim is due to end, or 0 for another kind of claim.
+func (c *chooser) runEnd(claimID string) int64 {
 	text, isRun := strings.CutPrefix(claimID, runClaimPrefix)
 	if !isRun {
 		return 0
 	}
 	id, _ := parseID(text)
-	j, _ := jobs.Get(r, id)
-	return j.started + int64(mustOrder(r, id).limit)*1e6
+	if one, _ := runs.Get(c.r, id); one.stopping || one.storing {
+		return c.now
+	}
+	j, _ := jobs.Get(c.r, id)
+	return j.started + int64(mustOrder(c.r, id).limit)*1e6
 }
 
 // gapEnd returns the time by which a lane's jobs must end to use the room that is kept for larger ones,
 // or 0 if they cannot use it.
-func (c *chooser) gapEnd(q *queue, b *bench, l *lane) (end int64) {
+func (c *chooser) gapEnd(q *queue, b *bench, l *lane) int64 {
 	if !c.mayBackfill || c.withinQuota(q, b, l) == 0 {
 		return 0
 	}
-	if c.outlook == nil {
-		c.outlook = &claim.Outlook{Reads: maxOutlookReads, EndOf: func(id string) int64 { return runEnd(c.r, id) }}
+	if c.gaps == nil {
+		c.gaps = &gapSearch{claim.Outlook{Reads: maxOutlookReads, EndOf: c.runEnd}, make(map[uint64]int64)}
 	}
+	if _, known := c.gaps.ends[l.number]; !known {
+		c.gaps.ends[l.number] = c.firstLargerStart(q, b, l)
+	}
+	return c.gaps.ends[l.number]
+}
+
+func (c *chooser) firstLargerStart(q *queue, b *bench, l *lane) (end int64) {
 	for larger := range c.largerAhead(q, b, l) {
 		if larger.beside > 0 || !c.isOverdue(larger.queue, &larger.found) {
 			continue
 		}
-		room := c.outlook.RoomAt(c.r, c.now, &larger.quotas.headroom, larger.quotas.amountsOf(larger.lane.size))
+		room := c.expectedStart(&larger)
 		if room <= c.now {
 			return 0
 		}
@@ -54,6 +69,30 @@ func (c *chooser) gapEnd(q *queue, b *bench, l *lane) (end int64) {
 		return 0
 	}
 	return end
+}
+
+// expectedStart returns when the quotas will let a larger job start, or 0 if that is unknown.
+func (c *chooser) expectedStart(larger *largerJob) int64 {
+	room := c.gaps.outlook.RoomAt(c.r, c.now, &larger.quotas.headroom, larger.quotas.amountsOf(larger.lane.size))
+	if room != c.now || c.startable(larger.queue, &larger.bench, &larger.lane) > 0 {
+		return room
+	}
+	// It fits, but must itself leave room for a larger job.
+	end := c.gapEnd(larger.queue, &larger.bench, &larger.lane)
+	if o := mustOrder(c.r, larger.job); o.endsBy(c.now, end) {
+		return c.now
+	}
+	return end
+}
+
+// passesOwnJob reports whether a larger job of the same submitter is ahead of a lane.
+func (c *chooser) passesOwnJob(q *queue, b *bench, l *lane) bool {
+	for larger := range c.largerAhead(q, b, l) {
+		if larger.bench.number == b.number {
+			return true
+		}
+	}
+	return c.mustHurry() // it may have missed one
 }
 
 // inGap returns those of a lane's first jobs that end in the gap.

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"acquired/fsm/fsmtest"
+	"acquired/fsm/job"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -48,8 +49,9 @@ func backfillHistory(t *testing.T, seed uint64, latecomers bool) (started int64,
 		running = slices.DeleteFunc(running, func(r timedRun) bool {
 			return r.ends <= now && c.one.mustComplete(r.TakenJob, 0, 0) != ""
 		})
-		if latecomers && now > 10 {
-			submitJob(anyUser(), labProject, anyQueue(), 1+random.Uint64N(min(2, wideCores-1)), 1+random.Int64N(40))
+		for latecomers && now > 10 && random.IntN(3) > 0 {
+			limit := 1 + random.Int64N([]int64{5, 40}[random.IntN(2)])
+			submitJob(anyUser(), labProject, anyQueue(), 1+random.Uint64N(min(2, wideCores-1)), limit)
 		}
 		taken := c.one.takeAny()
 		if slices.ContainsFunc(taken, func(j *pb.TakenJob) bool { return j.Id == wide }) {
@@ -95,20 +97,76 @@ func TestBackfillNeverDelaysTheJobThatItPasses(t *testing.T) {
 	}
 }
 
+func timedJob(cores, seconds uint64) *pb.JobSpec {
+	s := jobOf(labProject, cores*1000)
+	s.TimeLimitSeconds = seconds
+	return s
+}
+
+func TestBackfillDoesNotWidenItsOwnGap(t *testing.T) {
+	t.Parallel()
+	c := newQuotaCentre(t)
+	c.setLabQuota(coresResource, "8")
+	c.one.run(c.submit(c.paul, timedJob(3, 1200)))
+	c.one.run(c.submit(c.paul, timedJob(1, 3600)))
+	c.submit(c.paul, timedJob(7, 60))
+	c.Wait(11 * minute)
+	c.submit(c.marie, timedJob(1, 60))
+	c.submit(c.marie, timedJob(1, 2000))
+	c.one.expectToTake(1)
+}
+
+func TestBackfillPassesAJobThatItselfWaitsForALargerOne(t *testing.T) {
+	t.Parallel()
+	c := newQuotaCentre(t)
+	c.setLabQuota(coresResource, "8")
+	c.one.run(c.submit(c.paul, timedJob(1, 3600)))
+	c.submit(c.paul, timedJob(8, 60))
+	c.submit(c.paul, timedJob(7, 3600))
+	c.Wait(11 * minute)
+	quick := c.submit(c.marie, timedJob(1, 60))
+	if got := c.one.expectToTake(1)[0].Id; got != quick {
+		t.Errorf("job %s starts, want %s", got, quick)
+	}
+}
+
+func TestBackfillExpectsACancelledRunToEndNow(t *testing.T) {
+	t.Parallel()
+	c := newQuotaCentre(t)
+	c.setLabQuota(coresResource, "8")
+	cancelled := c.submit(c.paul, timedJob(1, 3600))
+	c.one.run(cancelled)
+	c.submit(c.paul, timedJob(8, 60))
+	c.Wait(11 * minute)
+	c.submit(c.marie, timedJob(1, 60))
+	fsmtest.Must(c.paul, job.Cancel, &pb.CancelJobsRequest{Ids: []string{cancelled}})
+	c.one.expectToTake(0)
+}
+
+func TestSubmittersTakeTurnsInAGap(t *testing.T) {
+	t.Parallel()
+	c := newQuotaCentre(t)
+	c.setLabQuota(coresResource, "8")
+	c.one.run(c.submit(c.Operator, timedJob(6, 3600)))
+	c.submit(c.Operator, timedJob(8, 60))
+	c.Wait(11 * minute)
+	c.submit(c.paul, timedJob(1, 60))
+	c.submit(c.paul, timedJob(1, 60))
+	hers := c.submit(c.marie, timedJob(1, 60))
+	if got := c.one.expectToTake(2)[1].Id; got != hers {
+		t.Errorf("job %s starts second, want %s", got, hers)
+	}
+}
+
 func TestBackfillWakesAWorker(t *testing.T) {
 	t.Parallel()
 	c := newQuotaCentre(t)
 	c.setLabQuota(coresResource, "8")
-	lasting := func(cores, seconds uint64) *pb.JobSpec {
-		s := jobOf(labProject, cores*1000)
-		s.TimeLimitSeconds = seconds
-		return s
-	}
-	c.one.run(c.submit(c.paul, lasting(1, 3600)))
-	c.submit(c.paul, lasting(8, 60))
+	c.one.run(c.submit(c.paul, timedJob(1, 3600)))
+	c.submit(c.paul, timedJob(8, 60))
 	c.Wait(11 * minute)
-	long := c.submit(c.marie, lasting(1, 3000))
-	quick := c.submit(c.marie, lasting(1, 2900))
+	long := c.submit(c.marie, timedJob(1, 3000))
+	quick := c.submit(c.marie, timedJob(1, 2900))
 	c.expectQuotaWait(long, "time limit ends by")
 	if woken, seen := c.countWoken(3), c.startable(free); woken != 1 || seen != 1 {
 		t.Errorf("%d workers are woken and a scaler sees %d jobs, want 1", woken, seen)

@@ -3,7 +3,6 @@ package job
 import (
 	"iter"
 
-	"acquired/fsm/claim"
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/system"
@@ -26,9 +25,9 @@ type quotaSearch struct {
 	overdue map[place]bool
 	// countingQueues is nil until it is needed.
 	countingQueues []queue
-	// mayBackfill and outlook are for quota_backfill.go. outlook is nil until it is needed.
+	// mayBackfill and gaps are for quota_backfill.go. gaps is nil until it is needed.
 	mayBackfill bool
-	outlook     *claim.Outlook
+	gaps        *gapSearch
 }
 
 func newQuotaSearch() quotaSearch {

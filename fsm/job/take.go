@@ -115,8 +115,8 @@ type found struct {
 	bench bench
 	lane  lane
 	job   command.ID
-	// isBackfill is set if it uses room that a quota keeps for a larger job.
-	isBackfill bool
+	// keepsTurn is set if it passes a larger job of its own submitter, which would otherwise lose its place.
+	keepsTurn bool
 }
 
 // lanes gives the lanes of a queue with jobs for the worker, in the order in which they are served.
@@ -130,6 +130,7 @@ func (c *chooser) lanes(q *queue) iter.Seq[found] {
 			yield(p.found)
 			return
 		}
+		c.gaps = nil
 		endBy := c.w.deadlineIn(c.r, q)
 		efforts := make(map[submitter]effort)
 		for s := range shares.From(c.r, shareKey{queue: q.number}) {
@@ -184,7 +185,7 @@ func (c *chooser) atBench(q *queue, b *bench, endBy int64, spent *effort, yield 
 			continue
 		}
 		var id command.ID
-		var hasJob, isBackfill bool
+		var hasJob, isBackfill, keepsTurn bool
 		examined := c.examine(&spent.fitting, func() {
 			if c.maySend(q, b, &l) {
 				id, hasJob = c.firstEndingBy(&l, c.deadline(q, endBy))
@@ -192,12 +193,13 @@ func (c *chooser) atBench(q *queue, b *bench, endBy int64, spent *effort, yield 
 			}
 			if isBackfill {
 				id, hasJob = c.backfill(q, b, &l, c.deadline(q, endBy))
+				keepsTurn = hasJob && c.passesOwnJob(q, b, &l)
 			}
 		})
 		if !examined {
 			break
 		}
-		if hasJob && !yield(found{*b, l, id, isBackfill}) {
+		if hasJob && !yield(found{*b, l, id, keepsTurn}) {
 			return false
 		}
 	}
@@ -317,7 +319,7 @@ const hostFormat = 7
 func start(tx *command.Tx, q *queue, next *found, w *worker) (token uint64) {
 	j, _ := jobs.Get(tx, next.job)
 	o := mustOrder(tx, next.job)
-	if !next.isBackfill {
+	if !next.keepsTurn {
 		next.bench.serve(tx)
 	}
 	j.become(tx, q, running)
