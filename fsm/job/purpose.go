@@ -56,6 +56,9 @@ func (t *tab) findPurchase(r kv.Reader) *usage.Purchase {
 		p = t.purchaseFormat3(r)
 	}
 	p.Name = t.name()
+	if t.roundsUp {
+		p.RoundedUpFrom = t.used
+	}
 	return &p
 }
 

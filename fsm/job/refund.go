@@ -54,7 +54,6 @@ func refund(tx *command.Tx, req *pb.RefundJobRequest) (*pb.CreditResponse, error
 				return nil, err
 			}
 			t.adoptPayments(tx)
-			c.cost = t.withRemainder(c.cost)
 		}
 		refundable[i] = j.itemOn(c.tab).Refundable(tx, c.cost, j.arrayCostOn(tx, c.tab))
 		total, _ = total.Add(refundable[i])

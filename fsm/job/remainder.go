@@ -72,16 +72,6 @@ func (t *tab) cost() money.Amount {
 	return wholes(t.used, usage.Down)
 }
 
-// withRemainder returns a cost in parts. If that is the tab's whole cost, it includes the carried
-// fractions, so that a refund can return all that the tab paid.
-func (t *tab) withRemainder(cost money.Amount) money.Amount {
-	if !t.roundsUp || cost != t.used {
-		return cost
-	}
-	paid, _ := times(t.cost(), parts)
-	return paid
-}
-
 // dropRemainders forgives the fractions of a project or an account that is removed.
 func dropRemainders(tx *command.Tx, p path.Path) {
 	if tx.Format < remainderFormat || !tree.IsProject(p) && !ledger.Accounts.Covers(p) {

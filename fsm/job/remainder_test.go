@@ -10,11 +10,12 @@ import (
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"
+	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
 // TestShortJobsPayTheirTotal runs random short jobs of two projects and a named account. Each payer must
-// have paid its own total, rounded down once, and get all of it back if every job is refunded.
+// have paid its own total, rounded down once, and get all of it back if every job is refunded or voided.
 func TestShortJobsPayTheirTotal(t *testing.T) {
 	t.Parallel()
 	const millisecondsPerCent = 9000 // at 4.00 an hour
@@ -59,6 +60,14 @@ func TestShortJobsPayTheirTotal(t *testing.T) {
 			}
 		}
 		for _, id := range ids {
+			switch random.IntN(3) {
+			case 0:
+				fsmtest.Must(c.Operator, usage.Void, &pb.VoidUsageRequest{Resource: cluster, Ids: []string{id + "/1"}, Reason: "an outage"})
+				continue
+			case 1: // the job leaves the tab that paid
+				fsmtest.Must(c.paul, job.Retry, &pb.RetryJobsRequest{Ids: []string{id}})
+				fsmtest.Must(c.paul, job.Cancel, &pb.CancelJobsRequest{Ids: []string{id}})
+			}
 			_, err := fsmtest.Do(c.Operator, job.Refund, &pb.RefundJobRequest{Id: id, Reason: "an outage"})
 			if err != nil && !strings.Contains(err.Error(), "nothing left to refund") {
 				t.Fatal(err)

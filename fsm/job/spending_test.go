@@ -45,3 +45,19 @@ func TestRechargesNameTheJobsThatAnAccountPaid(t *testing.T) {
 		}
 	}
 }
+
+func TestRechargesNameTheJobThatPaidACarriedFraction(t *testing.T) {
+	t.Parallel()
+	c := newCentre(t).withLab("100.00")
+	c.setPayer("", nil, grantA)
+	var last string
+	for range 2 {
+		last = c.submit(c.paul, labJob(1))
+		c.runAll(8100, 0) // 0.009 each
+	}
+	rows := mustAsk(c, usage.Recharges, &pb.RechargesRequest{Project: lab, By: "job"}).Rows
+	isPayment := func(r *pb.Recharge) bool { return r.Amount == "0.01" && slices.Contains(r.Jobs, last+"/1") }
+	if !slices.ContainsFunc(rows, isPayment) {
+		t.Errorf("got %v, want 0.01 for job %s", rows, last)
+	}
+}

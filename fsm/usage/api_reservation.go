@@ -25,6 +25,8 @@ type Purchase struct {
 	Resource uint64
 	// UsedAt is a time in the month that the next payment is for, if that is not the current one. It is not stored.
 	UsedAt int64
+	// RoundedUpFrom is its whole cost in parts, if that is rounded up. Only its captures store it.
+	RoundedUpFrom money.Amount
 }
 
 func (p *Purchase) internal() *funds.Purchase { return (*funds.Purchase)(p) }

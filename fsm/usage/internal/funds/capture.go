@@ -34,6 +34,8 @@ type Capture struct {
 	Refunds uint64
 	// Credits is empty before format 6.
 	Credits []CapturedCredit
+	// RoundedUpFrom is that of its Purchase. It is zero before format 7.
+	RoundedUpFrom money.Amount
 }
 
 func (c *Capture) fields(f kv.Fields) kv.Fields {
@@ -42,10 +44,14 @@ func (c *Capture) fields(f kv.Fields) kv.Fields {
 	f = f.Text(&p.Kind).With(p.Project.Fields, p.Person.Fields).Path(&p.Resource).Text(&p.Plan)
 	f = f.Uint(&c.Resource).With(c.Payee.Fields).Text(&c.Asset).Uint8(&c.Scale).Int(&c.LastPaid).Uint(&c.Refunds)
 	f = kv.List(f, &c.Payments, 2*MaxAllocations, (*CapturedPayment).fields)
-	if f.End(len(c.Credits) == 0) {
+	if f.End(len(c.Credits) == 0 && c.RoundedUpFrom.IsZero()) {
 		return f
 	}
-	return kv.List(f, &c.Credits, MaxCredits, (*CapturedCredit).fields)
+	f = kv.List(f, &c.Credits, MaxCredits, (*CapturedCredit).fields)
+	if f.End(c.RoundedUpFrom.IsZero()) {
+		return f
+	}
+	return f.Amount(&c.RoundedUpFrom)
 }
 
 // CapturedPayment is what one account paid, less refunds.

@@ -12,6 +12,7 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
+	"acquired/fsm/usage/internal/plan"
 	"acquired/fsm/usage/internal/schema"
 )
 
@@ -25,6 +26,8 @@ type Purchase struct {
 	Resource uint64
 	// UsedAt is a time in the month that the next payment is for, if that is not the current one. It is not stored.
 	UsedAt int64
+	// RoundedUpFrom is its whole cost in parts, if that is rounded up. Only its captures store it.
+	RoundedUpFrom money.Amount
 }
 
 // Fields is its [kv.Layout], without Name.
@@ -49,7 +52,7 @@ func (p *Purchase) record(tx *command.Tx, hold string, budget BudgetKey, amount 
 // captureOf returns the description of a capture, without its month.
 func (p *Purchase) captureOf(r kv.Reader, h *ledger.DomainHold) Capture {
 	return Capture{
-		Key: CaptureKey{name: p.Name}, Purpose: p.Purpose, Resource: p.Resource,
+		Key: CaptureKey{name: p.Name}, Purpose: p.Purpose, Resource: p.Resource, RoundedUpFrom: p.RoundedUpFrom,
 		Payee: project.Paying{ID: h.CreditID, Path: h.Credit}, Asset: h.Asset, Scale: ledger.ScaleOf(r, h.Asset),
 	}
 }
@@ -65,6 +68,16 @@ func paymentFrom(r kv.Reader, h *ledger.DomainHold, budget BudgetKey, amount mon
 // CapturesOf returns the captures of the purchase with a name, oldest first.
 func CapturesOf(r kv.Reader, name string) []Capture {
 	return slices.Collect(Captures.Between(r, CaptureKey{name, 0}, CaptureKey{name, schema.MaxTime}))
+}
+
+// RoundAsPaid converts some of a purchase's cost from parts to minor units. It rounds down, except for
+// the whole cost of a purchase that was rounded up.
+func RoundAsPaid(captures []Capture, parts money.Amount) money.Amount {
+	direction := plan.Down
+	if len(captures) > 0 && captures[0].RoundedUpFrom == parts {
+		direction = plan.Up
+	}
+	return money.FromBig(PartsToMinorUnits(parts.Big(), direction))
 }
 
 // Adopt creates the captures of what a purchase paid before format 4, from the ledger. It does nothing

@@ -74,7 +74,13 @@ func wholeUnits(parts money.Amount) money.Amount {
 }
 
 // Refunded returns how much of the item's cost was given back, in minor units.
-func (it Item) Refunded(r kv.Reader) money.Amount { return wholeUnits(it.refunds(r)[0].total) }
+func (it Item) Refunded(r kv.Reader) money.Amount {
+	total := it.refunds(r)[0].total
+	if total.IsZero() {
+		return total
+	}
+	return funds.RoundAsPaid(funds.CapturesOf(r, it.Purchase), total)
+}
 
 // Refundable returns how much can still be refunded, in minor units. The costs of the item and of
 // its group are in parts.
@@ -82,7 +88,7 @@ func (it Item) Refundable(r kv.Reader, cost, groupCost money.Amount) money.Amoun
 	captures := funds.CapturesOf(r, it.Purchase)
 	left, costs := money.Max, [...]money.Amount{cost, groupCost}
 	for i, row := range it.refunds(r) {
-		left = schema.MinAmount(left, schema.SubOrZero(wholeUnits(costs[i]), wholeUnits(row.total)))
+		left = schema.MinAmount(left, schema.SubOrZero(funds.RoundAsPaid(captures, costs[i]), funds.RoundAsPaid(captures, row.total)))
 	}
 	return limitRefund(captures, left)
 }
@@ -111,8 +117,9 @@ func (it Item) refundVoided(tx *command.Tx, cost money.Amount, cause *posting.Ca
 		row.total, row.unmatched = after, schema.SubOrZero(row.unmatched, matched)
 		refundedItems.Put(tx.Tx, row)
 	}
-	amount := schema.SubOrZero(wholeUnits(after), wholeUnits(before))
-	amount = limitRefund(funds.CapturesOf(tx, it.Purchase), amount)
+	captures := funds.CapturesOf(tx, it.Purchase)
+	amount := schema.SubOrZero(funds.RoundAsPaid(captures, after), funds.RoundAsPaid(captures, before))
+	amount = limitRefund(captures, amount)
 	return refundPurchase(tx, it.Purchase, amount, cause)
 }
 

@@ -104,11 +104,12 @@ func (page *spendingPage) addBilledJob(all *portions, s *bill.Series, r *bill.Re
 	}
 }
 
-// addPaidJob lists a run with its own cost, rounded down, and divided as the payment of its submission was.
+// addPaidJob lists a run with its own cost, rounded and divided as the payment of its submission was.
 func (page *spendingPage) addPaidJob(all *portions, s *bill.Series, r *bill.Record) {
 	charge := meter.ChargeOf(page.v, r)
-	cost := funds.PartsToMinorUnits(charge.Cost.Big(), plan.Down)
-	for _, c := range funds.CapturesOf(page.v, charge.Item.Purchase) {
+	captures := funds.CapturesOf(page.v, charge.Item.Purchase)
+	cost := funds.RoundAsPaid(captures, charge.Cost).Big()
+	for _, c := range captures {
 		var paid schema.Amounts
 		for _, payment := range c.Payments {
 			paid = append(paid, payment.Amount.Big())
