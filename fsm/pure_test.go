@@ -242,7 +242,7 @@ var layers = []struct{ of, may, instead string }{
 	{"server/internal/...", nodeBase + "fsm/... client server/password server/pki server/signature server/sshlogin server/textfile server/token " +
 		"server/rest server/internal/invitation server/internal/dav server/internal/formfile server/internal/blob server/internal/filestore server/internal/upkeep server/internal/idp server/internal/limit server/internal/secrets server/internal/authn server/internal/rpc", "a service uses rpc.Backend, not the store or another service"},
 	{"server/servertest", "proto/... fsm/... client client/service server/... cmd/acquired/access/universe", "only tests import it; it loads the starter tree, and runs no command"},
-	{"server/...", "proto/... fsm/... client client/history client/person server/...", "what the command line and the server share goes into the server"},
+	{"server/...", "proto/... fsm/... client client/drive client/history client/person server/...", "what the command line and the server share goes into the server"},
 }
 
 const domainRule = "domains import one way: tree, identity, acl, ledger, project, claim, usage, and then job or drive; " +

@@ -165,7 +165,7 @@ func (n *node) pagesWithMarker() (found []string) {
 		for _, match := range pageLink.FindAllStringSubmatch(shown, -1) {
 			link := html.UnescapeString(match[1])
 			page, _, _ := strings.Cut(link, "?")
-			isContent := page == "/files/download" // which no backup has
+			isContent := page == "/files/download" || page == "/files/zip" // which no backup has
 			if !isContent && !slices.Contains(queue, link) && queries[page] < maxQueries {
 				queries[page]++
 				queue = append(queue, link)
