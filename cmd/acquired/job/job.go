@@ -390,6 +390,9 @@ func hintPayer(err error) error {
 	if f, ok := errors.AsType[*fault.Fault](err); ok && f.Details["reason"] == "quota" {
 		return cli.WithHint(err, "submit a smaller job, or ask for a larger quota: acquired request make -- quota set ...")
 	}
+	if f, ok := errors.AsType[*fault.Fault](err); ok && f.Kind == fault.Conflict && f.Details["project"] != "" && f.Details["resource"] != "" {
+		return cli.WithHint(err, "allocations and payers for other resources do not count: %s needs one that covers %s", f.Details["project"], f.Details["resource"])
+	}
 	if errors.Is(err, fault.Insufficient) {
 		return cli.WithHint(err, "acquired job quote says what it may cost")
 	}

@@ -113,6 +113,9 @@ func (s *queueSetup) create(ctx context.Context, c *client.Client, cmd *cobra.Co
 	if err := cli.CheckOneWrite(ctx, 2, "ask for queue create without --price, --submitters and --worker-context"); err != nil {
 		return err
 	}
+	if err := s.checkNew(ctx, c); err != nil {
+		return err
+	}
 	tx := client.NewTransaction(c)
 	if err := s.addPrices(ctx, c, tx); err != nil {
 		return err
@@ -140,6 +143,17 @@ func (s *queueSetup) create(ctx context.Context, c *client.Client, cmd *cobra.Co
 	s.result.Index = created.Index
 	for _, grant := range grants {
 		cli.Warn(cmd, strings.Join(grant.Warnings, "; "))
+	}
+	return nil
+}
+
+// checkNew tells a caller who repeats the command whether the first attempt succeeded.
+func (s *queueSetup) checkNew(ctx context.Context, c *client.Client) error {
+	if _, err := c.Acl.Describe(ctx, &pb.DescribeRequest{Path: s.result.Queue}); err == nil {
+		return cli.WithHint(fault.Exists.New("%s exists", s.result.Queue), "to see it: acquired queue show %s", s.result.Queue)
+	}
+	if s.workerContext != "" && cli.FileExists(s.workerContext) {
+		return cli.WithHint(fault.Exists.New("%s exists", s.workerContext), "each queue's worker gets its own context: name a new file with --worker-context")
 	}
 	return nil
 }
@@ -225,8 +239,6 @@ func (s *queueSetup) checkWorkerFlags(g *cli.Globals) error {
 		return cli.Usage("--worker-context and --files require each other: the worker's certificate is signed with ca.key from the cluster directory")
 	case s.files == "":
 		return nil
-	case cli.FileExists(s.workerContext):
-		return fault.Exists.New("%s exists", s.workerContext)
 	}
 	own, err := g.LoadContext()
 	if err != nil {

@@ -20,7 +20,7 @@ const countingHelp = `
 
 With --count-cores and the other --count flags, running jobs count against the quotas for a resource
 (quota set). A job then needs a project. It is refused if it exceeds a quota on its own, and otherwise
-waits for room. In change-queue, an empty value stops the counting.`
+waits for room. In queue change, an empty value stops the counting.`
 
 // withCountingFlags adds the flags that create-queue and change-queue have for quotas.
 func withCountingFlags(flags map[string]string) map[string]string {

@@ -69,7 +69,13 @@ func (e *waitExplainer) explain(ctx context.Context, c *client.Client, id string
 	}
 	e.asked = time.Now()
 	why, err := c.Job.Why(ctx, &pb.WhyJobRequest{Id: id})
-	if err != nil || why.State == "ended" || why.Reason == cmp.Or(e.reason, "running") {
+	if err != nil || why.State == "ended" {
+		return
+	}
+	if why.State == "running" { // also while it stops, or stores its results
+		why.Reason = "running"
+	}
+	if why.Reason == cmp.Or(e.reason, "running") {
 		return
 	}
 	e.reason = why.Reason
