@@ -127,7 +127,7 @@ func TestGrammarGuessesLeadToTheCommand(t *testing.T) {
 		"project payer new":     "did you mean project payer set?",
 		"ledger account create": "did you mean account create?",
 		"ledger account list":   "did you mean account list?",
-		"queue show":            "did you mean queue list?",
+		"queue show":            "runs queue show",
 		"identity logout":       "did you mean logout?",
 		"user login":            "did you mean login?",
 		"user password":         "did you mean identity password?",

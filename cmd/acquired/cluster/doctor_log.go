@@ -17,7 +17,7 @@ func keptLogOf(answer *pb.DoctorResponse) *keptLog {
 	if kept == nil {
 		return nil
 	}
-	return &keptLog{kept.FirstIndex, kept.BackupIndex, cli.FormatTime(kept.BackupUnixNanos)}
+	return &keptLog{kept.FirstIndex, kept.BackupIndex, cli.FormatNanos(kept.BackupUnixNanos)}
 }
 
 // diagnoseKeptLog reports a log from which no point in time could be restored.
@@ -30,6 +30,6 @@ func diagnoseKeptLog(kept *keptLog, say say) {
 	case kept.FirstIndex > kept.BackupIndex+1:
 		say("log", "save a backup now; if this recurs, back up more often, or raise limits.keep_log and limits.keep_log_bytes",
 			"its log starts at index %d, and does not reach the last backup (index %d, %s), so it cannot restore to a point in time",
-			kept.FirstIndex, kept.BackupIndex, kept.BackupTime)
+			kept.FirstIndex, kept.BackupIndex, cli.TruncateTime(kept.BackupTime))
 	}
 }

@@ -125,7 +125,7 @@ func confirmRestore(cmd *cobra.Command, s snapshot, cluster string) error {
 	fmt.Fprintf(cmd.ErrOrStderr(), "This replaces the state of cluster %s by that of cluster %s at index %d, saved %s.\n",
 		cluster, s.Cluster, s.Index, s.Time)
 	if s.LastWrite != "" {
-		fmt.Fprintf(cmd.ErrOrStderr(), "Its last write is from %s.\n", s.LastWrite)
+		fmt.Fprintf(cmd.ErrOrStderr(), "Its last write is from %s.\n", cli.TruncateTime(s.LastWrite))
 	}
 	return cli.Confirm(cmd.Context(), in, cmd.ErrOrStderr(), "nothing was restored")
 }

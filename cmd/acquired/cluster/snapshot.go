@@ -66,7 +66,7 @@ func (s snapshot) Table(w io.Writer) {
 	cli.Row(w, "state format", cli.Number(uint64(s.StateFormat)))
 	cli.Row(w, "file format", cli.Number(s.Format))
 	cli.Row(w, "hash", s.Hash)
-	cli.Row(w, "last write", cmp.Or(s.LastWrite, "not recorded"))
+	cli.Row(w, "last write", cmp.Or(cli.TruncateTime(s.LastWrite), "not recorded"))
 	cli.Row(w, "time", s.Time)
 	cli.Row(w, "version", cli.OrDash(s.Version))
 	cli.Row(w, "verified", "yes")
@@ -95,7 +95,7 @@ func inspectOpen(file *os.File, identity identityFlag) (snapshot, error) {
 	s := snapshot{
 		File: path, Cluster: manifest.Cluster, Node: manifest.Node, Index: manifest.Index, Term: manifest.Term,
 		Format: uint64(manifest.Format), Hash: manifest.Hash, Version: manifest.Version, Verified: true, StateFormat: manifest.StateFormat,
-		Time: time.Unix(0, manifest.UnixNanos).UTC().Format(time.RFC3339), LastWrite: cli.FormatTime(manifest.LastWriteUnixNanos),
+		Time: time.Unix(0, manifest.UnixNanos).UTC().Format(time.RFC3339), LastWrite: cli.FormatNanos(manifest.LastWriteUnixNanos),
 	}
 	for _, part := range manifest.Files {
 		s.Size += uint64(part.Size)

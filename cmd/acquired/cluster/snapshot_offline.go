@@ -116,7 +116,7 @@ func (f *offlineFlags) save(cmd *cobra.Command, g *cli.Globals, path string) err
 		Incomplete: report.Incomplete, Superseded: report.Superseded, Quarantine: report.Quarantine,
 	}
 	const sentence = "Saved and verified %s, with the state of %s at index %d\n%s\nLast write in the snapshot: %s"
-	return g.Output.Show(cmd.OutOrStdout(), cli.Say(result, sentence, path, saved.Node, saved.Index, f.describeLogEnd(report), saved.LastWrite))
+	return g.Output.Show(cmd.OutOrStdout(), cli.Say(result, sentence, path, saved.Node, saved.Index, f.describeLogEnd(report), cli.TruncateTime(saved.LastWrite)))
 }
 
 func (f *offlineFlags) stream(cmd *cobra.Command) error {

@@ -166,7 +166,7 @@ func checkUpgrade(ctx context.Context, c *client.Client) (checkedUpgrade, error)
 	}
 	result := checkedUpgrade{Format: status.Format, NewFormat: max(status.Format, system.Format), Notes: []upgradeNote{}}
 	for format := max(status.Format, 1); format < system.Format; format++ {
-		result.Documents = append(result.Documents, fmt.Sprintf("docs/upgrade/from-%d.md", format))
+		result.Documents = append(result.Documents, "docs/upgrade/"+fmt.Sprintf("from-%d.md", format))
 	}
 	for _, check := range upgradeChecks {
 		if len(check.formats) > 0 && !slices.Contains(check.formats, status.Format) {

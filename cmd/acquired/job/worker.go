@@ -12,6 +12,7 @@ import (
 
 	"acquired/client/drive"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/worker"
 	pb "acquired/proto/acquired/v1"
 )
@@ -32,8 +33,9 @@ func WorkerCommand(g *cli.Globals) *cobra.Command {
 func runCommand(g *cli.Globals) *cobra.Command {
 	var f workerFlags
 	cmd := &cobra.Command{
-		Use:   "run QUEUE... [-- COMMAND...]",
-		Short: "Take jobs from queues and run them, until interrupted",
+		Use:         "run QUEUE... [-- COMMAND...]",
+		Short:       "Take jobs from queues and run them, until interrupted",
+		Annotations: help.Everyday(),
 		Long: `run takes as many jobs as fit and runs the command of each. With a COMMAND it runs only that
 program, and appends the job's command as arguments.
 
