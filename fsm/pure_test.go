@@ -135,7 +135,7 @@ func TestTheMachineImportsNothingImpure(t *testing.T) {
 }
 
 // base is what every domain may import.
-const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/facts fsm/internal/input fsm/internal/keylimit fsm/internal/migration fsm/internal/partial fsm/internal/past fsm/internal/pause fsm/internal/permission fsm/internal/tenure fsm/internal/personal fsm/internal/userlimit "
+const base = "proto/... fsm/kv fsm/path fsm/command fsm/money fsm/unit fsm/calendar fsm/internal/budget fsm/internal/facts fsm/internal/input fsm/internal/keylimit fsm/internal/migration fsm/internal/partial fsm/internal/past fsm/internal/pause fsm/internal/permission fsm/internal/slurmtag fsm/internal/tenure fsm/internal/personal fsm/internal/userlimit "
 
 // billingBase is what every package of billing may import.
 const billingBase = base + "fsm/internal/pool fsm/internal/admission fsm/audit fsm/system fsm/tree fsm/identity fsm/acl fsm/notify fsm/ledger fsm/project "
@@ -173,6 +173,7 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/internal/repeat", "proto/...", "it only reads requests and responses"},
 	{"fsm/internal/salt", "fsm/command", "it only hashes"},
 	{"fsm/internal/pause", base, "domains define their effects in it"},
+	{"fsm/internal/slurmtag", base, "acl guards these annotations, and usage reads them"},
 	{"fsm/internal/keylimit", base + "fsm/tree", "identity stores the limits, and acl and the domains ask them"},
 	{"fsm/internal/permission", base, "the tree keeps its records with their nodes, and acl says what they mean"},
 	{"fsm/internal/userlimit", base, "every domain counts in it, the tree included"},

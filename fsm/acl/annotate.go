@@ -29,6 +29,9 @@ func (c *changer) annotate(req *pb.Annotate) (written tree.Header, err error) {
 	if err := checkAnnotation(a, req.IfVersion); err != nil {
 		return written, err
 	}
+	if err := c.mayLiftSlurmTag(n.Path, a.Tag, a.Unique); err != nil {
+		return written, err
+	}
 	if a.Tag == tree.TagSSHKey {
 		if err := identity.MayAddSSHKey(c.tx, n.Path, a.EndUnixNanos); err != nil {
 			return written, err
@@ -286,6 +289,9 @@ func (c *changer) unannotate(req *pb.Unannotate) error {
 	}
 	if req.IfVersion < tree.AnyVersion {
 		return fault.Invalid.New("version %d: what must be there is a version, or 0 for whatever there is", req.IfVersion)
+	}
+	if err := c.mayLiftSlurmTag(n.Path, req.Tag, req.Unique); err != nil {
+		return err
 	}
 	if err := c.takeOff(n.Path, req); err != nil {
 		return about(n.Path, req.Tag, req.Unique, err)

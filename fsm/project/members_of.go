@@ -12,3 +12,6 @@ import (
 func MembersOf(r kv.Reader, p path.Path) iter.Seq[path.Path] {
 	return identity.AppliedTo(r, role(p, member))
 }
+
+// EndOfMember returns the log time at which a membership ends, or 0.
+func EndOfMember(r kv.Reader, principal, p path.Path) int64 { return membershipOf(r, principal, p).end }

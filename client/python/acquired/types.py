@@ -8186,6 +8186,8 @@ class RosterResponse:
     """Set between a restore and Cluster.Resume. If a user who is to be blocked has a waiting job that was
     submitted before this time, the connector cancels nothing, and saves until_resume.
     """
+    has_managers: bool = False
+    """The projects name their managers, which older releases do not."""
 
 
 @dc.dataclass
@@ -8204,7 +8206,7 @@ class RosterProject:
     allowance: t.Optional[AllowanceState] = None
     """Set if the project pays, or still has an allowance."""
     details: t.List[RosterMember] = dc.field(default_factory=builtins.list)
-    """Those of the members who have a Unix name or a cap."""
+    """Those of the members who have a Unix name, a cap, a restriction or an end."""
     binding: t.Optional[AccountBinding] = None
     barred: str = ""
     """Why the project must not use the resource, or empty."""
@@ -8212,6 +8214,10 @@ class RosterProject:
     """The project has funds, and all of them are for other resources."""
     archived: bool = False
     """The project is barred because it is archived, which needs no attention."""
+    managers: t.List[str] = dc.field(default_factory=builtins.list)
+    """The Unix names of the manager and deputies who are not disabled, even if they must not submit jobs."""
+    not_added_by: str = ""
+    """The annotation, as PATH#TAG-N, because of which the project gets no new account on this cluster."""
 
 
 @dc.dataclass
@@ -8225,6 +8231,12 @@ class RosterMember:
     """
     running: int = 0
     """As in the last MemberRunning."""
+    not_added_by: str = ""
+    """The annotation, as PATH#TAG-N, because of which the member is neither added nor unblocked on this
+    cluster.
+    """
+    end_unix_nanos: int = 0
+    """When the member's access ends, or 0."""
 
 
 @dc.dataclass

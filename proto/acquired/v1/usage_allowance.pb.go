@@ -517,8 +517,10 @@ type RosterResponse struct {
 	// Set between a restore and Cluster.Resume. If a user who is to be blocked has a waiting job that
 	// was submitted before this time, the connector cancels nothing, and saves until_resume.
 	HoldJobsBeforeUnixNanos *int64 `protobuf:"varint,60,opt,name=hold_jobs_before_unix_nanos,json=holdJobsBeforeUnixNanos,proto3,oneof" json:"hold_jobs_before_unix_nanos,omitempty"`
-	unknownFields           protoimpl.UnknownFields
-	sizeCache               protoimpl.SizeCache
+	// The projects name their managers, which older releases do not.
+	HasManagers   bool `protobuf:"varint,70,opt,name=has_managers,json=hasManagers,proto3" json:"has_managers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RosterResponse) Reset() {
@@ -600,6 +602,13 @@ func (x *RosterResponse) GetHoldJobsBeforeUnixNanos() int64 {
 	return 0
 }
 
+func (x *RosterResponse) GetHasManagers() bool {
+	if x != nil {
+		return x.HasManagers
+	}
+	return false
+}
+
 type RosterProject struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -615,7 +624,7 @@ type RosterProject struct {
 	Payer string `protobuf:"bytes,7,opt,name=payer,proto3" json:"payer,omitempty"`
 	// Set if the project pays, or still has an allowance.
 	Allowance *AllowanceState `protobuf:"bytes,8,opt,name=allowance,proto3" json:"allowance,omitempty"`
-	// Those of the members who have a Unix name or a cap.
+	// Those of the members who have a Unix name, a cap, a restriction or an end.
 	Details []*RosterMember `protobuf:"bytes,9,rep,name=details,proto3" json:"details,omitempty"`
 	Binding *AccountBinding `protobuf:"bytes,10,opt,name=binding,proto3" json:"binding,omitempty"`
 	// Why the project must not use the resource, or empty.
@@ -623,7 +632,11 @@ type RosterProject struct {
 	// The project has funds, and all of them are for other resources.
 	FundedElsewhere bool `protobuf:"varint,12,opt,name=funded_elsewhere,json=fundedElsewhere,proto3" json:"funded_elsewhere,omitempty"`
 	// The project is barred because it is archived, which needs no attention.
-	Archived      bool `protobuf:"varint,30,opt,name=archived,proto3" json:"archived,omitempty"`
+	Archived bool `protobuf:"varint,30,opt,name=archived,proto3" json:"archived,omitempty"`
+	// The Unix names of the manager and deputies who are not disabled, even if they must not submit jobs.
+	Managers []string `protobuf:"bytes,70,rep,name=managers,proto3" json:"managers,omitempty"`
+	// The annotation, as PATH#TAG-N, because of which the project gets no new account on this cluster.
+	NotAddedBy    string `protobuf:"bytes,71,opt,name=not_added_by,json=notAddedBy,proto3" json:"not_added_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -749,6 +762,20 @@ func (x *RosterProject) GetArchived() bool {
 	return false
 }
 
+func (x *RosterProject) GetManagers() []string {
+	if x != nil {
+		return x.Managers
+	}
+	return nil
+}
+
+func (x *RosterProject) GetNotAddedBy() string {
+	if x != nil {
+		return x.NotAddedBy
+	}
+	return ""
+}
+
 type RosterMember struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Principal string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
@@ -758,7 +785,11 @@ type RosterMember struct {
 	// still use, the running ones included.
 	CapLeft *uint64 `protobuf:"varint,3,opt,name=cap_left,json=capLeft,proto3,oneof" json:"cap_left,omitempty"`
 	// As in the last MemberRunning.
-	Running       uint64 `protobuf:"varint,4,opt,name=running,proto3" json:"running,omitempty"`
+	Running uint64 `protobuf:"varint,4,opt,name=running,proto3" json:"running,omitempty"`
+	// The annotation, as PATH#TAG-N, because of which the member is neither added nor unblocked on this cluster.
+	NotAddedBy string `protobuf:"bytes,70,opt,name=not_added_by,json=notAddedBy,proto3" json:"not_added_by,omitempty"`
+	// When the member's access ends, or 0.
+	EndUnixNanos  int64 `protobuf:"varint,71,opt,name=end_unix_nanos,json=endUnixNanos,proto3" json:"end_unix_nanos,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -817,6 +848,20 @@ func (x *RosterMember) GetCapLeft() uint64 {
 func (x *RosterMember) GetRunning() uint64 {
 	if x != nil {
 		return x.Running
+	}
+	return 0
+}
+
+func (x *RosterMember) GetNotAddedBy() string {
+	if x != nil {
+		return x.NotAddedBy
+	}
+	return ""
+}
+
+func (x *RosterMember) GetEndUnixNanos() int64 {
+	if x != nil {
+		return x.EndUnixNanos
 	}
 	return 0
 }
@@ -1444,7 +1489,7 @@ const file_acquired_v1_usage_allowance_proto_rawDesc = "" +
 	"\x03tag\x18\x04 \x01(\tR\x03tag\x12\x14\n" +
 	"\x05limit\x18\x05 \x01(\rR\x05limit\x12\x16\n" +
 	"\x06cursor\x18\x06 \x01(\tR\x06cursor\x12\x18\n" +
-	"\acluster\x18\a \x01(\tR\acluster\"\xf0\x02\n" +
+	"\acluster\x18\a \x01(\tR\acluster\"\x99\x03\n" +
 	"\x0eRosterResponse\x126\n" +
 	"\bprojects\x18\x01 \x03(\v2\x1a.acquired.v1.RosterProjectR\bprojects\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1c\n" +
@@ -1452,9 +1497,10 @@ const file_acquired_v1_usage_allowance_proto_rawDesc = "" +
 	"\bposition\x18\x04 \x01(\v2\x1e.acquired.v1.ConnectorPositionR\bposition\x12\x1f\n" +
 	"\brestored\x18\x05 \x01(\x04H\x00R\brestored\x88\x01\x01\x12#\n" +
 	"\rmode_accepted\x18\x14 \x01(\bR\fmodeAccepted\x12A\n" +
-	"\x1bhold_jobs_before_unix_nanos\x18< \x01(\x03H\x01R\x17holdJobsBeforeUnixNanos\x88\x01\x01B\v\n" +
+	"\x1bhold_jobs_before_unix_nanos\x18< \x01(\x03H\x01R\x17holdJobsBeforeUnixNanos\x88\x01\x01\x12'\n" +
+	"\fhas_managers\x18F \x01(\bB\x04\x80\xa6&\x01R\vhasManagersB\v\n" +
 	"\t_restoredB\x1e\n" +
-	"\x1c_hold_jobs_before_unix_nanos\"\xd8\x03\n" +
+	"\x1c_hold_jobs_before_unix_nanos\"\xa2\x04\n" +
 	"\rRosterProject\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x18\n" +
@@ -1471,12 +1517,18 @@ const file_acquired_v1_usage_allowance_proto_rawDesc = "" +
 	" \x01(\v2\x1b.acquired.v1.AccountBindingR\abinding\x12\x16\n" +
 	"\x06barred\x18\v \x01(\tR\x06barred\x12)\n" +
 	"\x10funded_elsewhere\x18\f \x01(\bR\x0ffundedElsewhere\x12 \n" +
-	"\barchived\x18\x1e \x01(\bB\x04\x80\xa6&\x01R\barchived\"\x90\x01\n" +
+	"\barchived\x18\x1e \x01(\bB\x04\x80\xa6&\x01R\barchived\x12 \n" +
+	"\bmanagers\x18F \x03(\tB\x04\x80\xa6&\x01R\bmanagers\x12&\n" +
+	"\fnot_added_by\x18G \x01(\tB\x04\x80\xa6&\x01R\n" +
+	"notAddedBy\"\xe4\x01\n" +
 	"\fRosterMember\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1b\n" +
 	"\tunix_name\x18\x02 \x01(\tR\bunixName\x12\x1e\n" +
 	"\bcap_left\x18\x03 \x01(\x04H\x00R\acapLeft\x88\x01\x01\x12\x18\n" +
-	"\arunning\x18\x04 \x01(\x04R\arunningB\v\n" +
+	"\arunning\x18\x04 \x01(\x04R\arunning\x12&\n" +
+	"\fnot_added_by\x18F \x01(\tB\x04\x80\xa6&\x01R\n" +
+	"notAddedBy\x12*\n" +
+	"\x0eend_unix_nanos\x18G \x01(\x03B\x04\x80\xa6&\x01R\fendUnixNanosB\v\n" +
 	"\t_cap_left\"c\n" +
 	"\rMemberRunning\x12\x18\n" +
 	"\aproject\x18\x01 \x01(\tR\aproject\x12\x1c\n" +

@@ -8,6 +8,7 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/kv"
+	"acquired/fsm/notify"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/system"
@@ -86,6 +87,7 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 	if format >= 4 {
 		last, _ := system.LastRestore(v)
 		res.Restored = &last.Index
+		res.HasManagers = true
 	}
 	most, _ := command.Lines(req.Limit)
 	reads, sees, members := acl.MayOne(v, &v.Caller, v.Time, command.Read), acl.MayOne(v, &v.Caller, v.Time, command.View), 0
@@ -117,12 +119,13 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 			if text.Tag == req.Tag && text.InForce(v.Time) {
 				p.Annotation = text.Text
 			}
-			if text.Tag == noJobsTag && text.InForce(v.Time) {
-				applyNoJobs(v, p, text.Text, req.Cluster, resource.Path)
-			}
 		}
+		access := readRestrictions(v, n, req.Cluster, resource.Path)
+		access.leaveOut(p)
 		if system.CurrentFormat(v) >= 4 {
 			p.Details = funds.MemberDetails(v, n, resource, req, p.Members)
+			access.addDetails(p)
+			p.Managers = managersOf(v, n.Path, sees)
 		}
 		if valid, ok := funds.FundsOf(v, n.Path, resource.Path, req.Plan, v.Time); ok && reads(valid.Of) {
 			p.Payer = string(valid.Of)
@@ -136,6 +139,16 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 		res.Projects = append(res.Projects, p)
 	}
 	return res, nil
+}
+
+// managersOf returns Unix names. For a principal who has none yet, that is the last part of the path.
+func managersOf(r kv.Reader, of path.Path, sees func(path.Path) bool) (names []string) {
+	for _, manager := range notify.Manager(r, of) {
+		if sees(manager) && !identity.Disabled(r, manager) {
+			names = append(names, cmp.Or(identity.UnixName(r, manager), manager.Base()))
+		}
+	}
+	return names
 }
 
 func maySeeAllowances(_ kv.Reader, req *pb.AllowancesRequest) ([]command.Need, error) {
