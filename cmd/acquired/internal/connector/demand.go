@@ -54,7 +54,7 @@ func (r *round) isUncharged(j *job) bool {
 	return true
 }
 
-// pendingAt returns a job that could start if its gate let it, or nil.
+// pendingAt returns a job that needs room in its gate, or nil.
 func (r *round) pendingAt(j *job, p *project, g *gate) *pendingJob {
 	if g == nil || !j.eligible() {
 		return nil

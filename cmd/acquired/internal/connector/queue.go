@@ -72,10 +72,16 @@ func (j *job) costWithin(amount int64) int64 {
 
 func (j *job) pending() bool { return j.state == "PENDING" }
 
-// eligible reports whether the job waits only for money or for its turn. The latter need money too:
-// without it, they would lose their turn.
+// eligible reports whether the job is pending and not held. Whatever it waits for, it needs money to keep its turn.
 func (j *job) eligible() bool {
-	return j.pending() && (j.reason == limitReason || j.reason == "None" || j.reason == "Priority" || j.reason == "Resources")
+	// Examples are JobHeldUser, JobHoldMaxRequeue and "launch failed requeued held".
+	isHeld := strings.HasPrefix(j.reason, "JobHeld") || strings.HasPrefix(j.reason, "JobHold") || strings.Contains(j.reason, " held")
+	return j.pending() && !isHeld && j.reason != "DependencyNeverSatisfied"
+}
+
+// couldStart reports whether a pending job waits only for money or for its turn.
+func (j *job) couldStart() bool {
+	return j.reason == limitReason || j.reason == "None" || j.reason == "Priority" || j.reason == "Resources"
 }
 
 func (j *job) ended() bool {

@@ -89,10 +89,23 @@ func newSizing(project string, d *demand, state *pb.AllowanceState, aheadPercent
 	return s
 }
 
+// inOrderOfFunding returns the jobs that could start before the others.
+func (d *demand) inOrderOfFunding() []*pendingJob {
+	var first, later []*pendingJob
+	for _, j := range d.pending {
+		if j.couldStart() {
+			first = append(first, j)
+		} else {
+			later = append(later, j)
+		}
+	}
+	return append(first, later...)
+}
+
 // fundPending adds the jobs that the free funds can pay to their gates. Reserving for the others would
 // only keep the money from other clusters.
 func (s *sizing) fundPending(free int64) {
-	for _, j := range s.pending {
+	for _, j := range s.inOrderOfFunding() {
 		j.taskCost = j.costWithin((free - s.queued) / 60 * 60)
 		j.funded = min(j.wanted, (free-s.queued)/j.minuteCost())
 		need := j.funded * j.minuteCost()

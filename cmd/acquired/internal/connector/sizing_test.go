@@ -172,3 +172,13 @@ func TestAJobWithSeveralQOSGetsTheBestThatItsFundsAllow(t *testing.T) {
 		}
 	}
 }
+
+func TestJobsThatCouldStartAreFundedFirst(t *testing.T) {
+	g := &gate{}
+	later := &pendingJob{job: &job{reason: "BeginTime", cost: 600}, gate: g, wanted: 2}
+	next := &pendingJob{job: &job{reason: "Priority", cost: 600}, gate: g, wanted: 1}
+	newSizing("", &demand{gates: []*gate{g}, pending: []*pendingJob{later, next}}, &pb.AllowanceState{Funds: 1200}, 0)
+	if next.funded != 1 || later.funded != 1 {
+		t.Errorf("%d and %d tasks are funded, want 1 of each job", next.funded, later.funded)
+	}
+}
