@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -36,17 +35,14 @@ func ListAccounts(ctx context.Context, readOriginals OriginalsReader) (cluster s
 		return "", nil, err
 	}
 	var (
-		all    accounts
-		shares map[associationKey]share
-		rows   [][]string
-		reads  errgroup.Group
+		all          accounts
+		shares       map[associationKey]share
+		coordinators map[string][]string
+		reads        errgroup.Group
 	)
 	reads.Go(func() (err error) { all, err = readAccounts(ctx, config.cluster()); return err })
 	reads.Go(func() (err error) { shares, err = readShares(ctx, nil); return err })
-	reads.Go(func() (err error) {
-		rows, err = readTable(ctx, 2, "sacctmgr", "-nP", "show", "accounts", "WithCoord", "format=Account,Coordinators")
-		return err
-	})
+	reads.Go(func() (err error) { coordinators, err = readCoordinators(ctx); return err })
 	if err := reads.Wait(); err != nil {
 		return "", nil, err
 	}
@@ -54,12 +50,6 @@ func ListAccounts(ctx context.Context, readOriginals OriginalsReader) (cluster s
 	originals, err := readOriginals(ctx, config.cluster())
 	if err != nil {
 		return "", nil, err
-	}
-	coordinators := make(map[string][]string)
-	for _, row := range rows {
-		if row[1] != "" {
-			coordinators[row[0]] = strings.Split(row[1], ",")
-		}
 	}
 	names := slices.Sorted(maps.Keys(all))
 	slices.SortStableFunc(names, func(a, b string) int { return len(all.lineage(a)) - len(all.lineage(b)) })

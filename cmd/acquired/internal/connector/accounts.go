@@ -19,9 +19,6 @@ const billingLimit = "GrpTRESMins.billing"
 // blockLimits are all 0 for a blocked user. A QOS can override each, so it takes several.
 var blockLimits = [...]string{"MaxSubmitJobs", "GrpSubmitJobs", "MaxJobs", "GrpJobs"}
 
-// otherLimits are read only to see whether the site has restricted an account.
-const otherLimits = "Share,GrpTRES,GrpTRESRunMins,GrpWall,MaxTRES,MaxTRESMins,MaxWall,QOS,DefaultQOS"
-
 // associationKey names an account, or a user in an account, perhaps for one partition. The user is in lower case.
 type associationKey struct{ account, user, partition string }
 
@@ -47,6 +44,8 @@ type association struct {
 	// billing is GrpTRESMins=billing, and jobs has the values of blockLimits.
 	billing int64
 	jobs    [len(blockLimits)]int64
+	// others has the rest of its settings.
+	others limits
 	// planned means that the round is about to add it.
 	planned bool
 }
@@ -84,37 +83,27 @@ func (a *account) userAssociations() (list []*association) {
 	return list
 }
 
-// partitionsOfUsers returns the partitions to which the site has confined all users, or just "".
-func (a *account) partitionsOfUsers() (names []string) {
-	for _, associations := range a.users {
-		for _, user := range associations {
-			if !user.planned && !slices.Contains(names, user.key.partition) {
-				names = append(names, user.key.partition)
-			}
-		}
-	}
-	if len(names) == 0 || slices.Contains(names, "") {
-		return []string{""}
-	}
-	slices.Sort(names)
-	return names
-}
-
 // accounts are those of one cluster, by name.
 type accounts map[string]*account
 
 func readAccounts(ctx context.Context, cluster string) (accounts, error) {
-	format := "format=Account,User,Partition,ParentName,GrpTRESMins," + strings.Join(blockLimits[:], ",") + "," + otherLimits
-	rows, err := readTable(ctx, 10, "sacctmgr", "-nP", "show", "associations", "WOPLimits", "cluster="+cluster, format)
+	fields := slices.Concat([]string{"GrpTRESMins"}, blockLimits[:], siteFields[:])
+	format := "format=Account,User,Partition,ParentName," + strings.Join(fields, ",")
+	rows, err := readTable(ctx, 4+len(fields), "sacctmgr", "-nP", "show", "associations", "WOPLimits", "cluster="+cluster, format)
 	if err != nil {
 		return nil, err
 	}
 	all := accounts{}
 	for _, row := range rows {
-		found := association{key: associationKey{row[0], strings.ToLower(row[1]), row[2]}, userName: row[1], billing: billingIn(row[4])}
-		for i := range found.jobs {
-			if found.jobs[i], err = strconv.ParseInt(cmp.Or(row[5+i], "-1"), 10, 64); err != nil {
-				return nil, fmt.Errorf("sacctmgr printed %q as %s of %s", row[5+i], blockLimits[i], found.key)
+		found := association{key: associationKey{row[0], strings.ToLower(row[1]), row[2]}, userName: row[1]}
+		settings := limits{}
+		for i, field := range fields {
+			settings.add(field, row[4+i])
+		}
+		found.setLimits(settings)
+		for i, name := range blockLimits {
+			if found.jobs[i] == unset && settings[name] != "" {
+				return nil, fmt.Errorf("sacctmgr printed %q as %s of %s", settings[name], name, found.key)
 			}
 		}
 		a := all[row[0]]
@@ -122,8 +111,7 @@ func readAccounts(ctx context.Context, cluster string) (accounts, error) {
 			a = newAccount(association{}, "")
 			all[row[0]] = a
 		}
-		hasOthers := strings.Trim(row[9], "|") != "1" || strings.Count(row[4], "=") > strings.Count(row[4], "billing=") // 1 is the default share
-		a.restricted = a.restricted || hasOthers || row[2] != "" || found.hasJobLimits() && !found.isBlocked()
+		a.restricted = a.restricted || len(found.others) > 0 || row[2] != "" || found.hasJobLimits() && !found.isBlocked()
 		if user := found.key.user; user != "" {
 			a.users[user] = append(a.users[user], &found)
 		} else {

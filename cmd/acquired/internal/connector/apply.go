@@ -48,7 +48,7 @@ func (r *round) apply(ctx context.Context, c *changes) error {
 	if opened == nil {
 		opened = r.runAtOnce(ctx, r.modifyCalls(slices.Concat(c.limitsBack, c.unblocks)))
 	}
-	added := r.runInTurn(ctx, slices.Concat(r.accountCalls(c.accounts), r.memberCalls(c.members), r.defaultCalls(c.defaults)))
+	added := r.runInTurn(ctx, slices.Concat(coordinatorCalls(c.coordinators), r.accountCalls(c.accounts), r.memberCalls(c.members), r.defaultCalls(c.defaults)))
 	return errors.Join(blocked, cancelled, opened, added, r.save(ctx))
 }
 

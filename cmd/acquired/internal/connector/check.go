@@ -98,8 +98,8 @@ const (
 )
 
 func (r *Report) checkConfig(c slurmConfig) {
-	if parseVersion(c["SLURM_VERSION"]) != testedVersion {
-		r.add("warning", "the connector is not tested with Slurm "+c["SLURM_VERSION"]+", only with "+testedVersion.String(),
+	if !slices.Contains(testedVersions[:], parseVersion(c["SLURM_VERSION"])) {
+		r.add("warning", "the connector is not tested with Slurm "+c["SLURM_VERSION"]+", only with "+testedVersions[0].String()+" and "+testedVersions[1].String(),
 			"start with acquired slurm run --observe, compare its charges with sacct, and then enforce one project first")
 	}
 	if c["AccountingStorageType"] != slurmdbd {

@@ -42,6 +42,8 @@ type connector struct {
 	rescanAt time.Time
 	// lastLimits has the gates after the last round.
 	lastLimits map[associationKey]lastLimit
+	// noCoordinators has the blocked users who are known not to coordinate their accounts.
+	noCoordinators map[associationKey]bool
 	// problems are those of the last round, which have been logged.
 	problems map[string]bool
 	// held describes the changes of the last round that wait for confirmation, or is empty.

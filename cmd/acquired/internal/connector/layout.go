@@ -124,7 +124,7 @@ func (l *layout) assignNames() {
 	}
 	for _, p := range byAge {
 		name := cmp.Or(strings.ToLower(p.Annotation), p.account, accountmap.DefaultAccount(p.Path))
-		hasNoAccess := p.Barred != "" || p.FundedElsewhere && l.needsFunds(p)
+		hasNoAccess := p.Barred != "" || p.NotAddedBy != "" || p.FundedElsewhere && l.needsFunds(p)
 		if name == p.account || p.Binding.GetAccount() != "" || p.account == "" && hasNoAccess {
 			continue
 		}

@@ -16,6 +16,9 @@ const (
 	actionDefault    = "set default account"
 	actionAddAccount = "add account"
 	actionAddMember  = "add member"
+
+	actionRemoveCoordinator = "remove coordinator"
+	actionAddCoordinator    = "add coordinator"
 )
 
 // Change is one change to Slurm.
@@ -62,11 +65,11 @@ type Plan struct {
 // changes are those of a round, in the stages in which it makes them: whatever closes comes before
 // whatever opens.
 type changes struct {
-	blocks, cancels, limits, limitsBack, unblocks, accounts, members, defaults []*Change
+	blocks, cancels, limits, limitsBack, unblocks, coordinators, accounts, members, defaults []*Change
 }
 
 func (c *changes) all() (list []*Change) {
-	for _, stage := range [][]*Change{c.blocks, c.cancels, c.limits, c.limitsBack, c.unblocks, c.accounts, c.members, c.defaults} {
+	for _, stage := range [][]*Change{c.blocks, c.cancels, c.limits, c.limitsBack, c.unblocks, c.coordinators, c.accounts, c.members, c.defaults} {
 		list = append(list, stage...)
 	}
 	return list
@@ -80,7 +83,12 @@ func (r *round) plan(ctx context.Context) (*changes, error) {
 	c := &changes{}
 	r.forgetDeleted()
 	r.planBlocks(c)
+	r.keepEnds()
+	if err := r.planCoordinators(ctx, c); err != nil {
+		return nil, err
+	}
 	r.planUnblocks(c)
+	r.planCoordinatorsBack(c)
 	if err := r.planLimits(ctx, c); err != nil {
 		return nil, err
 	}

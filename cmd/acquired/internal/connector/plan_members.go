@@ -2,7 +2,6 @@ package connector
 
 import (
 	"cmp"
-	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -65,7 +64,7 @@ func (r *round) findLeavers() (leavers []*leaver, active int) {
 func (r *round) holdFor(leavers []*leaver, active int) string {
 	users, tasks := make(map[string]bool), 0
 	for _, l := range leavers {
-		if r.saved.originals[l.key].hasBlock() || r.layout.isArchived(l.key.account) {
+		if r.saved.originals[l.key].hasBlock() || r.isDecided(l.key) {
 			continue
 		}
 		if tasks += l.tasks(); !l.cannotSubmit() {
@@ -88,7 +87,7 @@ func (r *round) planBlocks(c *changes) {
 	for _, l := range leavers {
 		isNew := !r.saved.originals[l.key].hasBlock()
 		r.keepJobLimits(l.association)
-		if r.layout.isArchived(l.key.account) { // somebody has decided this already
+		if r.isDecided(l.key) {
 			r.saved.setHeld(l.key, "")
 		} else if isNew {
 			r.saved.setHeld(l.key, hold)
@@ -195,48 +194,14 @@ func (r *round) planUnblock(c *changes, user *association) {
 	c.unblocks = append(c.unblocks, unblock)
 }
 
-// addMissingUsers adds the members that Slurm lacks to the accounts, as planned associations.
-func (r *round) addMissingUsers(ctx context.Context) error {
-	missing := make(map[string][]*account) // by user
-	for _, p := range r.layout.projects {
-		for key, m := range p.members {
-			if a := r.accounts[p.account]; len(a.users[key]) == 0 {
-				missing[m.name] = append(missing[m.name], a)
-			}
-		}
-	}
-	users := slices.Sorted(maps.Keys(missing))
-	known, err := knownUsers(ctx, users)
-	if err != nil {
-		return err
-	}
-	partitions := make(map[*account][]string)
-	for _, user := range users {
-		if !known[user] { // slurmctld would cache the failed lookup, and refuse the user's jobs
-			r.layout.problem("%s is not added to Slurm until getent passwd knows the name", user)
-			continue
-		}
-		for _, a := range missing[user] {
-			if partitions[a] == nil {
-				partitions[a] = a.partitionsOfUsers()
-			}
-			for _, partition := range partitions[a] {
-				planned := plannedAssociation(associationKey{a.key.account, strings.ToLower(user), partition})
-				planned.userName = user
-				a.users[planned.key.user] = append(a.users[planned.key.user], &planned)
-			}
-		}
-	}
-	return nil
-}
-
 // planAdditions adds the planned accounts, parents first, and then the planned users. A gate starts closed.
 func (r *round) planAdditions(c *changes) {
 	firstLimit := func(a *association) []string {
+		first := a.limits()
 		if r.saved.originals[a.key].has(billingLimit) {
-			return []string{setBilling("0")}
+			first[billingLimit] = "0"
 		}
-		return nil
+		return first.arguments()
 	}
 	children := r.accounts.children()
 	for queue := []string{"root"}; len(queue) > 0; queue = append(queue[1:], children[queue[0]]...) {
@@ -248,8 +213,11 @@ func (r *round) planAdditions(c *changes) {
 			if !user.planned {
 				continue
 			}
-			principal := r.layout.owners[user.key.account].members[user.key.user].Principal
-			add := newChange(actionAddMember, user.key, principal, firstLimit(user)...)
+			detail := r.layout.owners[user.key.account].members[user.key.user].Principal
+			if copied := user.limits(); len(copied) > 0 {
+				detail += ", with " + strings.Join(copied.arguments(), " ")
+			}
+			add := newChange(actionAddMember, user.key, detail, firstLimit(user)...)
 			if add.User = user.userName; add.Partition != "" {
 				add.set = append(add.set, "partition="+add.Partition)
 			}

@@ -127,6 +127,7 @@ func (r *round) putAllBack(ctx context.Context) error {
 	c := &changes{}
 	r.forgetDeleted()
 	r.planUnblocks(c)
+	r.planCoordinatorsBack(c)
 	r.planLimitsBack(c, nil)
 	r.planDefaults(c)
 	if err := r.apply(ctx, c); err != nil {

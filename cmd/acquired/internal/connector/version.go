@@ -9,12 +9,11 @@ import (
 // version is a major release of Slurm, such as 2205 for 22.05.
 type version int
 
-const (
-	// testedVersion is the one that the connector's tests run against.
-	testedVersion version = 2205
-	// exclusiveFieldVersion moved whole nodes from squeue's field OverSubscribe to Exclusive.
-	exclusiveFieldVersion version = 2605
-)
+// testedVersions are those that the connector's tests run against.
+var testedVersions = [...]version{2205, 2411}
+
+// exclusiveFieldVersion moved whole nodes from squeue's field OverSubscribe to Exclusive.
+const exclusiveFieldVersion version = 2605
 
 func (v version) String() string { return fmt.Sprintf("%d.%02d", int(v)/100, int(v)%100) }
 

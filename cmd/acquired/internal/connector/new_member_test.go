@@ -1,0 +1,84 @@
+package connector
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+// TestANewUserIsAsFreeAsTheFreestNeighbour gives users random limits, and blocks some as the connector does.
+func TestANewUserIsAsFreeAsTheFreestNeighbour(t *testing.T) {
+	rising := map[string][]string{
+		"MaxJobs": {"0", "9", "10", ""}, "GrpTRES.mem": {"900M", "1.50G", "20G", "1T", ""}, "MaxWall": {"23:00:00", "1-00:00:00", "10-00:00:00", ""},
+	}
+	for seed := range uint64(300) {
+		random, s := rand.New(rand.NewPCG(seed, 0)), siteOf("lab<top:ada,bo,cy", "thesis<lab")
+		freest := make(map[string]int)
+		for _, user := range s.accounts["lab"].userAssociations() {
+			own := limits{}
+			for _, name := range slices.Sorted(maps.Keys(rising)) {
+				rank := random.IntN(len(rising[name]))
+				freest[name] = max(freest[name], rank)
+				if value := rising[name][rank]; value != "" {
+					own[name] = value
+				}
+			}
+			user.setLimits(own)
+			if random.IntN(3) == 0 {
+				block(s, user)
+			}
+		}
+		for _, account := range []string{"lab", "thesis"} {
+			got := s.patternFor(account)[""]
+			for name, values := range rising {
+				if want := values[freest[name]]; got[name] != want || got["GrpJobs"] != "" {
+					t.Fatalf("seed %d: a new user of %s gets %v, want %s=%s", seed, account, got, name, want)
+				}
+			}
+		}
+	}
+}
+
+func block(s site, user *association) {
+	(&round{saved: s.saved}).keepJobLimits(user)
+	clear(user.jobs[:])
+}
+
+func TestACopiedLimitDoesNotReplaceASubaccountsOwn(t *testing.T) {
+	s := siteOf("lab<top:ada", "course<lab")
+	s.accounts["lab"].users["ada"][0].setLimits(limits{"MaxWall": "7-00:00:00", "GrpJobs": "5"})
+	s.accounts["course"].setLimits(limits{"MaxWall": "01:00:00", "GrpJobs": "50"})
+	if got := fmt.Sprint(s.patternFor("course")[""].arguments()); got != "[GrpJobs=5]" {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestWithheldMembers(t *testing.T) {
+	s := siteOf("lab<top:present,blocked,banned,returning", "other<top:banned")
+	s.accounts["other"].users["banned"][0].setLimits(limits{"MaxJobs": "0"})
+	for _, user := range []string{"blocked", "banned", "returning"} {
+		block(s, s.accounts["lab"].users[user][0])
+	}
+	l := newLayout([]*pb.RosterProject{
+		{Path: "/project/lab", Binding: &pb.AccountBinding{Account: "lab"}}, {Path: "/project/lab/thesis"}, {Path: "/project/remote", NotAddedBy: "a"},
+	}, s)
+	for i, want := range []string{"present returning", "banned present returning"} { // a new association gets the ban
+		p := l.projects[i]
+		p.members = make(map[string]member)
+		for user, annotation := range map[string]string{"present": "a", "blocked": "a", "absent": "a", "banned": "", "returning": ""} {
+			p.members[user] = member{&pb.RosterMember{NotAddedBy: annotation}, user}
+		}
+		l.withholdMembers(p, s.stoppedUsers())
+		if got := strings.Join(slices.Sorted(maps.Keys(p.members)), " "); got != want {
+			t.Errorf("%s has the users %s, want %s", p.Path, got, want)
+		}
+	}
+	if s.accounts["remote"] != nil {
+		t.Error("a project of another cluster gets an account")
+	}
+}

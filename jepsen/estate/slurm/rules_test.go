@@ -1,0 +1,93 @@
+package slurm_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"acquired/jepsen/estate"
+	"acquired/jepsen/internal/testutil"
+)
+
+// siteRules has a Slurm of its own, because it imports all accounts, bans a user and drains the node.
+func siteRules(t *testing.T, _ *estate.Server) {
+	b := newBank(t, estate.StartSlurm(t), "rules")
+	b.sacctmgr("add qos long")
+	b.sacctmgr("add account rules,closed")
+	b.sacctmgr("add user games,man account=rules partition=main Fairshare=parent Priority=5 QOS+=long DefaultQOS=normal " +
+		"GrpTRES=cpu=64,mem=150G GrpTRESMins=billing=900000,cpu=8000 GrpTRESRunMins=cpu=7000 GrpWall=9-00:00:00 GrpJobsAccrue=3 GrpJobs=9 " +
+		"MaxTRES=node=1 MaxTRESPerNode=mem=100001M MaxTRESMins=cpu=6000 MaxWall=01:30:00 MaxJobsAccrue=2 MaxJobs=7")
+	b.sacctmgr("add user mail account=closed MaxJobs=0")
+	b.sacctmgr("add coordinator account=rules names=games")
+	b.do("slurm import")
+	b.do("allocation grant rules 6000 --end +30d")
+	b.do("slurm enforce /project/rules")
+	b.setUp("")
+
+	b.wantNoFreerMembers()
+	b.wantMoneyReservedDuringMaintenance()
+	b.wantEndDatesToNeedNoConfirmation()
+	b.wantCoordinatorToFollowManager()
+}
+
+func (s site) settingsOf(user, account string) string {
+	return s.sacctmgr("show associations user=" + user + " account=" + account + " format=Partition,Share,Priority,QOS,DefaultQOS," +
+		"GrpTRES,GrpTRESMins,GrpTRESRunMins,GrpWall,GrpJobsAccrue,GrpJobs,MaxTRES,MaxTRESPerNode,MaxTRESMins,MaxWall,MaxJobsAccrue,MaxJobs")
+}
+
+func (b *bank) wantNoFreerMembers() {
+	want := b.settingsOf("games", "rules")
+	b.do("identity create /user/lp")
+	b.do("project member add /project/rules /user/lp")
+	b.do("project member add /project/rules /user/mail")
+	b.do("project create /project/rules/thesis --manager /user/man")
+	testutil.WantContains(b.t, b.do("slurm plan "+resource), "/user/lp, with ", "Fairshare=parent")
+	b.setUp("")
+	wantEqual(b.t, "an existing member", b.settingsOf("games", "rules"), want)
+	wantEqual(b.t, "a new member", b.settingsOf("lp", "rules"), want)
+	wantEqual(b.t, "a subproject's member", b.settingsOf("man", "rules.thesis"), want)
+	wantEqual(b.t, "a banned member", b.settingsOf("mail", "rules"), strings.TrimSuffix(want, "7")+"0")
+}
+
+func (b *bank) wantMoneyReservedDuringMaintenance() {
+	b.run("scontrol", "update", "nodename=localhost", "state=drain", "reason=repair")
+	job := b.submit(b.name, 60, forever)
+	held := b.submit(b.name, 30, forever, "--hold")
+	poll.Await(b.t, func() error {
+		return differs("the job waits for the node", strings.Contains(b.state(job), "Node"), true)
+	})
+	poll.Await(b.t, func() error {
+		b.once("--ahead 0")
+		return differs("the reserved money", b.held(), 3600)
+	})
+	b.run("scancel", job, held)
+}
+
+func (b *bank) wantEndDatesToNeedNoConfirmation() {
+	// The date is near enough to count as reached, so that the test need not wait for it.
+	end := time.Now().Add(4 * time.Minute).UTC().Format(time.RFC3339)
+	students := []string{"news", "uucp", "proxy"}
+	for _, student := range students {
+		b.do("identity create /user/" + student)
+		b.do(fmt.Sprintf("project member add /project/rules /user/%s --end %s", student, end))
+	}
+	b.setUp("")
+	for _, student := range students {
+		b.do("project member rm /project/rules /user/" + student)
+	}
+	testutil.WantContains(b.t, b.once("--max-blocks 1"), `action=block association="news in rules on main"`)
+}
+
+func (b *bank) wantCoordinatorToFollowManager() {
+	coordinators := func() string { return b.sacctmgr("show account rules WithCoord format=Coordinators") }
+	b.do("project change /project/rules --manager /user/man")
+	b.do("project member rm /project/rules /user/games")
+	b.once("")
+	wantEqual(b.t, "coordinators after the removal", coordinators(), "")
+	b.do("project member add /project/rules /user/games")
+	b.once("")
+	wantEqual(b.t, "coordinators after a return as a member", coordinators(), "")
+	b.do("slurm release " + resource)
+	wantEqual(b.t, "coordinators after the release", coordinators(), "games")
+}
