@@ -1,48 +1,30 @@
 package portal
 
 import (
+	"errors"
 	"fmt"
 	"math/big"
 	"strings"
 
 	"acquired/cmd/acquired/internal/lazyregexp"
+	"acquired/cmd/acquired/internal/sheetnumber"
 )
 
-var (
-	numberAndAsset = lazyregexp.New(`^([0-9][0-9.,' ]{0,60}?) ?([A-Za-z][A-Za-z0-9_-]*)?$`)
-	groupedDigits  = lazyregexp.New(`^(\d+|[1-9]\d{0,2}( \d{3})+)$`)
-	twoReadings    = lazyregexp.New(`^[1-9]\d{0,2}[.,]\d{3}$`)
-	plainSpaces    = strings.NewReplacer("\u00a0", " ", "\u202f", " ", "\u2009", " ", "’", "'")
-)
+var numberAndAsset = lazyregexp.New(`^([0-9][0-9.,' ]{0,60}?) ?([A-Za-z][A-Za-z0-9_-]*)?$`)
 
 // parseAmount reads a number, which the asset may follow. decimal is "point", "comma", or empty if it
 // is not known.
 func parseAmount(cell, decimal, asset string) (*big.Rat, error) {
 	invalid := fmt.Errorf("%q is not an amount such as 250000.00 or 250000 %s", cell, asset)
-	m := numberAndAsset().FindStringSubmatch(plainSpaces.Replace(cell))
+	m := numberAndAsset().FindStringSubmatch(sheetnumber.Plain(cell))
 	if m == nil || m[2] != "" && !strings.EqualFold(m[2], asset) {
 		return nil, invalid
 	}
-	number := m[1]
-	mark := map[string]string{"point": ".", "comma": ","}[decimal]
-	if last := strings.LastIndexAny(number, ".,"); mark == "" && last >= 0 {
-		if twoReadings().MatchString(number) {
-			return nil, fmt.Errorf("%q can be read in two ways: give --decimal point or comma", cell)
-		}
-		if candidate := number[last : last+1]; strings.Count(number, candidate) == 1 {
-			mark = candidate
-		}
-	}
-	whole, fraction := number, "0"
-	if mark != "" && strings.Contains(number, mark) {
-		whole, fraction, _ = strings.Cut(number, mark)
-	}
-	whole = strings.NewReplacer(".", " ", ",", " ", "'", " ").Replace(whole)
-	if !groupedDigits().MatchString(whole) || fraction == "" || strings.Trim(fraction, "0123456789") != "" {
+	amount, err := sheetnumber.Parse(m[1], decimal)
+	if errors.Is(err, sheetnumber.ErrInvalid) {
 		return nil, invalid
 	}
-	amount, _ := new(big.Rat).SetString(strings.ReplaceAll(whole, " ", "") + "." + fraction)
-	return amount, nil
+	return amount, err
 }
 
 // floatNumber is how databases print usage. A spreadsheet's 1.2E+06 has lost digits, and does not match.
