@@ -50,6 +50,8 @@ type importer struct {
 	allAccounts *accountmap.Map
 	// noJobs has the members of each project who are kept off a cluster.
 	noJobs map[string]imported.Lists
+	// confined counts the new members of projects that are also on other clusters.
+	confined int
 
 	DryRun   bool              `json:"dry_run"`
 	Accounts []importedAccount `json:"accounts" csv:"rows"`
@@ -93,7 +95,7 @@ func importCommand(g *cli.Globals) *cobra.Command {
 principal for each Unix name that has none yet. It binds each account to its project, which requires
 Admin on the cluster's resource. An account's own coordinators become the manager and deputies of its new
 project. Coordinators that it inherits from an account above do not.
-Running it again adds what is missing, except former members.
+Running it again adds what is missing, except former members. It gives no access to other clusters.
 It removes nothing, sends no welcome mail, and does not change Slurm. It lists the users who
 would gain or lose access once the projects are enforced.
 
@@ -156,6 +158,7 @@ func (im *importer) Table(w io.Writer) {
 			balance, cli.OrDash(a.Granted), cli.OrDash(cli.Printable(a.Problem)))
 	}
 	im.printAddedMembers(w)
+	im.printConfined(w)
 	imported.PrintAccess(w, im.Access)
 	im.printDifferences(w)
 	if hasBalances && im.grants.resource == "" {
@@ -319,6 +322,10 @@ func (im *importer) importAccount(ctx context.Context, result *importedAccount, 
 	if err != nil {
 		return err
 	}
+	members.associations = imported.ParseLists(members.annotations, imported.AssociationsTag)
+	if err := im.confineNewMembers(ctx, result, a.Users, members); err != nil {
+		return err
+	}
 	failures := im.importUsers(ctx, result, a, members)
 	if result.Balance != nil && im.grants.resource != "" && !members.isArchived() {
 		failures = append(failures, im.importBalance(ctx, result))
@@ -350,6 +357,9 @@ func (im *importer) createProject(ctx context.Context, project string, coordinat
 		err = imported.CreateProject(ctx, im.client, &pb.CreateProjectRequest{Path: project, Manager: manager})
 	}
 	if err != nil {
+		return err
+	}
+	if err := im.confine(ctx, project, nil, imported.All); err != nil {
 		return err
 	}
 	im.recordAccess(manager, project)

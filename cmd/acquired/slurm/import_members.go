@@ -89,7 +89,6 @@ func (im *importer) importUsers(ctx context.Context, result *importedAccount, a 
 			im.recordAccess(principal, result.Project)
 		}
 	}
-	r.associations = imported.ParseLists(r.annotations, imported.AssociationsTag)
 	for _, user := range a.Users {
 		im.accessInSlurm.Add(user, result.Project)
 		failures = append(failures, im.importUser(ctx, result, user, r))

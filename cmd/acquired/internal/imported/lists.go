@@ -14,6 +14,10 @@ import (
 const (
 	// NoJobsTag lists the members whom the cluster leaves out of the connector's roster.
 	NoJobsTag = "slurm-no-jobs"
+	// OnlyTag lists the members whom the connectors of all other clusters do not add.
+	OnlyTag = "slurm-only"
+	// LastDayTag has the last day on which a project may submit jobs.
+	LastDayTag = "slurm-last-day"
 	// AssociationsTag lists the Slurm associations that "slurm import" has imported. Their ids hold no names.
 	AssociationsTag = "slurm-imported"
 	// All stands for every cluster, or every item.
@@ -57,19 +61,23 @@ func (l Lists) Has(cluster, item string) bool {
 // Equal reports whether both have the same items.
 func (l Lists) Equal(other Lists) bool { return maps.EqualFunc(l, other, slices.Equal) }
 
-// Store replaces a project's annotations with a tag, in one command.
+// Store replaces a project's annotations with a tag, in one command. It leaves those that do not change, because
+// removing one can require more permissions than adding one.
 func (l Lists) Store(ctx context.Context, c *client.Client, project, tag string) error {
 	node, err := c.Acl.Describe(ctx, &pb.DescribeRequest{Path: project})
 	if err != nil || l.Equal(ParseLists(node.Annotations, tag)) {
 		return err
 	}
 	var changes []*pb.Change
+	missing := l.texts()
 	for _, a := range node.Annotations {
-		if a.Tag == tag {
+		if i := slices.Index(missing, a.GetText()); a.Tag == tag && i >= 0 {
+			missing = slices.Delete(missing, i, i+1)
+		} else if a.Tag == tag {
 			changes = append(changes, &pb.Change{Change: &pb.Change_Unannotate{Unannotate: &pb.Unannotate{Path: project, Tag: tag, Unique: a.Unique}}})
 		}
 	}
-	for _, text := range l.texts() {
+	for _, text := range missing {
 		annotation := &pb.Annotation{Tag: tag, Content: &pb.Annotation_Text{Text: text}}
 		changes = append(changes, &pb.Change{Change: &pb.Change_Annotate{Annotate: &pb.Annotate{Path: project, Annotation: annotation}}})
 	}

@@ -126,6 +126,11 @@ func (p *planner) planAllocation(ctx context.Context, r row) (Outcome, error) {
 	if hasStatus(r, "new") {
 		return Outcome{Result: skipped, Detail: "its status is New, so nobody has approved it"}, nil
 	}
+	if r.isExported() && r.Cells["amount"] == "" {
+		if err := p.noteLastDay(ctx, r); err != nil {
+			return Outcome{}, err
+		}
+	}
 	for _, column := range []string{"amount", "end"} {
 		if r.isExported() && r.Cells[column] == "" {
 			return Outcome{Result: skipped, Detail: "the allocation has no " + column}, nil

@@ -280,6 +280,7 @@ func (p *planner) planFiles(ctx context.Context, projects, members, allocations 
 			return err
 		}
 		named := p.namedProjects(ctx, slices.Concat(projects, allocations))
+		p.planLastDays(named)
 		if err := p.compareAwards(ctx, append(named, closed...), allocations); err != nil {
 			return err
 		}

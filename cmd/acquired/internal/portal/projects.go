@@ -44,6 +44,8 @@ type project struct {
 	jobsOn imported.Lists
 	// noJobs has those whom the plan keeps off a cluster. It is nil if the plan does not change that.
 	noJobs imported.Lists
+	// lastDays has the latest end of its awards without an amount, by the name of their resource.
+	lastDays map[string]string
 }
 
 func projectColumn() sheet.Column {
