@@ -58,6 +58,9 @@ func (p *Plan) SetPrice(typed *pb.UsageMetric) (*pb.UsageMetric, error) {
 		return nil, fault.Invalid.New("exactly one price is required")
 	}
 	m, price := FindMetric(p.UsagePlan, typed.Name), typed.Prices[0]
+	if err := CheckDecimalMark(price.Amount); err != nil {
+		return nil, err
+	}
 	if len(m.GetPrices()) == 0 {
 		if err := p.checkNewPrice(); err != nil {
 			return nil, err
@@ -119,6 +122,9 @@ func (p *Plan) noteOtherPrices(added *pb.UsageMetric) {
 	}
 }
 
+// defaultDigits lets a new plan count 1.5 hours. Jobs and drives report whole numbers.
+const defaultDigits = 6
+
 // add adds a metric with one price to the plan, and derives its per.
 func (p *Plan) add(m *pb.UsageMetric) (err error) {
 	price := m.Prices[0]
@@ -130,6 +136,9 @@ func (p *Plan) add(m *pb.UsageMetric) (err error) {
 	p.guessed = guessReporter(p.Metrics)
 	if err := p.deriveAfter(m, nil); err != nil {
 		return err
+	}
+	if p.Version == 0 && len(p.Metrics) == 1 && p.reporter() == ownService {
+		p.Digits = cmp.Or(p.Digits, defaultDigits)
 	}
 	if p.isNeverReported(m) {
 		return fault.Invalid.New("%s would never be charged, because %s", m.Name, p.known.describeMeasures())

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"acquired/proto/fault"
 )
 
 // Times are in milliseconds.
@@ -315,4 +317,15 @@ func Split(price string) (amount, unitName string) {
 	amount, _, _ = strings.Cut(amount, "/")
 	unitName = strings.TrimPrefix(price[len(amount):], " per ")
 	return amount, strings.TrimSpace(strings.TrimPrefix(unitName, "/"))
+}
+
+var ambiguousPrice = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^\s*([1-9][\d'\p{Zs}]*),(\d{3})($|[^\d.,])`) })
+
+// CheckDecimalMark refuses a price such as 1,125, whose comma is a decimal mark in many countries.
+func CheckDecimalMark(price string) error {
+	parts := ambiguousPrice().FindStringSubmatch(price)
+	if parts == nil {
+		return nil
+	}
+	return fault.Invalid.New("the price %[1]s,%[2]s can be read in two ways: write %[1]s%[2]s or %[1]s.%[2]s", parts[1], parts[2])
 }

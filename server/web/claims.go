@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
@@ -79,7 +78,7 @@ type claimsPage struct {
 	Claims    list[*pb.PlacedClaim]
 	Resources list[*pb.ClaimResource]
 	Quotas    list[quota]
-	Plans     []*pb.UsagePlan
+	Prices    priceList
 	Pools     []*pb.RequestPool
 	Failed    list[*pb.FailedUsage]
 	// Administers reports that the user has Admin on the resource, and Reads that they have Read.
@@ -152,7 +151,7 @@ func (p *claimsPage) addResource(v *visit) (err error) {
 	if p.Quotas, err = fetchQuotas(v, &pb.LimitsRequest{Resource: p.Resource}); err != nil {
 		return err
 	}
-	if p.Plans, err = currentPlans(v, p.Resource, time.Now().UnixNano()); err != nil && !isHidden(err) {
+	if p.Prices, err = v.priceListOf(p.Resource); err != nil && !isHidden(err) {
 		return err
 	}
 	if p.Failed, err = fetchOptionalList(v, "failed_cursor", rows, v.failedUsage(p.Resource)); err != nil {

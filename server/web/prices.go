@@ -152,6 +152,9 @@ func versionOn(versions []*pb.UsagePlan, nanos int64) (found *pb.UsagePlan) {
 
 // readPrice replaces the typed price of a metric by a number, given the metric's unit.
 func readPrice(vs values, price *pb.UsagePrice, per string) (err error) {
+	if err := pricing.CheckDecimalMark(price.Amount); err != nil {
+		return aboutInput(err, "price")
+	}
 	if price.Amount, err = unit.ParsePrice(price.Amount, price.Asset, per); err != nil {
 		return aboutInput(err, "price")
 	}
@@ -194,29 +197,6 @@ func mergePrice(v *visit, vs values, m proto.Message) error {
 		return fault.Conflict.New("the plan has no metric %s on %s: choose a day on which it has", metric.Name, dateInput(from)).With("field", "from")
 	}
 	return v.setPrice(vs, plan, metric)
-}
-
-// currentPlans returns the versions of a resource's plans that are in force or will be.
-func currentPlans(v *visit, resource string, now int64) (plans []*pb.UsagePlan, err error) {
-	all, err := fetchAll("plan versions", v.plansOf(resource, ""))
-	for i, plan := range all {
-		replaced := slices.ContainsFunc(all[i+1:], func(later *pb.UsagePlan) bool { return later.Name == plan.Name && later.FromUnixNanos <= now })
-		if !replaced {
-			plans = append(plans, plan)
-		}
-	}
-	return plans, err
-}
-
-// CorrectedPrice returns the price that replaces a plan's ordinary one for the rest of this month, or "".
-func (claimsPage) CorrectedPrice(plan *pb.UsagePlan, metric *pb.UsageMetric, asset string) string {
-	month := at(max(time.Now().UnixNano(), plan.FromUnixNanos), "2006-01")
-	for _, corrected := range metric.CorrectedPrices {
-		if corrected.Month == month && corrected.Asset == asset && corrected.Class == "" {
-			return corrected.Amount
-		}
-	}
-	return ""
 }
 
 func (v *visit) failedUsage(resource string) fetchFunc[*pb.FailedUsage] {

@@ -39,6 +39,9 @@ type statementPage struct {
 	users   map[string]string
 }
 
+// Issued returns the date of a printed statement.
+func (statementPage) Issued() string { return at(time.Now().UnixNano(), "2 Jan 2006") }
+
 func (p *statementPage) summarize() {
 	p.Summaries = statement.Summarize(p.UsageStatementResponse)
 	for _, summary := range p.Summaries {
@@ -83,6 +86,9 @@ func projectStatement(v *visit) error {
 		return downloadProjectStatement(v, project, first, last)
 	}
 	res, err := statement.FetchPosted(v.Context(), v.usage, project, first, last)
+	if err == nil {
+		err = statement.ExplainUnits(v.Context(), v.usage, res)
+	}
 	if err != nil {
 		return err
 	}

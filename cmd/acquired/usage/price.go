@@ -43,13 +43,15 @@ type price struct {
 	From     string `json:"from"`
 	// CorrectedAmount replaces Amount until the end of this month.
 	CorrectedAmount string `json:"corrected_amount,omitempty" csv:"-"`
+
+	chargedUnit string
 }
 
 func (p price) text() string {
 	if p.CorrectedAmount == "" {
-		return unit.Price(p.Amount, p.Asset, p.Unit)
+		return unit.Price(p.Amount, p.Asset, p.chargedUnit)
 	}
-	return unit.Price(p.CorrectedAmount, p.Asset, p.Unit) + " this month, then " + unit.Amount(p.Amount, p.Asset)
+	return unit.Price(p.CorrectedAmount, p.Asset, p.chargedUnit) + " this month, then " + unit.Amount(p.Amount, p.Asset)
 }
 
 func (l priceList) Table(w io.Writer) {
@@ -59,24 +61,12 @@ func (l priceList) Table(w io.Writer) {
 	}
 }
 
-func (l *priceList) add(plan *pb.UsagePlan) {
-	month := time.Unix(0, max(time.Now().UnixNano(), plan.FromUnixNanos)).UTC().Format("2006-01")
-	for _, m := range plan.Metrics {
-		add := func(class, amount, asset string) {
-			row := price{plan.Resource, plan.Name, m.Name, class, amount, asset, m.Unit, cli.FormatNanos(plan.FromUnixNanos), ""}
-			for _, corrected := range m.CorrectedPrices {
-				if corrected.Month == month && corrected.Asset == asset && corrected.Class == class {
-					row.CorrectedAmount = corrected.Amount
-				}
-			}
-			l.Prices = append(l.Prices, row)
-		}
-		for _, p := range m.Prices {
-			add("", p.Amount, p.Asset)
-		}
-		for _, p := range m.ClassPrices {
-			add(p.Class, p.Amount, p.Asset)
-		}
+func (l *priceList) add(versions []*pb.UsagePlan) {
+	for _, row := range pricing.List(versions, time.Now().UnixNano()) {
+		l.Prices = append(l.Prices, price{
+			Resource: row.Plan.Resource, Plan: row.Plan.Name, Metric: row.Metric.Name, Class: row.Class, Amount: row.Amount, Asset: row.Asset,
+			Unit: row.Metric.Unit, From: cli.FormatNanos(row.Plan.FromUnixNanos), CorrectedAmount: row.Corrected, chargedUnit: pricing.ChargedUnit(row.Metric),
+		})
 	}
 }
 
@@ -99,9 +89,7 @@ func listPricesCommand(g *cli.Globals) *cobra.Command {
 						if err != nil {
 							return nil, err
 						}
-						for _, plan := range plans {
-							list.add(plan)
-						}
+						list.add(plans)
 					}
 				}
 				return list, nil

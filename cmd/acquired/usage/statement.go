@@ -50,6 +50,9 @@ and closing balance.`,
 				fetch = statement.FetchPosted
 			}
 			s, err := fetch(ctx, c.Usage, project, *first, *last)
+			if err == nil && g.Output == cli.FormatTable {
+				err = statement.ExplainUnits(ctx, c.Usage, s)
+			}
 			if err != nil {
 				return nil, cli.HintVisible(err)
 			}

@@ -9,6 +9,9 @@ import (
 )
 
 func (d *definition) parsePlan() error {
+	if err := pricing.CheckDecimalMark(d.Price); err != nil {
+		return &cli.UsageError{Err: err}
+	}
 	amount, unitName := pricing.Split(d.Price)
 	amount, asset, err := unit.SplitAmount(amount)
 	if err != nil || asset == "" {

@@ -178,6 +178,9 @@ func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error
 	case req.ReplaceUnused && next.From == 0 && isReplaceable(tx, n, versions):
 		put = versions.ReplaceOnly(tx, next)
 	default:
+		if tx.Format >= keptDigitsFormat && next.Digits == 0 {
+			next.Digits = versions[0].Digits
+		}
 		put, err = versions.Insert(tx, next)
 	}
 	if err != nil {
@@ -185,6 +188,9 @@ func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error
 	}
 	return &pb.PutPlanResponse{Index: tx.Index, Version: put.VersionNumber(), FromUnixNanos: put.From}, nil
 }
+
+// keptDigitsFormat is the first format in which a new version need not repeat the digits, which cannot change.
+const keptDigitsFormat = 7
 
 func roomForPlan(r kv.Reader, resource path.Path, born uint64) error {
 	count, before := 0, ""

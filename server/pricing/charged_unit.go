@@ -1,0 +1,68 @@
+package pricing
+
+import (
+	"math/big"
+	"regexp"
+	"strings"
+	"sync"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+var (
+	decimalSize = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(?i)\b([kmgtp]bs?|(kilo|mega|giga|tera|peta)bytes?)\b`)
+	})
+	binarySize = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?i)(^|[^a-z])[kmgtp]ib([^a-z]|$)`) })
+)
+
+// ChargedUnit returns a metric's unit for customers. "GB-month" becomes "GiB-month (30 days)" if that is what
+// it charges for. The stored scale decides, because a plan can also count decimal gigabytes or calendar months.
+func ChargedUnit(m *pb.UsageMetric) string {
+	priced, name := parseUnit(m.Unit), m.Unit
+	if !priced.isInGrammar() {
+		return name
+	}
+	scale := new(big.Rat).Quo(scaleOf(m), priced.count)
+	sizeScale, countsTime := withoutTime(scale, priced, m)
+	isMeasuredInBinary := isOne(sizeScale) && binarySize().MatchString(strings.Join(mainMeasures(m), " "))
+	countsBytes := scale.Num().TrailingZeroBits() >= 30
+	if isMeasuredInBinary || countsBytes || !isOne(sizeScale) && isPowerOf(1024, sizeScale) {
+		name = decimalSize().ReplaceAllStringFunc(name, func(size string) string { return strings.ToUpper(size[:1]) + "iB" })
+	}
+	switch {
+	case countsTime && priced.hasTime(month) && isOne(priced.count):
+		return name + " (30 days)"
+	case countsTime && priced.hasTime(month):
+		return name + " (a month is 30 days)"
+	case countsTime && priced.hasTime(year) && isOne(priced.count):
+		return name + " (365 days)"
+	}
+	return name
+}
+
+// withoutTime divides a scale by the unit's time, if it has that in days or something shorter.
+func withoutTime(scale *big.Rat, priced unit, m *pb.UsageMetric) (sizeScale *big.Rat, countsTime bool) {
+	if priced.time == nil || m.Function == "max" {
+		return scale, false
+	}
+	for _, measured := range [...]int64{1, second, minute, hour, day} {
+		rest := new(big.Rat).Quo(multiply(scale, big.NewRat(measured, 1)), priced.time)
+		if isPowerOf(1024, rest) || rest.IsInt() && isPowerOf(10, rest) {
+			return rest, true
+		}
+	}
+	return scale, false
+}
+
+// isPowerOf also accepts the exponent 0, and negative ones.
+func isPowerOf(base int64, n *big.Rat) bool {
+	if !n.IsInt() {
+		n = new(big.Rat).Inv(n)
+	}
+	power := one()
+	for power.Cmp(n) < 0 {
+		power = multiply(power, big.NewRat(base, 1))
+	}
+	return power.Cmp(n) == 0
+}

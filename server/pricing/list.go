@@ -1,0 +1,42 @@
+package pricing
+
+import (
+	"time"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+// Listed is a row of the price list.
+type Listed struct {
+	Plan   *pb.UsagePlan
+	Metric *pb.UsageMetric
+	// Class is empty for the standard price.
+	Class, Amount, Asset string
+	// Corrected replaces Amount until the end of the month, unless it is empty.
+	Corrected string
+}
+
+// List returns the prices of versions of plans, such as those of VersionsFrom.
+func List(versions []*pb.UsagePlan, now int64) (rows []Listed) {
+	for _, plan := range versions {
+		for _, m := range plan.Metrics {
+			for _, p := range m.Prices {
+				rows = append(rows, Listed{Plan: plan, Metric: m, Amount: p.Amount, Asset: p.Asset}.correctedAt(now))
+			}
+			for _, p := range m.ClassPrices {
+				rows = append(rows, Listed{Plan: plan, Metric: m, Class: p.Class, Amount: p.Amount, Asset: p.Asset}.correctedAt(now))
+			}
+		}
+	}
+	return rows
+}
+
+func (l Listed) correctedAt(now int64) Listed {
+	month := time.Unix(0, max(now, l.Plan.FromUnixNanos)).UTC().Format("2006-01")
+	for _, corrected := range l.Metric.CorrectedPrices {
+		if corrected.Month == month && corrected.Asset == l.Asset && corrected.Class == l.Class {
+			l.Corrected = corrected.Amount
+		}
+	}
+	return l
+}

@@ -1,0 +1,65 @@
+package web
+
+import (
+	"slices"
+	"time"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/pricing"
+)
+
+// priceList has the rows of "price list" for one resource.
+type priceList struct {
+	Rows       []priceRow
+	HasClasses bool
+}
+
+type priceRow struct {
+	pricing.Listed
+	Unit string
+	// Projects are those of the user whose present class has this price.
+	Projects []string
+}
+
+func (v *visit) priceListOf(resource string) (prices priceList, err error) {
+	now := time.Now().UnixNano()
+	versions, err := pricing.VersionsFrom(v.Context(), v.usage, resource, now)
+	for _, listed := range pricing.List(versions, now) {
+		prices.Rows = append(prices.Rows, priceRow{Listed: listed, Unit: pricing.ChargedUnit(listed.Metric)})
+		prices.HasClasses = prices.HasClasses || listed.Class != ""
+	}
+	if prices.HasClasses {
+		err = prices.markOwn(v)
+	}
+	return prices, err
+}
+
+func (l priceList) markOwn(v *visit) error {
+	own, err := fetchAll("projects", v.projectsIn(&pb.ProjectsRequest{Member: v.Me.Principal}))
+	if err != nil {
+		return err
+	}
+	for _, project := range own {
+		classes, err := v.usage.Classes(v.Context(), &pb.ClassesRequest{Project: project.Path})
+		if isHidden(err) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		for i, row := range l.Rows {
+			if row.appliesTo(classes.Class) {
+				l.Rows[i].Projects = append(row.Projects, project.Path)
+			}
+		}
+	}
+	return nil
+}
+
+// appliesTo reports whether a class pays this price. One without a price of its own pays the standard one.
+func (r priceRow) appliesTo(class string) bool {
+	if r.Class != "" {
+		return r.Class == class
+	}
+	return !slices.ContainsFunc(r.Metric.ClassPrices, func(p *pb.ClassPrice) bool { return p.Class == class && p.Asset == r.Asset })
+}
