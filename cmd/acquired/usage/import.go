@@ -3,6 +3,7 @@ package usage
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/big"
@@ -59,6 +60,9 @@ To take an import back as a whole, see "acquired usage imports undo".`,
 	flags.StringVar(&zone, "time-zone", "", "time zone of the file's local times, such as Europe/Berlin")
 	flags.StringSliceVar(&f.Columns, "columns", nil, "names of the columns, for a file without a header")
 	flags.StringVar(&f.Delimiter, "delimiter", "", "text between the columns (default: detected)")
+	flags.Var(&cli.Choice[string]{Value: &f.Decimal, Allowed: []string{"point", "comma"}}, "decimal", "point or comma: a table's decimal mark, for a number such as 1.250")
+	flags.Var(&cli.Choice[string]{Value: &f.DateOrder, Allowed: []string{"dmy", "mdy"}}, "date-order", "dmy or mdy: how to read a date such as 01/02/2027")
+	flags.Var(&cli.Choice[string]{Value: &f.DurationUnit, Allowed: []string{"hours", "minutes", "seconds"}}, "duration-unit", "hours, minutes or seconds: what to convert a table's 03:30:00 to")
 	flags.StringToStringVar(&f.Fields, "map", nil, "column of id, account, consumer, instance, space, region, start, end or elapsed, as `FIELD=COLUMN`; may be repeated")
 	flags.StringToStringVar(&f.Measures, "measure", nil, "a measure, as `NAME=COLUMN` or NAME=COLUMN*COLUMN; may be repeated")
 	flags.StringToStringVar(&factors, "usage-factor", nil, "UsageFactor of a Slurm QOS, as `QOS=FACTOR`; may be repeated")
@@ -90,6 +94,8 @@ func (f *importFlags) complete(zone string, factors map[string]string) (err erro
 		return cli.Usage("--format %s takes neither --map nor --measure", f.Format)
 	case f.Format == "pbs" && (len(f.Columns) > 0 || f.Delimiter != ""):
 		return cli.Usage("--format pbs takes neither --columns nor --delimiter")
+	case f.Format != "table" && f.Decimal+f.DateOrder+f.DurationUnit != "":
+		return cli.Usage("--decimal, --date-order and --duration-unit are for --format table")
 	case !isSacct && f.MissingBilling != "":
 		return cli.Usage("--missing-billing is for --format sacct")
 	case !isSacct && len(factors) > 0:
@@ -137,7 +143,7 @@ func importFile(cmd *cobra.Command, g *cli.Globals, name string, f *importFlags)
 		if stopped = im.run(ctx, c, in); stopped != nil {
 			stopped = fmt.Errorf("%s: %w", title, stopped)
 		}
-		if im.summary.Lines == 0 {
+		if im.summary.Lines == 0 || errors.Is(stopped, errSameInstance) && im.summary.Counted+im.summary.Failed == 0 {
 			return nil, cmp.Or(stopped, cli.Usage("%s has no jobs", title))
 		}
 		if im.label != nil && im.summary.Counted+im.summary.Failed > 0 {

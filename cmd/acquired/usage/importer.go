@@ -38,6 +38,8 @@ type importer struct {
 	open     int64
 	measures []string
 	digits   int
+	// levels is nil unless rows could replace each other.
+	levels *levelRows
 	// sendTasks says that the cluster accepts the ids of Slurm's array tasks.
 	sendTasks bool
 	// unsent has the first records of a dry run, up to one more than fit a call.
@@ -76,6 +78,7 @@ func (im *importer) prepare(ctx context.Context, c *client.Client) error {
 	if err := im.checkUnits(plans.Plans[len(plans.Plans)-1]); err != nil {
 		return err
 	}
+	im.describeMeasures(plans.Plans[len(plans.Plans)-1])
 	for _, plan := range plans.Plans {
 		im.digits = max(im.digits, int(plan.Digits))
 		for _, m := range plan.Metrics {
@@ -134,6 +137,10 @@ func (im *importer) run(ctx context.Context, c *client.Client, in io.Reader) err
 			debug.SetGCPercent(100)
 		}
 		if im.admit(&l) {
+			if err := im.checkLevel(&l); err != nil {
+				batch = nil // its levels would keep accruing under the wrong instance
+				return err
+			}
 			batch = append(batch, l)
 			if im.dryRun && len(im.unsent) <= maxRecords {
 				im.unsent = append(im.unsent, l.Record)

@@ -32,6 +32,11 @@ type Options struct {
 	Delimiter string
 	// Fields and Measures map columns to a record, and override those of the format's preset.
 	Fields, Measures map[string]string
+	// Decimal ("point" or "comma"), DateOrder ("dmy" or "mdy") and DurationUnit ("hours", "minutes" or "seconds")
+	// settle the ambiguous cells of the format "table".
+	Decimal, DateOrder, DurationUnit string
+	// NotInSeconds has the measures for which a duration is refused without DurationUnit.
+	NotInSeconds map[string]bool
 	// UsageFactors are those of Slurm's QOS.
 	UsageFactors map[string]*big.Rat
 	// MissingBilling is one of sacct.MissingBillingPolicies. Without it, Slurm jobs without billing are refused.

@@ -80,7 +80,7 @@ var (
 			[]string{"2 a 03-31T23:59 -0.000016", "3 refuse"}},
 		{"a spreadsheet", mapped,
 			"\ufeffLab Name;Note;End;Hours\r\na;\"two\r\nlines;\";2026-03-02 10:00;1.25\r\n;;;\r\na;;2026-03-02T11:00+01:00;1,5\r\na;;02/03/2026;1\r\n",
-			[]string{"2 a 03-02T10:00 2.5", "5 refuse", "6 refuse"}},
+			[]string{"2 a 03-02T10:00 2.5", "5 a 03-02T10:00 3", "6 refuse"}},
 	}
 )
 

@@ -28,6 +28,8 @@ type mapping struct {
 	endExclusive     bool
 	// check, if set, returns why a row is not counted.
 	check func(row) error
+	// sheet is nil for the files of programs.
+	sheet *sheetCells
 }
 
 // compile checks the mapping, and returns the columns that it requires.
@@ -92,21 +94,38 @@ func (m *mapping) convert(r row) Line {
 		return Line{Err: err}
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.measures)) {
-		product := big.NewRat(1, 1)
-		for factor := range strings.SplitSeq(m.measures[name], "*") {
-			cell := factor
-			if !decimal().MatchString(factor) {
-				cell = r.get(factor)
-			}
-			n, err := parseQuantity(cell)
-			if err != nil {
-				return Line{Err: fmt.Errorf("%s: %w", factor, err)}
-			}
-			product.Mul(product, n)
+		product, err := m.measure(r, name)
+		if err != nil {
+			return Line{Err: err}
 		}
 		record.Measures = append(record.Measures, &pb.UsageMeasure{Name: name, Quantity: FormatDecimal(product)})
 	}
 	return Line{Record: record, Account: m.field(r, "account"), byContent: m.fields["id"] == ""}
+}
+
+func (m *mapping) measure(r row, name string) (*big.Rat, error) {
+	product := big.NewRat(1, 1)
+	for factor := range strings.SplitSeq(m.measures[name], "*") {
+		n, err := m.factor(r, name, factor)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", factor, err)
+		}
+		product.Mul(product, n)
+	}
+	if _, isExact := product.FloatPrec(); !isExact {
+		return nil, fmt.Errorf("%s is %s, which no decimal number is: round the cell, or use a plan that counts a shorter time, with that --duration-unit", name, product)
+	}
+	return product, nil
+}
+
+func (m *mapping) factor(r row, measure, factor string) (*big.Rat, error) {
+	switch {
+	case decimal().MatchString(factor):
+		return parseQuantity(factor)
+	case m.sheet == nil:
+		return parseQuantity(r.get(factor))
+	}
+	return m.sheet.quantity(r.get(factor), measure)
 }
 
 // contentID identifies a row by its cells, whatever the order of the columns.
@@ -135,6 +154,9 @@ func (m *mapping) setPeriod(record *pb.UsageRecord, r row) (err error) {
 		}
 		end = start + new(big.Int).Quo(seconds.Num(), seconds.Denom()).Int64()*int64(time.Second)
 	}
+	if end < start && m.sheet != nil && m.sheet.isLocalDayOf(m.field(r, "start"), end) {
+		start = end // the day has not begun in UTC
+	}
 	switch {
 	case end == 0:
 		return errors.New("the row has no end time")
@@ -155,6 +177,10 @@ func (m *mapping) parseTime(cell string) (int64, error) {
 	nanos, err := usagejson.Time(cell)
 	if err == nil {
 		return nanos, nil
+	}
+	if m.sheet != nil {
+		at, err := m.sheet.localTime(cell)
+		return at.Truncate(time.Millisecond).UnixNano(), err
 	}
 	for _, layout := range [...]string{"2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
 		if at, wrong := time.ParseInLocation(layout, strings.Replace(cell, " ", "T", 1), cmp.Or(m.zone, time.UTC)); wrong == nil {
@@ -179,10 +205,14 @@ func parseQuantity(cell string) (*big.Rat, error) {
 		return big.NewRat(seconds, 1), err
 	}
 	if !decimal().MatchString(cell) {
-		return nil, fmt.Errorf("%.60q is not a number such as 1234.5, or a duration such as 12:30:00", cell)
+		return nil, errNoQuantity(cell)
 	}
 	n, _ := new(big.Rat).SetString(cell)
 	return n, nil
+}
+
+func errNoQuantity(cell string) error {
+	return fmt.Errorf("%.60q is not a number such as 1234.5, or a duration such as 12:30:00", cell)
 }
 
 // FormatDecimal writes a sum or product of decimal numbers exactly.

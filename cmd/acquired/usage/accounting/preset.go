@@ -27,6 +27,9 @@ type preset struct {
 	convert                      func(row) Line
 	// realign, if set, returns the ways to read the cells of an open-ended row.
 	realign func(cells []string) [][]string
+	// sheet is set for the format "table", and numeric then has the columns of its measures.
+	sheet   *sheetCells
+	numeric []string
 }
 
 // gridEngineColumns are the leading fields of accounting(5). Later versions append more.
@@ -97,7 +100,11 @@ func presetFor(o Options) (p preset, err error) {
 			return nil
 		}
 	default:
-		p = preset{quoting: true}
+		m.sheet = &sheetCells{Options: o, marks: make(map[string]bool)}
+		p = preset{quoting: true, sheet: m.sheet}
+		for _, formula := range o.Measures {
+			p.numeric = append(p.numeric, strings.Split(strings.ToLower(formula), "*")...)
+		}
 	}
 	maps.Copy(m.fields, o.Fields)
 	maps.Copy(m.measures, o.Measures)

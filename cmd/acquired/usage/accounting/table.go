@@ -48,6 +48,9 @@ func readTable(in *lineReader, o Options, handle func(Line) error) error {
 		return err
 	}
 	t.readSpans()
+	if t.sheet != nil {
+		t.sheet.sample(t)
+	}
 	format := rowFormat{parse: t.parse}
 	if t.isCSV() {
 		format.quoted = t.quotedRow
