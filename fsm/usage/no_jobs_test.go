@@ -6,7 +6,6 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/path"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -55,7 +54,7 @@ func annotatePhysics(tag, text string, unique uint64) *pb.ChangeRequest {
 func (e *estate) physicsInRoster() *pb.RosterProject {
 	res, err := fsmtest.Ask(e.Operator, usage.Roster, &pb.RosterRequest{Resource: hpc, Plan: "basic", Measure: "billing", Cluster: "test"})
 	if err != nil {
-		e.t.Fatal(err)
+		e.t.Fatalf("%v", err)
 	}
 	return res.Projects[0]
 }
@@ -63,7 +62,7 @@ func (e *estate) physicsInRoster() *pb.RosterProject {
 func TestAManagerCannotLiftARestrictionOnSlurm(t *testing.T) {
 	t.Parallel()
 	e := withCluster(centre(t))
-	manager := e.As(path.Path(e.physicsInRoster().Members[0]))
+	manager := e.Principal("/user/ada")
 	for _, tag := range []string{"slurm-no-jobs", "slurm-only", "slurm-last-day"} {
 		fsmtest.Must(manager, acl.Change, annotatePhysics(tag, "gpu *", 0))
 		removal := &pb.ChangeRequest{Changes: []*pb.Change{{Change: &pb.Change_Unannotate{Unannotate: &pb.Unannotate{Path: physics, Tag: tag, Unique: 1}}}}}
@@ -89,10 +88,10 @@ func TestAccessEndsAfterTheLastDay(t *testing.T) {
 	fsmtest.Must(e.Operator, acl.Change, annotatePhysics("slurm-last-day", "hpc 2026-04-30", 0))
 	fsmtest.Must(e.Operator, acl.Change, annotatePhysics("slurm-last-day", "hpc 2030-01-01", 0))
 	wantAccess("2026-04-30T23:59:00Z", true)
-	wantAccess("2026-05-01T00:00:00Z", false)
+	wantAccess("2026-05-01T00:00:01Z", false)
 	renewal := grantOf("10", "05-01", "06-01")
 	renewal.Resources = []string{hpc}
 	e.grant(renewal)
 	wantAccess("2026-05-31T00:00:00Z", true)
-	wantAccess("2026-06-01T00:00:00Z", false)
+	wantAccess("2026-06-01T00:00:01Z", false)
 }

@@ -13,9 +13,10 @@ import (
 // siteRules has a Slurm of its own, because it imports all accounts, bans a user and drains the node.
 func siteRules(t *testing.T, _ *estate.Server) {
 	b := newBank(t, estate.StartSlurm(t), "rules")
-	b.sacctmgr("add qos long")
+	b.sacctmgr("add qos long,short")
+	b.sacctmgr("modify account root set QOS+=short")
 	b.sacctmgr("add account rules,closed")
-	b.sacctmgr("add user games,man account=rules partition=main Fairshare=parent Priority=5 QOS+=long DefaultQOS=normal " +
+	b.sacctmgr("add user games,man account=rules partition=main Fairshare=parent Priority=5 QOS=+long,-short DefaultQOS=normal " +
 		"GrpTRES=cpu=64,mem=150G GrpTRESMins=billing=900000,cpu=8000 GrpTRESRunMins=cpu=7000 GrpWall=9-00:00:00 GrpJobsAccrue=3 GrpJobs=9 " +
 		"MaxTRES=node=1 MaxTRESPerNode=mem=100001M MaxTRESMins=cpu=6000 MaxWall=01:30:00 MaxJobsAccrue=2 MaxJobs=7")
 	b.sacctmgr("add user mail account=closed MaxJobs=0")

@@ -89,7 +89,7 @@ type accounts map[string]*account
 func readAccounts(ctx context.Context, cluster string) (accounts, error) {
 	fields := slices.Concat([]string{"GrpTRESMins"}, blockLimits[:], siteFields[:])
 	format := "format=Account,User,Partition,ParentName," + strings.Join(fields, ",")
-	rows, err := readTable(ctx, 4+len(fields), "sacctmgr", "-nP", "show", "associations", "WOPLimits", "cluster="+cluster, format)
+	rows, err := readTable(ctx, 4+len(fields), "sacctmgr", "-nP", "show", "associations", "WOPLimits", "WithRawQOSLevel", "cluster="+cluster, format)
 	if err != nil {
 		return nil, err
 	}

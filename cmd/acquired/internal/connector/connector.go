@@ -234,7 +234,7 @@ func (r *round) layOut(ctx context.Context, roster *pb.RosterResponse, config sl
 	r.dropPlanned()
 	r.layout = newLayout(roster.Projects, site{
 		accounts: r.accounts, saved: r.saved, inPartitions: accountsOfPartitions(r.partitions), top: r.Top,
-		observing: r.mode == modeObserve, membersOnly: r.MembersOnly, format3: r.format3,
+		observing: r.mode == modeObserve, membersOnly: r.MembersOnly, format3: r.format3, explains: r.dryRun,
 	})
 	if !r.Observe && r.layout.observing {
 		r.layout.problem("AccountingStorageEnforce lacks safe, so a limit would kill running jobs: the connector only charges")

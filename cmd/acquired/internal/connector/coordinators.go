@@ -35,7 +35,9 @@ func (p *project) isManagedBy(user string) bool {
 func (r *round) mustNotCoordinate(user *association) bool {
 	o := r.saved.originals[user.key]
 	isBlocked := o.hasBlock() && o.held != heldBlock && r.layout.wishFor(user) == wantBlocked
-	return isBlocked && r.firstPage.GetHasManagers() && !r.layout.owners[user.key.account].isManagedBy(user.key.user)
+	p := r.layout.owners[user.key.account]
+	hasLeft := p != nil && p.Barred == "" && !p.isManagedBy(user.key.user) // a closed project also blocks its members
+	return isBlocked && hasLeft && r.firstPage.GetHasManagers()
 }
 
 // uncheckedLeavers returns one association of each blocked user who may be a coordinator. Slurm is slow to
@@ -57,7 +59,7 @@ func (r *round) uncheckedLeavers() (unchecked []*association) {
 }
 
 func (r *round) planCoordinators(ctx context.Context, c *changes) error {
-	for users := range slices.Chunk(r.uncheckedLeavers(), 1000) {
+	for users := range slices.Chunk(r.uncheckedLeavers(), namesInAChange) {
 		names := make(map[string]bool)
 		for _, user := range users {
 			names[user.key.account] = true

@@ -56,6 +56,8 @@ type site struct {
 	// inPartitions has the account names that partitions allow or deny, even if no such account exists.
 	inPartitions map[string]bool
 	top          string
+	// explains means that the problems also name what is left out on purpose, for a preview.
+	explains bool
 	// observing means that no account is added or managed.
 	observing bool
 	// membersOnly means that no account gets a billing limit.
@@ -125,6 +127,9 @@ func (l *layout) assignNames() {
 	for _, p := range byAge {
 		name := cmp.Or(strings.ToLower(p.Annotation), p.account, accountmap.DefaultAccount(p.Path))
 		hasNoAccess := p.Barred != "" || p.NotAddedBy != "" || p.FundedElsewhere && l.needsFunds(p)
+		if l.explains && p.account == "" && p.NotAddedBy != "" && p.Payer != "" {
+			l.problem("%s has funds for this cluster, but gets no account because of the annotation %s", p.Path, p.NotAddedBy)
+		}
 		if name == p.account || p.Binding.GetAccount() != "" || p.account == "" && hasNoAccess {
 			continue
 		}

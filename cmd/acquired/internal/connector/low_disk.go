@@ -26,6 +26,7 @@ func (r *round) blockLeavers(ctx context.Context) error {
 	c := &changes{}
 	r.forgetDeleted()
 	r.planBlocks(c)
+	r.keepEnds()
 	r.noteHeld(c)
 	r.logProblems(ctx)
 	return r.apply(ctx, c)

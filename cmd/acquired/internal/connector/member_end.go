@@ -14,7 +14,7 @@ const memberEnd = "End"
 // clockTolerance is how far Slurm's clock may be behind the cluster's.
 const clockTolerance = 5 * time.Minute
 
-// keepEnds must follow planBlocks.
+// keepEnds must follow planBlocks. It never saves an end beside a block, because the cluster stores only eight settings.
 func (r *round) keepEnds() {
 	for name, a := range r.accounts {
 		for _, user := range a.userAssociations() {
@@ -22,7 +22,8 @@ func (r *round) keepEnds() {
 			if p := r.layout.owners[name]; p != nil {
 				end = p.members[user.key.user].GetEndUnixNanos()
 			}
-			if end != 0 {
+			isBlocked := r.saved.originals[user.key].hasBlock()
+			if end != 0 && !isBlocked {
 				r.saved.keep(user.key, memberEnd, time.Unix(0, end).Unix())
 			} else if r.layout.wishFor(user) != wantUnchanged {
 				r.saved.forget(user.key, memberEnd)

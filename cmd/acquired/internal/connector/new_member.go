@@ -13,18 +13,20 @@ import (
 func (r *round) addMissingUsers(ctx context.Context) error {
 	stopped := r.layout.stoppedUsers()
 	missing := make(map[string][]*account) // by user
-	patterns := make(map[*account]map[string]limits)
+	patterns := make(map[associationKey]map[string]limits)
 	for _, p := range r.layout.projects {
 		r.layout.withholdMembers(p, stopped)
+		var pattern map[string]limits
 		for key, m := range p.members {
 			a := r.accounts[p.account]
 			if len(a.users[key]) > 0 {
 				continue
 			}
 			missing[m.name] = append(missing[m.name], a)
-			if patterns[a] == nil {
-				patterns[a] = r.layout.patternFor(p.account)
+			if pattern == nil || len(a.users) == 0 { // otherwise it is the same for all users
+				pattern = r.layout.patternFor(p.account, key, stopped)
 			}
+			patterns[associationKey{account: p.account, user: key}] = pattern
 		}
 	}
 	users := slices.Sorted(maps.Keys(missing))
@@ -38,14 +40,16 @@ func (r *round) addMissingUsers(ctx context.Context) error {
 			continue
 		}
 		for _, a := range missing[user] {
-			a.planUser(user, patterns[a], stopped[strings.ToLower(user)])
+			key := associationKey{account: a.key.account, user: strings.ToLower(user)}
+			a.planUser(user, patterns[key], stopped[key.user])
 		}
 	}
 	return nil
 }
 
 func (a *account) planUser(user string, pattern map[string]limits, stops limits) {
-	for _, partition := range slices.Sorted(maps.Keys(pattern)) {
+	// The association for all partitions comes last, so that an interruption does not leave the user freer.
+	for _, partition := range slices.Backward(slices.Sorted(maps.Keys(pattern))) {
 		all := maps.Clone(pattern[partition])
 		maps.Copy(all, stops)
 		planned := plannedAssociation(associationKey{a.key.account, strings.ToLower(user), partition})
@@ -56,15 +60,19 @@ func (a *account) planUser(user string, pattern map[string]limits, stops limits)
 }
 
 // patternFor returns the limits of an account's next user, by partition. No user may be planned yet.
-func (s *site) patternFor(account string) map[string]limits {
+func (s *site) patternFor(name, user string, stopped map[string]limits) map[string]limits {
 	overridden := limits{} // by the accounts on the way, whose own settings a user's would replace
-	for _, name := range s.accounts.lineage(account) {
-		a := s.accounts[name]
-		if len(a.users) == 0 || name == "root" {
+	for _, above := range s.accounts.lineage(name) {
+		a := s.accounts[above]
+		if len(a.users) == 0 || above == "root" {
 			maps.Copy(overridden, a.limits())
 			continue
 		}
-		pattern := s.sharedByUsers(a)
+		overridden["DefaultQOS"] += overridden["QOS"] // Slurm refuses a default that is not in the list
+		if own := a.users[user]; len(own) > 0 {       // or a manager could raise them by creating a subproject
+			a = &account{association: a.association, users: map[string][]*association{user: own}}
+		}
+		pattern := s.sharedByUsers(a, stopped)
 		for _, shared := range pattern {
 			maps.DeleteFunc(shared, func(setting, _ string) bool { return overridden[setting] != "" && isInherited(setting) })
 		}
@@ -80,80 +88,37 @@ func isInherited(setting string) bool {
 
 // sharedByUsers returns what the users of an account share in each partition. If one of them is not confined
 // to partitions, it only has "" and the partitions in which all have an association.
-func (s *site) sharedByUsers(a *account) map[string]limits {
+func (s *site) sharedByUsers(a *account, stopped map[string]limits) map[string]limits {
 	shared, users := make(map[string]limits), make(map[string]int)
-	for _, user := range a.userAssociations() {
+	neighbours, names := s.neighboursIn(a)
+	for _, user := range neighbours {
 		partition, own := user.key.partition, s.limitsOfSite(user)
+		if names == 1 { // one person's ban is no rule of the account
+			maps.DeleteFunc(own, func(name, value string) bool { return stopped[user.key.user][name] == value })
+		}
 		if users[partition] > 0 {
+			s.accounts.resolveDifferentQOS(a.key.account, own, shared[partition])
 			own = own.sharedWith(shared[partition])
 		}
 		shared[partition] = own
 		users[partition]++
 	}
 	if users[""] > 0 {
-		maps.DeleteFunc(shared, func(partition string, _ limits) bool { return partition != "" && users[partition] < len(a.users) })
+		maps.DeleteFunc(shared, func(partition string, _ limits) bool { return partition != "" && users[partition] < names })
 	}
 	return shared
 }
 
-// stopsOf returns the limits on jobs that the site has set to 0.
-func (s *site) stopsOf(a *association) limits {
-	if !slices.Contains(a.jobs[:], 0) {
-		return nil
+// neighboursIn returns the associations of an account's users, and how many users have them. Former members
+// only count if there are no others.
+func (s *site) neighboursIn(a *account) (neighbours []*association, users int) {
+	neighbours = slices.DeleteFunc(a.userAssociations(), func(user *association) bool { return s.saved.originals[user.key].hasBlock() })
+	if len(neighbours) == 0 {
+		neighbours = a.userAssociations()
 	}
-	stops := s.limitsOfSite(a)
-	maps.DeleteFunc(stops, func(name, value string) bool { return value != "0" || !slices.Contains(blockLimits[:], name) })
-	return stops
-}
-
-// stoppedUsers returns the users whom the site has stopped wherever the connector has not, with the limits that do it.
-func (s *site) stoppedUsers() map[string]limits {
-	stopped, canRun := make(map[string]limits), make(map[string]bool)
-	for _, a := range s.accounts {
-		for _, user := range a.userAssociations() {
-			name := user.key.user
-			if stops := s.stopsOf(user); len(stops) > 0 {
-				maps.Copy(stops, stopped[name])
-				stopped[name] = stops
-			} else if !slices.Contains(user.jobs[:], 0) {
-				canRun[name] = true
-			}
-		}
+	names := make(map[string]bool)
+	for _, user := range neighbours {
+		names[user.key.user] = true
 	}
-	maps.DeleteFunc(stopped, func(name string, _ limits) bool { return canRun[name] })
-	return stopped
-}
-
-// withholdMembers leaves out the members whom the connector must neither add nor unblock.
-func (l *layout) withholdMembers(p *project, stopped map[string]limits) {
-	for _, user := range slices.Sorted(maps.Keys(p.members)) {
-		isBlocked := slices.ContainsFunc(l.accounts[p.account].users[user], l.isBlockedByConnectorOnly)
-		var reason string
-		switch {
-		case p.members[user].GetNotAddedBy() != "" && !l.hasAccess(p, user):
-			reason = "of the annotation " + p.members[user].NotAddedBy
-		case isBlocked && stopped[user] != nil:
-			reason = "the user has " + strings.Join(stopped[user].arguments(), " or ") + " in all other accounts"
-		default:
-			continue
-		}
-		delete(p.members, user)
-		if isBlocked {
-			l.problem("%s is a member of %s, but stays blocked because %s", user, p.Path, reason)
-		}
-	}
-}
-
-func (s *site) isBlockedByConnectorOnly(a *association) bool {
-	return s.saved.originals[a.key].hasBlock() && len(s.stopsOf(a)) == 0
-}
-
-// hasAccess reports whether Slurm has a user, unblocked, in a project's account. For an account that the connector
-// has named, it also counts if the user has access as a member of the project above.
-func (l *layout) hasAccess(p *project, user string) bool {
-	isUnblocked := func(a *association) bool { return !l.saved.originals[a.key].hasBlock() }
-	if slices.ContainsFunc(l.accounts[p.account].users[user], isUnblocked) {
-		return true
-	}
-	return p.Binding.GetAccount() == "" && p.above != nil && p.above.members[user].name != ""
+	return neighbours, len(names)
 }

@@ -19,22 +19,25 @@ func TestANewUserIsAsFreeAsTheFreestNeighbour(t *testing.T) {
 	for seed := range uint64(300) {
 		random, s := rand.New(rand.NewPCG(seed, 0)), siteOf("lab<top:ada,bo,cy", "thesis<lab")
 		freest := make(map[string]int)
-		for _, user := range s.accounts["lab"].userAssociations() {
+		leavers := random.IntN(4)
+		for i, user := range s.accounts["lab"].userAssociations() {
 			own := limits{}
 			for _, name := range slices.Sorted(maps.Keys(rising)) {
 				rank := random.IntN(len(rising[name]))
-				freest[name] = max(freest[name], rank)
+				if i >= leavers || leavers == 3 {
+					freest[name] = max(freest[name], rank)
+				}
 				if value := rising[name][rank]; value != "" {
 					own[name] = value
 				}
 			}
 			user.setLimits(own)
-			if random.IntN(3) == 0 {
+			if i < leavers {
 				block(s, user)
 			}
 		}
 		for _, account := range []string{"lab", "thesis"} {
-			got := s.patternFor(account)[""]
+			got := s.patternFor(account, "new", nil)[""]
 			for name, values := range rising {
 				if want := values[freest[name]]; got[name] != want || got["GrpJobs"] != "" {
 					t.Fatalf("seed %d: a new user of %s gets %v, want %s=%s", seed, account, got, name, want)
@@ -53,7 +56,7 @@ func TestACopiedLimitDoesNotReplaceASubaccountsOwn(t *testing.T) {
 	s := siteOf("lab<top:ada", "course<lab")
 	s.accounts["lab"].users["ada"][0].setLimits(limits{"MaxWall": "7-00:00:00", "GrpJobs": "5"})
 	s.accounts["course"].setLimits(limits{"MaxWall": "01:00:00", "GrpJobs": "50"})
-	if got := fmt.Sprint(s.patternFor("course")[""].arguments()); got != "[GrpJobs=5]" {
+	if got := fmt.Sprint(s.patternFor("course", "new", nil)[""].arguments()); got != "[GrpJobs=5]" {
 		t.Errorf("got %s", got)
 	}
 }
@@ -78,7 +81,38 @@ func TestWithheldMembers(t *testing.T) {
 			t.Errorf("%s has the users %s, want %s", p.Path, got, want)
 		}
 	}
+	(&round{layout: l, saved: s.saved, database: &database{accounts: s.accounts}}).keepAdmitted()
+	block(s, s.accounts["lab"].users["present"][0])
+	if !l.hasAccess(l.projects[0], "present") {
+		t.Error("a temporary block ends the access that the site gave")
+	}
+	if got := s.patternFor("other", "new", s.stoppedUsers())[""]; len(got) > 0 {
+		t.Errorf("the only user's ban spreads: %v", got)
+	}
 	if s.accounts["remote"] != nil {
 		t.Error("a project of another cluster gets an account")
+	}
+}
+
+func TestANewUserGetsTheQOSThatAllHave(t *testing.T) {
+	for lists, want := range map[[2]string]string{
+		{"+long", "+long"}: "+long", {"+long", ""}: "", {"+long,-normal", "long,normal"}: "long", {"+long", "+gpu"}: "normal", {"low", "debug"}: "low",
+	} {
+		s := siteOf("lab<top:ada,bo")
+		s.accounts["root"].setLimits(limits{"QOS": "normal"})
+		for i, user := range s.accounts["lab"].userAssociations() {
+			user.setLimits(limits{"QOS": lists[i]})
+		}
+		if got := s.patternFor("lab", "new", nil)[""]["QOS"]; got != want {
+			t.Errorf("%q: got %q, want %q", lists, got, want)
+		}
+	}
+}
+
+func TestAUserKeepsTheirOwnLimitsInANewSubaccount(t *testing.T) {
+	s := siteOf("lab<top:ada,bo", "thesis<lab")
+	s.accounts["lab"].users["ada"][0].setLimits(limits{"MaxJobs": "3"})
+	if got := s.patternFor("thesis", "ada", nil)[""]; got["MaxJobs"] != "3" {
+		t.Errorf("got %v", got)
 	}
 }

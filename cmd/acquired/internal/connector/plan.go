@@ -84,8 +84,9 @@ func (r *round) plan(ctx context.Context) (*changes, error) {
 	r.forgetDeleted()
 	r.planBlocks(c)
 	r.keepEnds()
+	r.keepAdmitted()
 	if err := r.planCoordinators(ctx, c); err != nil {
-		return nil, err
+		r.layout.problem("cannot check whether blocked users are coordinators: %v", err)
 	}
 	r.planUnblocks(c)
 	r.planCoordinatorsBack(c)

@@ -76,10 +76,12 @@ func (l limits) sharedWith(other limits) limits {
 // sharedValue returns the higher of two limits, or what two other settings have in common.
 func sharedValue(name, a, b string) string {
 	switch {
-	case a == b || b == "":
-		return b
+	case a == "" || b == "":
+		return ""
+	case a == b:
+		return a
 	case name == "QOS":
-		return sharedQOS(strings.Split(a, ","), strings.Split(b, ","))
+		return cmp.Or(sharedQOS(strings.Split(a, ","), strings.Split(b, ",")), b) // no list would mean the account's
 	case strings.HasPrefix(name, "Grp") || strings.HasPrefix(name, "Max"):
 		return slices.MaxFunc([]string{a, b}, func(a, b string) int { return cmp.Compare(magnitude(a), magnitude(b)) })
 	}
@@ -88,6 +90,34 @@ func sharedValue(name, a, b string) string {
 
 func sharedQOS(a, b []string) string {
 	return strings.Join(slices.DeleteFunc(a, func(name string) bool { return !slices.Contains(b, name) }), ",")
+}
+
+// resolveDifferentQOS replaces lists such as "+long,-normal" by their results, so that two users' can be compared.
+func (all accounts) resolveDifferentQOS(account string, a, b limits) {
+	if a["QOS"] == b["QOS"] || a["QOS"] == "" || b["QOS"] == "" {
+		return
+	}
+	inherited := ""
+	for _, name := range slices.Backward(all.lineage(account)) {
+		inherited = resolveQOS(inherited, all[name].others["QOS"])
+	}
+	a["QOS"] = resolveQOS(inherited, a["QOS"])
+	b["QOS"] = resolveQOS(inherited, b["QOS"])
+}
+
+func resolveQOS(inherited, own string) string {
+	isComma := func(r rune) bool { return r == ',' }
+	names := strings.FieldsFunc(inherited, isComma)
+	for item := range strings.FieldsFuncSeq(own, isComma) {
+		if item[0] != '+' && item[0] != '-' {
+			return own
+		}
+		names = slices.DeleteFunc(names, func(name string) bool { return name == item[1:] })
+		if item[0] == '+' {
+			names = append(names, item[1:])
+		}
+	}
+	return strings.Join(names, ",")
 }
 
 // magnitude reads a limit such as 4, 1.50G or 1-12:00:00.

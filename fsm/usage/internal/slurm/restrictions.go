@@ -128,10 +128,10 @@ func (x *restrictions) isBound(n *tree.Node) bool {
 	return b.Account != ""
 }
 
-// fundedUntil returns the last end of a project's allocations that name the resource, or 0.
+// fundedUntil returns the last end of a project's allocations that have started and name the resource, or 0.
 func (x *restrictions) fundedUntil(n *tree.Node) (end int64) {
 	for a := range funds.AllocationsOfProject(x.v, n.Born) {
-		if !a.Cancelled && len(a.Resources) > 0 && a.Covers(x.v, x.resource) {
+		if !a.Cancelled && a.Start <= x.v.Time && len(a.Resources) > 0 && a.Covers(x.v, x.resource) {
 			end = max(end, a.End)
 		}
 	}
