@@ -131,7 +131,7 @@ func importFile(cmd *cobra.Command, g *cli.Globals, name string, f *importFlags)
 	}
 	im := &importer{importFlags: f, notes: cmd.ErrOrStderr(), summary: importSummary{DryRun: f.dryRun}}
 	im.parts.ranges = make(map[string][][2]int)
-	f.Warn = func(text string) { fmt.Fprintln(im.notes, "warning: "+text) }
+	f.Warn = im.warn
 	var stopped error
 	err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 		if err := im.prepare(ctx, c); err != nil {

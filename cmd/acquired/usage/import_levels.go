@@ -1,9 +1,11 @@
 package usage
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
+	"acquired/client"
 	"acquired/cmd/acquired/usage/accounting"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/pricing"
@@ -12,7 +14,7 @@ import (
 // A level, such as the size of a share, replaces the earlier one of its instance. A table that names no
 // instances has one for each project, so a lab's two shares would replace each other.
 
-var errSameInstance = errors.New("name the column that tells them apart, with --map instance=COLUMN")
+var errSameInstance = errors.New("name the column that tells them apart, with --map instance=COLUMN; levels that you imported without it are still charged, unless you undo those imports")
 
 // levelRows finds the rows of a table that replace each other.
 type levelRows struct {
@@ -32,12 +34,31 @@ type levelRow struct {
 }
 
 // describeMeasures notes what a plan says about the measures of a table.
-func (im *importer) describeMeasures(plan *pb.UsagePlan) {
+func (im *importer) describeMeasures(ctx context.Context, c *client.Client, plan *pb.UsagePlan) {
 	im.NotInSeconds = make(map[string]bool)
+	hasLevels := false
 	for name := range im.Measures {
 		im.NotInSeconds[name] = !pricing.CountsSeconds(plan, name)
-		if im.Format == "table" && im.Fields["instance"] == "" && pricing.IsLevel(plan, name) {
-			im.levels = &levelRows{seen: make(map[projectTime]levelRow), projects: make(map[string]bool)}
+		hasLevels = hasLevels || pricing.IsLevel(plan, name)
+	}
+	switch {
+	case im.Format != "table" || !hasLevels:
+	case im.Fields["instance"] == "":
+		im.levels = &levelRows{seen: make(map[projectTime]levelRow), projects: make(map[string]bool)}
+	default:
+		im.warnOfUnnamedLevels(ctx, c)
+	}
+}
+
+// warnOfUnnamedLevels names the levels of earlier imports without instances, which would be charged beside the new ones.
+func (im *importer) warnOfUnnamedLevels(ctx context.Context, c *client.Client) {
+	// A caller who may not list them gets no warning.
+	for page := range client.Pages(ctx, c.Usage.Running, &pb.RunningUsageRequest{Resource: im.resource, Limit: 1000}) {
+		for _, level := range page.GetInstances() {
+			if level.Instance == accounting.DefaultInstance && level.Resource == im.resource {
+				const warning = "%s also still pays for a level that was imported without --map instance: if this file replaces it, run acquired usage running stop %s %s --project %[1]s --at TIME --reason TEXT"
+				im.warn(fmt.Sprintf(warning, level.Project, level.Resource, level.Instance))
+			}
 		}
 	}
 }
@@ -52,8 +73,6 @@ func (im *importer) checkLevel(l *accounting.Line) error {
 		return fmt.Errorf("lines %d and %d have a level of %s for the same time, so only one would count: %w", first.line, l.Number, r.Project, errSameInstance)
 	}
 	if rows.projects[r.Project] && !rows.warned {
-		im.mu.Lock()
-		defer im.mu.Unlock()
 		im.Warn(fmt.Sprintf("the rows of %s are not added up: if they are for different things, %v", r.Project, errSameInstance))
 		rows.warned = true
 	}

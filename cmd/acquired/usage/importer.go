@@ -37,7 +37,6 @@ type importer struct {
 	// open is the start of the oldest month that takes records.
 	open     int64
 	measures []string
-	digits   int
 	// levels is nil unless rows could replace each other.
 	levels *levelRows
 	// sendTasks says that the cluster accepts the ids of Slurm's array tasks.
@@ -78,9 +77,9 @@ func (im *importer) prepare(ctx context.Context, c *client.Client) error {
 	if err := im.checkUnits(plans.Plans[len(plans.Plans)-1]); err != nil {
 		return err
 	}
-	im.describeMeasures(plans.Plans[len(plans.Plans)-1])
+	im.describeMeasures(ctx, c, plans.Plans[len(plans.Plans)-1])
 	for _, plan := range plans.Plans {
-		im.digits = max(im.digits, int(plan.Digits))
+		im.Digits = max(im.Digits, int(plan.Digits))
 		for _, m := range plan.Metrics {
 			im.measures = append(im.measures, m.Name)
 			for _, term := range m.Terms {
@@ -214,8 +213,8 @@ func (im *importer) complete(l *accounting.Line) error {
 		return fmt.Errorf("the plan %s counts none of its measures, such as %s", im.plan, r.Measures[0].Name)
 	}
 	for _, m := range r.Measures {
-		if _, fraction, _ := strings.Cut(m.Quantity, "."); len(fraction) > im.digits {
-			return fmt.Errorf("%s is %s, and the plan %s allows %d digits after the point", m.Name, m.Quantity, im.plan, im.digits)
+		if _, fraction, _ := strings.Cut(m.Quantity, "."); len(fraction) > im.Digits {
+			return fmt.Errorf("%s is %s, and the plan %s allows %d digits after the point: round it, or use a new plan with more digits", m.Name, m.Quantity, im.plan, im.Digits)
 		}
 	}
 	return nil
@@ -257,6 +256,12 @@ func explainImported(reason string) string {
 		return reason + ": its line has changed, so an administrator can count it with --replace-voided"
 	}
 	return explain(reason)
+}
+
+func (im *importer) warn(text string) {
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	fmt.Fprintln(im.notes, "warning: "+text)
 }
 
 func (im *importer) note(line int, state, reason string) {

@@ -176,7 +176,10 @@ func (p *priceChange) metricName(plan *pricing.Plan) (string, error) {
 // setIn puts the price into the plan.
 func (p *priceChange) setIn(plan *pricing.Plan) (*pb.UsageMetric, *pb.UsagePrice, error) {
 	amountText, unitName := pricing.Split(p.text)
-	_, asset, _ := unit.SplitAmount(amountText)
+	_, asset, err := unit.SplitAmount(amountText)
+	if err != nil && strings.Contains(amountText, ",") {
+		return nil, nil, cli.Usage("%q is not a price such as '62.50 EUR per hour': write it with a decimal point", p.text)
+	}
 	if err := p.setRevenue(plan, asset); err != nil {
 		return nil, nil, err
 	}

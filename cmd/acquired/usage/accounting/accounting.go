@@ -37,6 +37,8 @@ type Options struct {
 	Decimal, DateOrder, DurationUnit string
 	// NotInSeconds has the measures for which a duration is refused without DurationUnit.
 	NotInSeconds map[string]bool
+	// Digits is how many decimals the plan allows.
+	Digits int
 	// UsageFactors are those of Slurm's QOS.
 	UsageFactors map[string]*big.Rat
 	// MissingBilling is one of sacct.MissingBillingPolicies. Without it, Slurm jobs without billing are refused.

@@ -17,6 +17,9 @@ import (
 	"acquired/server/usagejson"
 )
 
+// DefaultInstance is that of a row without one.
+const DefaultInstance = "jobs"
+
 var fieldNames = []string{"id", "account", "consumer", "instance", "space", "region", "start", "end", "elapsed"}
 
 // mapping turns rows into records. In a field, "a+b" joins columns and "a|b" is the first that has a
@@ -84,7 +87,7 @@ func (m *mapping) convert(r row) Line {
 		}
 	}
 	record := &pb.UsageRecord{
-		Source: m.source, Id: m.field(r, "id"), Instance: cmp.Or(m.field(r, "instance"), "jobs"),
+		Source: m.source, Id: m.field(r, "id"), Instance: cmp.Or(m.field(r, "instance"), DefaultInstance),
 		Consumer: m.field(r, "consumer"), Space: m.field(r, "space"), Region: m.field(r, "region"),
 	}
 	if m.fields["id"] == "" {
@@ -113,7 +116,7 @@ func (m *mapping) measure(r row, name string) (*big.Rat, error) {
 		product.Mul(product, n)
 	}
 	if _, isExact := product.FloatPrec(); !isExact {
-		return nil, fmt.Errorf("%s is %s, which no decimal number is: round the cell, or use a plan that counts a shorter time, with that --duration-unit", name, product)
+		return m.sheet.round(name, product) // only a converted duration can be such a fraction
 	}
 	return product, nil
 }
@@ -133,6 +136,9 @@ func (m *mapping) contentID(r row) string {
 	h := sha256.New()
 	for _, column := range slices.Sorted(maps.Keys(r.index)) {
 		if cell := r.get(column); !isNull(cell) {
+			if m.sheet != nil {
+				cell = m.sheet.plainCell(column, cell)
+			}
 			fmt.Fprintf(h, "%s=%s\x00", column, cell)
 		}
 	}

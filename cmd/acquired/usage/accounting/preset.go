@@ -27,9 +27,8 @@ type preset struct {
 	convert                      func(row) Line
 	// realign, if set, returns the ways to read the cells of an open-ended row.
 	realign func(cells []string) [][]string
-	// sheet is set for the format "table", and numeric then has the columns of its measures.
-	sheet   *sheetCells
-	numeric []string
+	// sheet is set for the format "table".
+	sheet *sheetCells
 }
 
 // gridEngineColumns are the leading fields of accounting(5). Later versions append more.
@@ -100,10 +99,10 @@ func presetFor(o Options) (p preset, err error) {
 			return nil
 		}
 	default:
-		m.sheet = &sheetCells{Options: o, marks: make(map[string]bool)}
+		m.sheet = &sheetCells{Options: o, marks: make(map[string]bool), warned: make(map[string]bool)}
 		p = preset{quoting: true, sheet: m.sheet}
 		for _, formula := range o.Measures {
-			p.numeric = append(p.numeric, strings.Split(strings.ToLower(formula), "*")...)
+			m.sheet.numeric = append(m.sheet.numeric, strings.Split(strings.ToLower(formula), "*")...)
 		}
 	}
 	maps.Copy(m.fields, o.Fields)

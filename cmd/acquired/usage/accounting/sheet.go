@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,11 +21,13 @@ const sampleLines = 1000
 // sheetCells reads the cells of the format "table", which people write in the style of their country.
 type sheetCells struct {
 	Options
+	// numeric has the columns of the measures.
+	numeric []string
 	// marks has the decimal marks that the file's numbers have shown so far.
 	marks map[string]bool
 	// mayBeLocalized is set for the delimiters that spreadsheets use beside a decimal comma.
 	mayBeLocalized bool
-	warned         bool
+	warned         map[string]bool
 }
 
 var dottedDate = lazyregexp.New(`^\d\d?\.\d\d?\.\d{4}`)
@@ -38,7 +41,7 @@ func (s *sheetCells) sample(t *table) {
 		if t.isCSV() {
 			cells, _ = t.csvReader(strings.NewReader(text), true).Read()
 		}
-		for _, column := range t.numeric {
+		for _, column := range s.numeric {
 			s.noteMark(row{t.index, cells}.get(column))
 		}
 		for _, cell := range cells {
@@ -61,10 +64,7 @@ func (s *sheetCells) markFor(number string) string {
 	case s.mayBeLocalized:
 		return ""
 	}
-	if !s.warned && s.Warn != nil {
-		s.Warn("the point in " + number + " is read as a decimal point: confirm that with --decimal point, or else give --decimal comma")
-	}
-	s.warned = true
+	s.warnOnce("point", "the point in "+number+" is read as a decimal point: confirm that with --decimal point, or else give --decimal comma")
 	return sheetnumber.Point
 }
 
@@ -103,18 +103,37 @@ func (s *sheetCells) quantity(cell, measure string) (*big.Rat, error) {
 	if !duration().MatchString(cell) {
 		return s.number(cell)
 	}
-	if s.DurationUnit == "" && !s.countsSeconds(measure) {
+	if s.DurationUnit == "" && s.NotInSeconds[measure] && !s.hasSmallFactor(measure) {
 		return nil, fmt.Errorf("%q is a duration: say what the measure counts, with --duration-unit hours, minutes or seconds", cell)
+	}
+	if secondsIn[s.DurationUnit] > 1 && s.hasSmallFactor(measure) {
+		s.warnOnce("factor", "both --duration-unit and a factor in --measure reduce "+measure+": check that the seconds are not converted twice")
 	}
 	seconds, err := sacct.Seconds(cell)
 	return big.NewRat(seconds, secondsIn[s.DurationUnit]), err
 }
 
-// countsSeconds reports whether the plan counts a measure in seconds, or its formula converts them.
-func (s *sheetCells) countsSeconds(measure string) bool {
-	if !s.NotInSeconds[measure] {
-		return true
+// minRoundedDigits keeps the error in a rounded hour below a second.
+const minRoundedDigits = 4
+
+// round rounds a converted duration, such as a third of an hour, to the plan's digits.
+func (s *sheetCells) round(measure string, n *big.Rat) (*big.Rat, error) {
+	if s.Digits < minRoundedDigits {
+		return nil, fmt.Errorf("%s is about %s, and the plan allows only %d decimals: write the cell as a rounded number", measure, n.FloatString(6), s.Digits)
 	}
+	s.warnOnce("rounding", fmt.Sprintf("durations are rounded to the plan's %d decimals, as in %s", s.Digits, n.FloatString(s.Digits)))
+	return parseQuantity(n.FloatString(s.Digits))
+}
+
+func (s *sheetCells) warnOnce(topic, text string) {
+	if !s.warned[topic] && s.Warn != nil {
+		s.Warn(text)
+	}
+	s.warned[topic] = true
+}
+
+// hasSmallFactor reports whether a measure's formula can convert seconds to minutes or hours.
+func (s *sheetCells) hasSmallFactor(measure string) bool {
 	for factor := range strings.SplitSeq(s.Measures[measure], "*") {
 		if n, err := parseQuantity(factor); err == nil && n.Cmp(big.NewRat(1, 50)) < 0 { // such as 0.0167 for minutes
 			return true
@@ -123,7 +142,11 @@ func (s *sheetCells) countsSeconds(measure string) bool {
 	return false
 }
 
-var timeOfDay = lazyregexp.New(`^(.*\d)(?:,? +|T|-)(\d\d?:\d\d.*)$`)
+var (
+	timeOfDay = lazyregexp.New(`^(.*\d)(?:,? +|T|-)(\d\d?:\d\d.*)$`)
+	shortYear = lazyregexp.New(`^\d\d?[./-]\d\d?[./-]\d\d$`)
+	isoDate   = lazyregexp.New(`^\d{4}-\d\d-\d\d`)
+)
 
 // localTime reads a date, which a time of day may follow.
 func (s *sheetCells) localTime(cell string) (time.Time, error) {
@@ -133,6 +156,8 @@ func (s *sheetCells) localTime(cell string) (time.Time, error) {
 	}
 	day, err := sheet.ParseDay(date, s.DateOrder)
 	switch {
+	case err != nil && shortYear().MatchString(date):
+		return day, fmt.Errorf("%.60q has a year of two digits: save the file with four", cell)
 	case err != nil:
 		return day, err
 	case clock == "":
@@ -161,4 +186,26 @@ func (s *sheetCells) startOf(day time.Time) time.Time {
 func (s *sheetCells) isLocalDayOf(cell string, nanos int64) bool {
 	day, err := sheet.ParseDay(cell, s.DateOrder)
 	return err == nil && day.Format(time.DateOnly) == time.Unix(0, nanos).In(cmp.Or(s.Zone, time.UTC)).Format(time.DateOnly)
+}
+
+// plainCell returns a measure or a time without its country's style, so that a row without an id is the same
+// in each. It leaves the cells that released versions could read, because their ids must not change.
+func (s *sheetCells) plainCell(column, cell string) string {
+	if decimal().MatchString(cell) || isoDate().MatchString(cell) {
+		return cell
+	}
+	plain := cell
+	if slices.Contains(s.numeric, column) {
+		if n, err := s.number(cell); err == nil {
+			plain = FormatDecimal(n)
+		}
+	} else if strings.EqualFold(column, s.Fields["start"]) || strings.EqualFold(column, s.Fields["end"]) {
+		if at, err := s.localTime(cell); err == nil {
+			plain = strings.TrimSuffix(strings.TrimSuffix(at.Format(time.DateTime), " 00:00:00"), ":00")
+		}
+	}
+	if plain != cell {
+		s.warnOnce("id", "without --map id, a row is known by its cells: if you import it again with other cell formats, it can be charged twice")
+	}
+	return plain
 }

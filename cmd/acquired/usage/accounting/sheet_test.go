@@ -3,6 +3,7 @@ package accounting
 import (
 	"encoding/csv"
 	"fmt"
+	"maps"
 	"math/big"
 	"math/rand/v2"
 	"strings"
@@ -97,4 +98,13 @@ func TestASheetKeepsItsMeaningHoweverItIsSaved(t *testing.T) {
 		}
 	}
 	t.Log(outcomes)
+}
+
+func TestARowWithoutAnIDIsTheSameInAnotherStyle(t *testing.T) {
+	t.Parallel()
+	_, plain, _ := describe(strings.NewReader("Lab Name,End,Hours\na,2026-03-02,1.5\na,2026-03-02 10:00,1536.25\n"), mapped)
+	_, german, _ := describe(strings.NewReader("Lab Name;End;Hours\na;02.03.2026;1,5\na;2.3.2026 10:00;1.536,25\n"), mapped)
+	if len(plain) != 2 || !maps.Equal(plain, german) {
+		t.Errorf("got the ids %v and %v", plain, german)
+	}
 }
