@@ -67,7 +67,7 @@ func TestScripts(t *testing.T) {
 			env.Setenv("SSH_AUTH_SOCK", "")
 			inheritClock(env)
 			nodes := 1
-			if filepath.Base(env.WorkDir) == "script-bench" {
+			if name := filepath.Base(env.WorkDir); name == "script-bench" || name == "script-queue-create" {
 				nodes = 3
 			}
 			env.Setenv("BASE_PORT", strconv.Itoa(clitest.FreePorts(env.T().(testing.TB), nodes)))
