@@ -23,8 +23,9 @@ unpack() {
 		echo "Dir \"$work\"; Dir::State::status \"$work/status\"; Acquire::Languages none;"
 	} >"$work/apt.conf"
 	apt_in "$work" update
-	apt_in "$work" install --download-only --no-install-recommends slurm-client slurmctld slurmd slurmdbd
-	for package in "$work"/var/cache/apt/archives/{slurm,lib,zlib}*.deb; do
+	# The host's ssh-keygen would refuse the newer OpenSSL.
+	apt_in "$work" install --download-only --no-install-recommends slurm-client slurmctld slurmd slurmdbd openssh-client
+	for package in "$work"/var/cache/apt/archives/{slurm,openssh,lib,zlib}*.deb; do
 		# The host's runuser and perl need their own libraries.
 		[[ $package =~ /lib(pam|perl)[^/]*$ ]] || dpkg-deb --extract "$package" "$work/files"
 	done

@@ -49,7 +49,9 @@ type centre struct {
 	disabled, observed map[string]bool
 	// found has the settings of each association before the connector ran, by "ACCOUNT USER PARTITION".
 	found map[string]string
-	kills int
+	// expected also has those of the added ones, and previous has what Slurm had before the step.
+	expected, previous map[string]string
+	kills              int
 }
 
 // adoptAndRelease takes over a hand-made Slurm, changes projects at random, and releases it. Before each
@@ -75,6 +77,7 @@ func adoptAndRelease(t *testing.T, _ *estate.Server) {
 	c.awaitState(running, jobs...)
 	before := c.dump()
 	c.found = c.settings()
+	c.expected, c.previous = maps.Clone(c.found), c.found
 
 	c.do("identity create /user/uucp")
 	c.do("slurm import --allocations " + resource + " --end 2200-01-01")
@@ -99,9 +102,7 @@ func adoptAndRelease(t *testing.T, _ *estate.Server) {
 		t.Errorf("without what was added, the dump is\n%s\nand was\n%s", added, before)
 	}
 	for key, settings := range c.settings() {
-		if _, old := c.found[key]; !old && strings.Trim(settings, "|") != "1" { // the default share
-			t.Errorf("%s was added, and still has the settings %s", key, settings)
-		}
+		wantEqual(t, "the released settings of "+key, settings, c.expected[key])
 	}
 	wantEqual(t, "a command was killed", c.kills > 0, true)
 	t.Logf("%d commands were killed", c.kills)
@@ -213,10 +214,10 @@ func (c *centre) checkSettings() {
 		account, rest, _ := strings.Cut(key, " ")
 		user, _, _ := strings.Cut(rest, " ")
 		present[account+" "+user] = true
-		want, old := c.found[key]
-		if !old {
-			want = "|||||1||||"
+		if c.expected[key] == "" {
+			c.expected[key] = c.settingsOfNew(key)
 		}
+		want := c.expected[key]
 		got, wanted := strings.Split(settings, "|"), strings.Split(want, "|")
 		// science has users below it without a limit, so its balance becomes funds. That of arts is only a cap.
 		if enforced := c.projects[account] != "" && !c.observed[account]; enforced || account == "science" {
@@ -228,6 +229,7 @@ func (c *centre) checkSettings() {
 		}
 		wantEqual(c.t, "the settings of "+key, strings.Join(got, "|"), strings.Join(wanted, "|"))
 	}
+	c.previous = now
 	for key := range c.found {
 		wantEqual(c.t, key+" exists", now[key] != "", true)
 	}
@@ -236,6 +238,51 @@ func (c *centre) checkSettings() {
 			wantEqual(c.t, pair+" is in Slurm", present[pair], true)
 		}
 	}
+}
+
+// settingsOfNew returns what the neighbours of a new association share. In handMade, no two have different values for a limit.
+func (c *centre) settingsOfNew(key string) string {
+	want := strings.Split("|||||1||||", "|")
+	names := strings.Split(key, " ")
+	neighbours := c.neighboursOf(names[0], names[1])
+	for i := range want {
+		values := setOf()
+		for _, neighbour := range neighbours {
+			if strings.HasSuffix(neighbour, " "+names[2]) {
+				values[strings.Split(c.expected[neighbour], "|")[i]] = true
+			}
+		}
+		if len(values) == 1 {
+			want[i] = slices.Collect(maps.Keys(values))[0]
+		}
+	}
+	return strings.Join(want, "|")
+}
+
+// neighboursOf returns the user's own associations, or else the unblocked ones, in the nearest account that had users.
+func (c *centre) neighboursOf(account, user string) []string {
+	for project := c.projects[account]; user != "" && project != "/project"; project = filepath.Dir(project) {
+		var own, unblocked, all []string
+		for key, settings := range c.previous {
+			names := strings.Split(key, " ")
+			if c.projects[names[0]] != project || names[1] == "" {
+				continue
+			}
+			all = append(all, key)
+			if names[1] == user {
+				own = append(own, key)
+			}
+			if !strings.HasPrefix(settings, "0|0|0|0|") {
+				unblocked = append(unblocked, key)
+			}
+		}
+		for _, found := range [][]string{own, unblocked, all} {
+			if len(found) > 0 {
+				return found
+			}
+		}
+	}
+	return nil
 }
 
 // checkDefaults checks that everybody who can submit to some account can submit to their default one.

@@ -29,8 +29,12 @@ func fairShare(t *testing.T, _ *estate.Server) {
 	b.do("identity create /user/mail")
 	b.do("identity set-unix-name /user/mail postmaster")
 	testutil.WantContains(t, b.do("slurm import"), "the coordinator mail does not become a deputy")
+	ofChem := "/user/games []"
+	if !strings.Contains(b.run("sinfo", "--version"), " 22.05.") { // later, an inherited role hides the account's own
+		ofChem = "/workload/slurm-import []"
+	}
 	for project, want := range map[string]string{
-		"science": "/user/games []", "science/chem": "/user/games []", "science/optics": "/user/man [/user/lp]",
+		"science": "/user/games []", "science/chem": ofChem, "science/optics": "/user/man [/user/lp]",
 		"science/optics/laser": "/workload/slurm-import []", "science/chem/dye": "/workload/slurm-import []",
 	} {
 		found, err := b.client.Project.Describe(t.Context(), &pb.DescribeProjectRequest{Path: "/project/" + project})
