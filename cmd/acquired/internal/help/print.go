@@ -9,7 +9,7 @@ import (
 // printOverview prints the top level's short help, which fits one screen.
 func printOverview(root *cobra.Command) {
 	w := root.OutOrStdout()
-	fmt.Fprintf(w, "%s.\nTo try a sample centre, run: acquired agent --dev --sample\n\n", root.Short)
+	fmt.Fprintf(w, "%s.\nTo try a sample centre, run: acquired agent --dev --sample\n", root.Short)
 	fmt.Fprint(w, "Usage: acquired [command]\n\n")
 	for _, group := range root.Groups() {
 		fmt.Fprintf(w, "%s\n", group.Title)
