@@ -75,7 +75,7 @@ func (j *modelJob) lose() {
 	}
 }
 
-// money gives the cents that are reserved, and those that were paid. Only the total is rounded down.
+// money returns the reserved and the paid cents. Only the total is rounded down.
 func (m *model) money() (held, paid int64) {
 	cost := new(big.Int)
 	for _, t := range m.tabs {

@@ -194,7 +194,7 @@ type record struct {
 	parked bool
 	// doubtful is set while a restore keeps the job from starting: see restore.go.
 	doubtful bool
-	// host is that of the newest run. Since format 7.
+	// host is where the job last ran. Since format 7.
 	host string
 }
 

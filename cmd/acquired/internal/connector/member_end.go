@@ -41,6 +41,6 @@ func (r *round) isDecided(key associationKey) bool {
 	if !o.has(memberEnd) {
 		return false
 	}
-	end, _ := strconv.ParseInt(o.settings[memberEnd], 10, 64)
-	return end <= r.at.Add(clockTolerance).Unix()
+	end, err := strconv.ParseInt(o.settings[memberEnd], 10, 64)
+	return err == nil && end <= r.at.Add(clockTolerance).Unix()
 }

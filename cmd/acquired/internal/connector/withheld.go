@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Membership gives no access to a user whom the site has stopped, or whom an import has limited to another cluster.
+// Joining a project does not lift a ban by the site, or an import's restriction to another cluster.
 
 // admitted is saved with an association that had access despite such a limit, so that a block does not end that for good.
 const admitted = "Admitted"

@@ -17,7 +17,7 @@ import (
 	"acquired/server/usagejson"
 )
 
-// DefaultInstance is that of a row without one.
+// DefaultInstance is used for rows that name no instance.
 const DefaultInstance = "jobs"
 
 var fieldNames = []string{"id", "account", "consumer", "instance", "space", "region", "start", "end", "elapsed"}
