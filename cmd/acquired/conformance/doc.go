@@ -4,7 +4,8 @@
 // to the node, over gRPC and as the same caller.
 //
 // The recordings are beside the repository, in ../shared/data/access-manager;
-// without them the tests are skipped. What is different on purpose is listed in
+// without them only the small universe in testdata is tested.
+// What is different on purpose is listed in
 // differences.txt, with the reason: the tests fail for a difference that is not
 // listed, and for a listed one that does not occur.
 //
