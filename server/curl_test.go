@@ -25,6 +25,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/testing/protocmp"
 
+	"acquired/jepsen/programtest"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/api"
 	"acquired/proto/fault"
@@ -47,12 +48,7 @@ var volatile = map[string]bool{
 // TestEveryCallWithCurl: curl gets the answer to each call that gRPC gets. A write has the same
 // request id both times, and so the same answer.
 func TestEveryCallWithCurl(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it runs curl")
-	}
-	if _, err := exec.LookPath("curl"); err != nil {
-		t.Skip("there is no curl")
-	}
+	programtest.Need(t, "curl")
 	t.Parallel()
 	listener := onLoopback(t)
 	cluster := servertest.Start(t, servertest.Options{Nodes: 1, Configure: withHTTPSAt(listener)})

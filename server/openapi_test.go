@@ -13,6 +13,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
+	"acquired/jepsen/programtest"
 	"acquired/server"
 	"acquired/server/servertest"
 )
@@ -45,10 +46,7 @@ func TestOpenAPI(t *testing.T) {
 			t.Errorf("%d calls have required fields, and a job has the states %v", required, states)
 		}
 	})
-	redocly := "../cmd/acquired/testdata/browser/node_modules/.bin/redocly"
-	if _, err := os.Stat(redocly); err != nil || testing.Short() {
-		t.Skip("Redocly's rules are checked only after make playwright, and without -short")
-	}
+	redocly := programtest.Need(t, "../cmd/acquired/testdata/browser/node_modules/.bin/redocly") // from make playwright
 	name := filepath.Join(t.TempDir(), "openapi.json")
 	if err := os.WriteFile(name, document, 0o600); err != nil {
 		t.Fatal(err)

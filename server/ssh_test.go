@@ -6,6 +6,7 @@ import (
 	"crypto/ed25519"
 	"crypto/rand"
 	"encoding/pem"
+	"errors"
 	"net"
 	"os"
 	"os/exec"
@@ -15,6 +16,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"acquired/jepsen/programtest"
 	"acquired/server"
 	"acquired/server/servertest"
 )
@@ -77,12 +79,7 @@ func runSSH(t *testing.T, node *server.Node, principal, identity string) (stdout
 // principal whose key it was.
 func TestLoginWithOpenSSH(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("it runs ssh")
-	}
-	if _, err := exec.LookPath("ssh"); err != nil {
-		t.Skip("the OpenSSH client is not installed")
-	}
+	programtest.Need(t, "ssh")
 	var logs hostileLogs
 	cluster := servertest.Start(t, servertest.Options{Nodes: 1, Configure: func(c *server.Config) {
 		withSSH(c)

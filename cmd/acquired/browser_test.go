@@ -16,6 +16,7 @@ import (
 
 	"acquired/cmd/acquired/clitest"
 	"acquired/jepsen/estate"
+	"acquired/jepsen/programtest"
 )
 
 const browserPrograms = "testdata/browser"
@@ -102,12 +103,9 @@ func browseScript(ts *testscript.TestScript, neg bool, args []string) {
 // needBrowser returns the path of Chromium, or skips the test.
 func needBrowser(t testing.TB) string {
 	t.Helper()
-	chromium, err := exec.LookPath("chromium")
-	if err != nil {
-		t.Skip("there is no chromium")
-	}
+	chromium := programtest.Need(t, "chromium")
 	if _, err := os.Stat(filepath.Join(browserPrograms, "node_modules")); err != nil {
-		t.Skip("there is no playwright-core: make playwright installs it")
+		programtest.Missing(t, "playwright-core (make playwright)")
 	}
 	return chromium
 }

@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"acquired/cmd/acquired/clitest"
+	"acquired/jepsen/programtest"
 )
 
 // expressions gives those of the alert rules and of the dashboard.
@@ -70,13 +71,7 @@ func TestMonitoringMetrics(t *testing.T) {
 
 // TestMonitoringRules: Prometheus understands the alerts, and what the dashboard asks.
 func TestMonitoringRules(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it runs promtool")
-	}
-	promtool, err := exec.LookPath("promtool")
-	if err != nil {
-		t.Skip("promtool is not installed: Debian's package prometheus has it")
-	}
+	promtool := programtest.Need(t, "promtool")
 	type rule struct{ Record, Expr string }
 	var rules []rule
 	for _, expression := range expressions(t) {

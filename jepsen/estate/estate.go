@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"acquired/jepsen/cluster"
+	"acquired/jepsen/programtest"
 )
 
 //go:embed scripts
@@ -26,22 +27,14 @@ func Need(t testing.TB, programs ...string) {
 		t.Skip("it runs " + strings.Join(programs, ", "))
 	}
 	for _, program := range programs {
-		if _, err := exec.LookPath(program); err == nil {
-			continue
-		}
-		if _, err := exec.LookPath("/usr/sbin/" + program); err != nil {
-			Missing(t, program)
-		}
+		programtest.Need(t, program)
 	}
 }
 
 // Missing skips or fails the test as Need does, for a requirement that is not a program.
 func Missing(t testing.TB, what string) {
 	t.Helper()
-	if os.Getenv("ACQUIRED_NEED_PROGRAMS") != "" {
-		t.Fatalf("%s is missing: see .ci/install", what)
-	}
-	t.Skipf("%s is missing: see .ci/install", what)
+	programtest.Missing(t, what)
 }
 
 // A Server is a program that one of the scripts starts.

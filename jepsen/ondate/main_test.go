@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"acquired/jepsen/programtest"
 )
 
 // TestCommandsSeeTheDate runs the same Go program on two dates, so a cached binary would show the wrong one.
@@ -13,7 +15,7 @@ func TestCommandsSeeTheDate(t *testing.T) {
 		t.Skip("it builds programs")
 	}
 	if _, err := findLibfaketime(); err != nil {
-		t.Skip(err)
+		programtest.Missing(t, "libfaketime")
 	}
 	ondate := filepath.Join(t.TempDir(), "on date")
 	if output, err := exec.Command("go", "build", "-o", ondate, ".").CombinedOutput(); err != nil {

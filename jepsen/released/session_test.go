@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"acquired/jepsen/cluster"
+	"acquired/jepsen/programtest"
 )
 
 // A session is a file of commands, each in a line after "$ ", with what they
@@ -158,9 +159,7 @@ func (x terminal) play(t *testing.T, path string, sameCluster bool) {
 	for _, e := range readSession(t, path) {
 		for _, program := range []string{"curl", "python3"} {
 			if strings.Contains(e.command, program) {
-				if _, err := exec.LookPath(program); err != nil {
-					t.Skipf("%s needs %s", path, program)
-				}
+				programtest.Need(t, program)
 			}
 		}
 		got := x.run(t, e.command)

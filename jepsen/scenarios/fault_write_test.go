@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"acquired/jepsen/cluster"
+	"acquired/jepsen/programtest"
 )
 
 // failStorage makes the storage of a node fail while transfers are made: the
@@ -60,9 +61,7 @@ func limitFiles(t *testing.T, n *cluster.Node) {
 // TestFailingSync makes every sync of a node's files fail.
 func TestFailingSync(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("strace"); err != nil {
-		t.Skip("strace, which makes syncs fail, is not installed")
-	}
+	programtest.Need(t, "strace")
 	c, book := start(t, cluster.Options{})
 	for round := range rounds(2, 10) {
 		var injected func()

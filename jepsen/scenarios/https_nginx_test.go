@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"acquired/jepsen/programtest"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -29,9 +30,9 @@ const (
 // TestBehindNginx runs the nginx configurations of docs/reference/http.md. The node must see the client's
 // address, not the proxy's or a forged one.
 func TestBehindNginx(t *testing.T) {
-	program, err := exec.LookPath("nginx")
-	if _, moduleErr := os.Stat(nginxStreamModule); err != nil || moduleErr != nil {
-		t.Skip("Debian's nginx and libnginx-mod-stream are not installed")
+	program := programtest.Need(t, "nginx")
+	if _, err := os.Stat(nginxStreamModule); err != nil {
+		programtest.Missing(t, "libnginx-mod-stream")
 	}
 	doc, err := os.ReadFile("../../docs/reference/http.md")
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"acquired/jepsen/cluster"
+	"acquired/jepsen/programtest"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/pki"
 )
@@ -96,9 +97,7 @@ print(bool(client._transport._idle[0].sock.getsockopt(socket.IPPROTO_TCP, socket
 `
 
 func TestPythonClientReconnectsWithTLS(t *testing.T) {
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 is not installed")
-	}
+	programtest.Need(t, "python3")
 	n := startHTTPSNode(t, nil)
 	python := exec.CommandContext(t.Context(), "python3", "-B", "-c", pythonReconnects, filepath.Join(n.Dir, "ca", "ca.crt"), n.tls.ServerName)
 	python.Dir = "../../client/python"

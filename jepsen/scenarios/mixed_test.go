@@ -8,12 +8,16 @@ import (
 
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/internal/testbed"
+	"acquired/jepsen/programtest"
 )
 
 // TestMixedFaults is the short profile of the runner: every workload, and each fault once.
 func TestMixedFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it runs real agents")
+	}
+	for _, program := range []string{"ip", "mount", "mkfs.ext4"} {
+		programtest.Need(t, program)
 	}
 	if err := testbed.Available(); err != nil {
 		t.Skipf("mixed faults cannot run here: %v", err)

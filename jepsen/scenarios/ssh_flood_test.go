@@ -18,6 +18,7 @@ import (
 
 	"acquired/client"
 	"acquired/jepsen/cluster"
+	"acquired/jepsen/programtest"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -35,10 +36,7 @@ const (
 // from elsewhere meanwhile and from anywhere afterwards, and the node leads on and
 // serves everybody else.
 func TestSSHFlood(t *testing.T) {
-	program, err := exec.LookPath("ssh")
-	if err != nil {
-		t.Skip("ssh, the client that people log in with, is not installed")
-	}
+	program := programtest.Need(t, "ssh")
 	c, book := start(t, cluster.Options{})
 	l := newLogin(t, c, program)
 	leader := c.ActingLeader()

@@ -20,6 +20,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"acquired/jepsen/programtest"
 	"acquired/proto/fault"
 )
 
@@ -161,9 +162,7 @@ func TestStandardTools(t *testing.T) {
 		t.Skip("it runs tar")
 	}
 	for _, tool := range []string{"tar", "sha256sum"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skip(err)
-		}
+		programtest.Need(t, tool)
 	}
 	_, stream := small(t)
 	run := func(dir string, stdin []byte, name string, args ...string) string {

@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
+	"acquired/jepsen/programtest"
 	"acquired/server/signature"
 )
 
@@ -85,13 +86,7 @@ func TestSignedByGo(t *testing.T) {
 
 func TestSignedByCurl(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("it runs curl")
-	}
-	curl, err := exec.LookPath("curl")
-	if err != nil {
-		t.Skip("there is no curl")
-	}
+	curl := programtest.Need(t, "curl")
 	server := httptest.NewServer(http.HandlerFunc(verifier))
 	defer server.Close()
 	sign := []string{"--silent", "--noproxy", "*", "--aws-sigv4", "aws:amz:here:ec2", "--user", keyID + ":" + secret}

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"acquired/jepsen/programtest"
 	"acquired/server/signature"
 )
 
@@ -43,7 +44,7 @@ func TestSignedByBotocore(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	if exec.CommandContext(ctx, python, "-c", "import botocore").Run() != nil {
-		t.Skip("python3-botocore is not installed")
+		programtest.Missing(t, "python3-botocore")
 	}
 	started := time.Now()
 	cmd := exec.CommandContext(ctx, python, "testdata/sign.py", access, secret)

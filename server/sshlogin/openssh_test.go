@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"acquired/jepsen/programtest"
 )
 
 // openSSH is the client that people have.
@@ -27,13 +29,7 @@ type openSSH struct {
 // name of the identity is the last part of the principal's.
 func startOpenSSH(t *testing.T, keys map[string]string) *openSSH {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("it runs ssh")
-	}
-	path, err := exec.LookPath("ssh")
-	if err != nil {
-		t.Skip("the OpenSSH client is not installed")
-	}
+	path := programtest.Need(t, "ssh")
 	o := &openSSH{path: path, folder: t.TempDir(), service: &service{keys: map[string][]ssh.PublicKey{"/user/empty": nil}}}
 	for principal, keyType := range keys {
 		o.service.keys[principal] = []ssh.PublicKey{o.identity(t, filepath.Base(principal), keyType)}

@@ -23,6 +23,7 @@ import (
 	"acquired/cmd/acquired/internal/connector"
 	"acquired/cmd/acquired/internal/imported"
 	"acquired/cmd/acquired/internal/portal"
+	"acquired/jepsen/programtest"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/servertest"
@@ -345,9 +346,7 @@ func (m accessMove) run(source *coldFront, slurmFirst bool) {
 }
 
 func TestAccessFollowsColdFront(t *testing.T) {
-	if _, err := exec.LookPath("sqlite3"); err != nil || testing.Short() {
-		t.Skip("it runs sqlite3")
-	}
+	programtest.Need(t, "sqlite3")
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("ACQUIRED_SEED"), "1"), 10, 64)
 	if err != nil {
 		t.Fatal(err)

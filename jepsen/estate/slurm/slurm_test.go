@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -16,6 +15,7 @@ import (
 
 	"acquired/jepsen/estate"
 	"acquired/jepsen/internal/testutil"
+	"acquired/jepsen/programtest"
 )
 
 // TestConnector runs its cases at once, whatever -parallel is, because they mostly wait. They share one
@@ -55,7 +55,7 @@ esac`))
 // wrap returns a PATH in which a program first runs some shell code.
 func wrap(t *testing.T, program, code string) string {
 	dir := t.TempDir()
-	actual, _ := exec.LookPath(program)
+	actual := programtest.Need(t, program)
 	if err := os.WriteFile(filepath.Join(dir, program), fmt.Appendf(nil, "#!/bin/sh\n%s\nexec %s \"$@\"\n", code, actual), 0o700); err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/estate"
 	"acquired/jepsen/internal/testutil"
+	"acquired/jepsen/programtest"
 )
 
 // browserFolder has the programs that drive Chromium, and their node_modules.
@@ -35,7 +36,7 @@ func (s *site) chromium(name, password, principal string, links ...string) {
 	estate.Need(s.t, "chromium", "node")
 	nodeModules(s.t)
 	cmd := exec.CommandContext(s.t.Context(), "node", append([]string{filepath.Join(browserFolder, "sso.js"), s.console, name, password, principal}, links...)...)
-	cmd.Env = append(os.Environ(), "CHROMIUM="+testutil.Must(exec.LookPath("chromium")), "ACQUIRED="+cluster.Binary(s.t), "ACQUIRED_HOME="+s.t.TempDir(), "ACQUIRED_CONTEXT=")
+	cmd.Env = append(os.Environ(), "CHROMIUM="+programtest.Need(s.t, "chromium"), "ACQUIRED="+cluster.Binary(s.t), "ACQUIRED_HOME="+s.t.TempDir(), "ACQUIRED_CONTEXT=")
 	if output, err := cmd.CombinedOutput(); err != nil {
 		s.t.Fatalf("sso.js: %v\n%s", err, output)
 	}

@@ -22,6 +22,7 @@ import (
 
 	"acquired/jepsen/estate"
 	"acquired/jepsen/internal/testutil"
+	"acquired/jepsen/programtest"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -85,7 +86,7 @@ func (p *provider) membersAndStrangers() {
 	visit(p.apache[0], "rosa", "Log in with Federation", http.StatusOK)
 	visit(p.proxy[0], "rosa", "Log in with Federation", http.StatusOK)
 	cmd := exec.CommandContext(p.t.Context(), "node", filepath.Join(browserFolder, "client.js"), string(testutil.Must(json.Marshal(visits))))
-	cmd.Env = append(os.Environ(), "CHROMIUM="+testutil.Must(exec.LookPath("chromium")))
+	cmd.Env = append(os.Environ(), "CHROMIUM="+programtest.Need(p.t, "chromium"))
 	if output, err := cmd.CombinedOutput(); err != nil {
 		p.t.Fatalf("client.js: %v\n%s", err, output)
 	}

@@ -7,7 +7,6 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -16,6 +15,7 @@ import (
 
 	"acquired/jepsen/estate"
 	"acquired/jepsen/internal/testutil"
+	"acquired/jepsen/programtest"
 )
 
 // A serviceClock moves the time of Slurm and the OpenID provider, with libfaketime.
@@ -37,8 +37,7 @@ func newServiceClock(t *testing.T, at time.Time) serviceClock {
 	clock.set(time.Until(at))
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH")+":/usr/sbin")
 	for _, program := range []string{"slurmctld", "slurmd", "slurmdbd", "sacct", "sacctmgr", "scontrol", "squeue", "node"} {
-		estate.Need(t, program)
-		script := fmt.Appendf(nil, fakeTimeScript, libraries[0], clock.file, testutil.Must(exec.LookPath(program)))
+		script := fmt.Appendf(nil, fakeTimeScript, libraries[0], clock.file, programtest.Need(t, program))
 		testutil.NoError(t, os.WriteFile(filepath.Join(dir, program), script, 0o755))
 	}
 	return clock

@@ -17,6 +17,7 @@ import (
 	"acquired/client"
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/internal/testutil"
+	"acquired/jepsen/programtest"
 	"acquired/server/pki"
 )
 
@@ -35,9 +36,7 @@ type site struct {
 }
 
 func startSite(t *testing.T) *site {
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("there is no python3")
-	}
+	programtest.Need(t, "python3")
 	files := t.TempDir()
 	c := cluster.Start(t, cluster.Options{Nodes: 1, Configure: func(config map[string]any) {
 		config["files"] = map[string]any{"folder": files}

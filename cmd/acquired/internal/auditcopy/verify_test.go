@@ -15,6 +15,7 @@ import (
 
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
+	"acquired/jepsen/programtest"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -150,9 +151,7 @@ func TestTotalsMustFollowFromTheEntries(t *testing.T) {
 
 func TestThePythonVerifierAgrees(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("python3"); err != nil || testing.Short() {
-		t.Skip("requires python3, and is not short")
-	}
+	programtest.Need(t, "python3")
 	verify := func(lines []string) (string, error) {
 		out, err := exec.Command("python3", "../../../../docs/examples/verify_audit.py", writeCopy(t, lines)).CombinedOutput()
 		return string(out), err

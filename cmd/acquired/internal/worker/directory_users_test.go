@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"acquired/jepsen/programtest"
 )
 
 // useDirectory makes the name service know a user and a group that are not in /etc, as LDAP does.
@@ -15,7 +17,7 @@ func useDirectory(t *testing.T) {
 	}
 	libraries, err := filepath.Glob("/usr/lib/*/libnss_wrapper.so")
 	if err != nil || len(libraries) == 0 {
-		t.Skip("libnss-wrapper is missing: see .ci/install")
+		programtest.Missing(t, "libnss-wrapper")
 	}
 	t.Setenv("LD_PRELOAD", libraries[0])
 	for variable, entries := range map[string]string{

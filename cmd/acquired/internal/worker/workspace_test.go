@@ -10,6 +10,7 @@ import (
 
 	"acquired/client/work"
 	"acquired/cmd/acquired/job/supervisor"
+	"acquired/jepsen/programtest"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -53,9 +54,7 @@ func TestJobRunsInItsImage(t *testing.T) {
 		config.User = "nobody"
 	}
 	r := testRunner(t, config)
-	if _, err := exec.LookPath("apptainer"); err != nil {
-		t.Skip("apptainer is missing")
-	}
+	programtest.Need(t, "apptainer")
 	image, err := os.MkdirTemp("", "image-") // other users cannot enter t.TempDir
 	if err != nil {
 		t.Fatal(err)

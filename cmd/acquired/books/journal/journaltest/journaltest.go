@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"acquired/jepsen/programtest"
 )
 
 // Programs are those that read the format "hledger".
@@ -19,12 +21,7 @@ var Programs = []string{"hledger", "ledger"}
 // program is not installed.
 func Balances(t testing.TB, program, path string) map[string]string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("it runs " + program)
-	}
-	if _, err := exec.LookPath(program); err != nil {
-		t.Skipf("%s is not installed: nothing tells whether it reads what is written", program)
-	}
+	programtest.Need(t, program)
 	if program == "hledger" {
 		run(t, program, "-f", path, "check", "--strict")
 		return readCSV(t, run(t, program, "-f", path, "balance", "--flat", "--no-total", "--layout=bare", "-O", "csv"))
