@@ -23,7 +23,7 @@ QUICK = -short -tags quick
 QUICK_PACKAGES = ./server ./fsm/ledger $(filter-out $(END_TO_END),$(shell go list -e -find ./...))
 
 # The two tiers of checks (ADR 53). Each part is a target, and .ci/tests says which tests it runs.
-CHECK = format generated vet python ci-lint docs-check apidiff check-tests race
+CHECK = format generated vet python ci-lint lint-scripts docs-check apidiff protodiff check-tests race
 CHECK_FULL = check-all-races check-scenarios check-estate check-browser check-releases check-dates check-platforms
 
 # The program is shipped without cgo, so it is built and tested without it. Only the race detector needs it.
@@ -265,6 +265,13 @@ ci-lint: ## lint the scripts in .ci and the GitHub workflow, with shellcheck and
 	@if command -v shellcheck >/dev/null && command -v actionlint >/dev/null; then shellcheck $$(grep -rl '^#!' .ci) && actionlint; \
 	else $(call missing,shellcheck or actionlint); fi
 
+lint-scripts: ## lint the newer shell, Python and JavaScript files, with shellcheck, flake8, mypy and ESLint
+	.ci/lint-scripts
+
+protodiff: ## fail if the .proto files break those of any release, with buf
+	@if command -v buf >/dev/null; then .ci/protodiff; \
+	else $(call missing,buf); fi
+
 apidiff: tools ## fail if an exported Go name of the last release was changed or removed, or a package is newly importable
 	sh .ci/apidiff $(RELEASED)
 
@@ -315,7 +322,7 @@ release: ## tag HEAD as a Go module: MODULE=example.org/team/acquired VERSION=v0
 programs: ## install the programs that the checks use; needs root, Debian 12 and micromamba
 	.ci/install
 
-playwright: ## install what drives the browser in tests; needs Node.js 20
+playwright: ## install what drives the browser in tests, and ESLint; needs Node.js 20
 	npm ci --prefer-offline --engine-strict --no-audit --no-fund --prefix cmd/acquired/testdata/browser
 
 screens: playwright ## draw the pages, with Debian's chromium, into dist/screens and docs/screens
