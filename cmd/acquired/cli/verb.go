@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"acquired/client"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/proto/api"
 )
@@ -37,6 +38,9 @@ type Verb struct {
 	// Flags has the help of each flag. --if-version fills if_version, and --until fills
 	// until_unix_nanos. "from=debit" is --from, which fills debit.
 	Flags map[string]string
+	// ArgTypes and FlagTypes say what the arguments and flags hold, unless that is plain text.
+	ArgTypes  argtype.Args
+	FlagTypes argtype.Flags
 	// Request holds the fields that are the same in every call; nil is none.
 	Request proto.Message
 	// Says is the sentence that a write prints instead of a table: "Created project {path}".
@@ -160,7 +164,7 @@ func (v Verb) Fill(message protoreflect.Message, do func(cmd *cobra.Command) err
 		Args: Arguments(least, len(arguments), nameArguments(arguments, least)),
 	}
 	if v.Everyday {
-		cmd.Annotations = help.Everyday()
+		help.MarkEveryday(cmd)
 	}
 	fields := make(map[string]protoreflect.FieldDescriptor)
 	for flag, usage := range v.Flags {
@@ -171,6 +175,7 @@ func (v Verb) Fill(message protoreflect.Message, do func(cmd *cobra.Command) err
 		fields[name] = fieldOf(message, field)
 		registerField(cmd.Flags(), name, usage, fields[name])
 	}
+	v.declareTypes(cmd)
 	for _, word := range strings.Fields(v.Use) {
 		if name, ok := strings.CutPrefix(word, "--"); ok {
 			RequireFlag(cmd, name)
@@ -195,6 +200,15 @@ func (v Verb) Fill(message protoreflect.Message, do func(cmd *cobra.Command) err
 		AskFirst(cmd, nil)
 	}
 	return cmd
+}
+
+func (v Verb) declareTypes(cmd *cobra.Command) {
+	if v.ArgTypes != nil {
+		argtype.Declare(cmd, v.ArgTypes...)
+	}
+	for name, t := range v.FlagTypes {
+		argtype.DeclareFlag(cmd.Flags(), name, t)
+	}
 }
 
 // arguments gives the names of the arguments in the usage line, and how many there must be.

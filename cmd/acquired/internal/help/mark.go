@@ -25,6 +25,9 @@ func IsNoun(cmd *cobra.Command) bool { return cmd.Annotations[nounAnnotation] !=
 // Everyday returns the annotations of a command that --help lists without --all.
 func Everyday() map[string]string { return map[string]string{everydayAnnotation: "true"} }
 
+// MarkEveryday is Everyday for a command that may already have annotations.
+func MarkEveryday(cmd *cobra.Command) { annotate(cmd, everydayAnnotation, "true") }
+
 // IsEveryday reports whether a command, or any command below it, is marked with Everyday.
 func IsEveryday(cmd *cobra.Command) bool {
 	if PreferredName(cmd) != "" {
