@@ -8,6 +8,7 @@ import (
 
 	"acquired/cmd/acquired/access"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/user"
 )
 
@@ -20,6 +21,7 @@ func roleVerbs(spareACL *cobra.Command) []*cobra.Command {
 		cmd.Use, cmd.Short, cmd.Long = use, short, ""
 		cmd.Example = "  acquired role " + name + " reviewer"
 		cmd.Args = cli.Arguments(1, 1, "ROLE")
+		argtype.Declare(cmd, argtype.Role)
 		limitToDirectory(cmd, "role")
 		return cmd
 	}
@@ -44,6 +46,7 @@ func userNoun(g *cli.Globals) *cobra.Command {
 "acquired user disable". To also erase their name from past records, use "acquired user erase".`
 	remove.Example = "  acquired user rm ada"
 	remove.Args = cli.Arguments(1, 1, "PRINCIPAL")
+	argtype.Declare(remove, argtype.Principal)
 	limitToDirectory(remove, "user")
 	noun := user.Command(g)
 	noun.AddCommand(withoutRecursion(remove))

@@ -15,6 +15,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/acl"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/emptyflag"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
@@ -105,9 +106,11 @@ func identityCreateCommand(g *cli.Globals) *cobra.Command {
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.ExactUser)
 	request.Register(cmd.Flags())
 	cmd.Flags().BoolVar(&withProject, "with-project", false, "also create the project /project/NAME of the same name, which the principal manages")
 	cmd.Flags().StringArrayVar(&roles, "role", nil, "role to grant; may be repeated")
+	argtype.DeclareFlag(cmd.Flags(), "role", argtype.Role)
 	cmd.Flags().StringVar(&keyFile, "ssh-key", "", `file of public ssh keys to log in with; "-" is standard input`)
 	cmd.Flags().BoolVar(&parents, "parents", false, "also create missing directories above the path")
 	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed without a change if it already exists with these roles and keys")

@@ -16,6 +16,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -61,6 +62,9 @@ ssh or single sign-on login from the last 10 minutes.`,
 	},
 	Shows: "id secret",
 	Hint:  hintCreateAccessKey,
+
+	ArgTypes:  argtype.Args{argtype.Principal},
+	FlagTypes: argtype.Flags{"expires": argtype.ExclusiveEnd, "for": argtype.Resource, "project": argtype.Project, "under": argtype.Node},
 }
 
 var listAccessKeysVerb = cli.Verb{
@@ -70,6 +74,8 @@ var listAccessKeysVerb = cli.Verb{
 	Everyday: true,
 	Shows:    "id created_unix_nanos expires_unix_nanos project resource read_only under",
 	Example:  "  acquired identity access-key list /user/alice",
+
+	ArgTypes: argtype.Args{argtype.Principal},
 }
 
 func hintCreateAccessKey(err error) error {
@@ -88,6 +94,8 @@ var accessKeyVerbs = []cli.Verb{
 		Flags:   map[string]string{"before": "list the keys that expire before this time" + datehelp.Instant + " (default: +30d)"},
 		Shows:   "principal id expires_unix_nanos project resource read_only under",
 		Example: "  acquired identity access-key expiring --before +7d",
+
+		FlagTypes: argtype.Flags{"before": argtype.Time},
 	},
 	{
 		Method:   pb.Identity_RemoveAccessKey_FullMethodName,
@@ -98,6 +106,8 @@ var accessKeyVerbs = []cli.Verb{
 		Says:     "Removed access key {id} from {principal}",
 		Example:  "  acquired identity access-key rm /user/alice 4F4PGYNV6HLERRNCCF7I",
 		Hint:     cli.HintList("acquired identity access-key list PRINCIPAL"),
+
+		ArgTypes: argtype.Args{argtype.Principal, argtype.Text},
 	},
 	{
 		Method:  pb.Identity_SignatureVersions_FullMethodName,
@@ -242,6 +252,7 @@ prints the signed text, to compare with that of another program.`,
 	flags.StringVar(&s.region, "region", "us-east-1", "the region of the signature")
 	flags.StringVar(&s.service, "service", "ec2", "the service of the signature; s3 has other rules for paths")
 	flags.StringVar(&s.date, "date", "", "when the request is signed"+datehelp.Instant+" (default: now)")
+	argtype.DeclareFlag(flags, "date", argtype.Time)
 	flags.StringVar(&s.version, "signature-version", "", strings.Join(signatureVersions, ", ")+" (default: that of the request, or v4)")
 	flags.StringVar(&s.bucket, "bucket", "", "for s3-v2: the bucket, if the host names it")
 	flags.BoolVar(&s.explain, "explain", false, "also print the canonical request and the string to sign")

@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/certificate"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/proto/fault"
@@ -46,6 +47,7 @@ Renaming or removing the principal also ends the certificate.`,
 			return g.Output.Show(cmd.OutOrStdout(), issued)
 		},
 	}
+	argtype.Declare(cmd, argtype.Path)
 	cmd.Flags().StringVar(&files, "files", "", "the directory that cluster init created")
 	cmd.Flags().StringVar(&contextPath, "context-file", "", "write the context to this new file")
 	cmd.Flags().BoolVar(&operator, "operator", false, "create an operator, who has every permission; PRINCIPAL must be /user/NAME")

@@ -14,6 +14,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/acl"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -40,6 +41,8 @@ Running it again replaces all settings, and prints the same secret unless you gi
 		"api":                              "allow the scopes acquired and acquired.read, with which the client calls the API as the user",
 		"algorithm":                        "the algorithm of --keys: RS256, ES256 or EdDSA",
 	},
+
+	FlagTypes: argtype.Flags{"groups": argtype.Role, "require-role": argtype.RoleOrProject},
 }
 
 func putClientCommand(g *cli.Globals) *cobra.Command {
@@ -140,6 +143,8 @@ var clientVerbs = []cli.Verb{
 		Short:   "List the clients that you, or another principal, have logged in to",
 		Example: "  acquired identity client consents",
 		Hint:    cli.HintVisible,
+
+		ArgTypes: argtype.Args{argtype.Principal},
 	},
 	{
 		Method:  pb.Oauth_RevokeConsent_FullMethodName,
@@ -148,5 +153,7 @@ var clientVerbs = []cli.Verb{
 		Example: "  acquired identity client revoke /workload/wiki /user/rosa",
 		Says:    "Revoked the access of {client}[ to {principal}]",
 		Hint:    cli.HintList("acquired identity client consents"),
+
+		ArgTypes: argtype.Args{argtype.Text, argtype.Principal},
 	},
 }

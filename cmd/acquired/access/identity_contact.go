@@ -2,6 +2,7 @@ package access
 
 import (
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -19,6 +20,8 @@ ask for a new address with request make. An empty value removes the address or n
 		},
 		Says: "Updated the contact details of {principal}",
 		Hint: cli.HintVisible,
+
+		ArgTypes: argtype.Args{argtype.Principal},
 	}
 	showContact = cli.Verb{
 		Method:  pb.Notify_Contact_FullMethodName,
@@ -26,5 +29,7 @@ ask for a new address with request make. An empty value removes the address or n
 		Short:   "Show your e-mail address and display name, or another principal's",
 		Example: "  acquired identity contact /user/ada",
 		Hint:    cli.HintVisible,
+
+		ArgTypes: argtype.Args{argtype.Principal},
 	}
 )

@@ -13,6 +13,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/acl"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -156,6 +157,7 @@ To use it, put it in $ACQUIRED_AUTH_TOKEN, or save it in a context.`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Principal)
 	lifetime.register(cmd.Flags())
 	to.register(cmd.Flags())
 	return cmd
@@ -205,6 +207,7 @@ data-credential-provider annotation at or above the path instead.`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Dataset)
 	cmd.Flags().StringArrayVar(&operations, "operation", []string{"Read"}, "operation that the service may perform for you: "+strings.Join(acl.OperationNames(), ", ")+"; may be repeated")
 	lifetime.register(cmd.Flags())
 	return cmd

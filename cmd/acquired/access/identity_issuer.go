@@ -13,6 +13,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/textfile"
 )
@@ -102,6 +103,7 @@ the secret itself, and only its owner may be able to read it.`,
 	cmd.Flags().StringVar(&keyFile, "keys", "", `file of the keys; "-" is standard input (default: fetch them by OpenID discovery)`)
 	cmd.Flags().StringVar(&caFile, "ca-file", "", "for discovery: PEM file of the CAs to trust (default: the system's CAs on each node)")
 	cmd.Flags().StringArrayVar(&scopes, "scope", nil, "SCOPE=ROLE[,ROLE...]: roles that this scope grants; may be repeated")
+	argtype.DeclareFlag(cmd.Flags(), "scope", argtype.KeyedRoles)
 	for _, name := range []string{"audience", "subject"} {
 		cli.RequireFlag(cmd, name)
 	}

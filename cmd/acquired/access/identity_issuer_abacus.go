@@ -12,6 +12,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/acl"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
@@ -72,6 +73,7 @@ run the command again. It replaces the issuer's keys and scopes, and keeps earli
 	cmd.Flags().Var(&cli.Choice[string]{Value: &issuer.Algorithm, Allowed: issuerAlgorithms}, "algorithm", "signature algorithm: "+strings.Join(issuerAlgorithms, ", "))
 	cmd.Flags().StringVar(&keyFile, "keys", "", `file of the keys; "-" is standard input`)
 	cmd.Flags().StringArrayVar(&resources, "resource", nil, "resource that providers report usage of; may be repeated")
+	argtype.DeclareFlag(cmd.Flags(), "resource", argtype.Resource)
 	for _, name := range []string{"audience", "algorithm", "keys", "resource"} {
 		cli.RequireFlag(cmd, name)
 	}

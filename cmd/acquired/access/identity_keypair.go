@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -23,6 +24,8 @@ var keyPairVerbs = []cli.Verb{
 		Short:   "List the key pairs of a principal",
 		Example: "  acquired identity key-pair list /user/alice",
 		Shows:   "key_pair=name fingerprint created_unix_nanos",
+
+		ArgTypes: argtype.Args{argtype.Principal},
 	},
 	{
 		Method:  pb.Identity_RemoveKeyPair_FullMethodName,
@@ -32,6 +35,8 @@ var keyPairVerbs = []cli.Verb{
 		Says:    "Removed key pair {name} from {principal}",
 		Example: "  acquired identity key-pair rm /user/alice laptop",
 		Hint:    cli.HintList("acquired identity key-pair list PRINCIPAL"),
+
+		ArgTypes: argtype.Args{argtype.Principal, argtype.Text},
 	},
 }
 
@@ -72,6 +77,7 @@ new file. The private key is never sent to the cluster.`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Principal, argtype.Text)
 	request.Register(cmd.Flags())
 	cmd.Flags().StringVar(&public, "public-key", "", `file with the public key; "-" is standard input`)
 	cmd.Flags().StringVar(&private, "new", "", "create a key pair, and write its private key to this new file")

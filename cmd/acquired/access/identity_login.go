@@ -18,6 +18,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/user"
 	pb "acquired/proto/acquired/v1"
@@ -54,6 +55,7 @@ URL of the console it needs no context, and saves a new one named after the cons
 		Args: cli.Arguments(0, 1, "PRINCIPAL, or --web"),
 		RunE: func(cmd *cobra.Command, args []string) error { return options.run(g, cmd, args) },
 	}
+	argtype.Declare(cmd, argtype.Path)
 	options.register(cmd)
 	return cmd
 }

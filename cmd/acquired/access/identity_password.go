@@ -16,6 +16,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -26,6 +27,8 @@ var showPassword = cli.Verb{
 	Use:     "show PRINCIPAL",
 	Short:   "Show the status of a password, two-factor login and lockout",
 	Example: "  acquired identity password show /user/alice",
+
+	ArgTypes: argtype.Args{argtype.Principal},
 }
 
 var removePassword = cli.Verb{
@@ -42,6 +45,8 @@ remove a password.`,
 	Flags:    map[string]string{"device": "only forget this remembered device; \"show -o json\" lists their ids"},
 	Says:     "Removed the password and two-factor login of {principal}",
 	SaysWith: map[string]string{"device": "Forgot device {device} of {principal}"},
+
+	ArgTypes: argtype.Args{argtype.Principal},
 }
 
 func identityPasswordCommand(g *cli.Globals) *cobra.Command {
@@ -91,6 +96,7 @@ login derived from the old one. To set up two-factor login, use your profile pag
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Principal)
 	request.Register(cmd.Flags())
 	return cmd
 }

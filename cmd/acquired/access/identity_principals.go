@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -24,6 +25,8 @@ yourself, and where you have Admin, it also shows the kinds of credentials: pass
 	Flags: map[string]string{"disabled": "list only disabled principals"},
 	Print: printPrincipals,
 	Hint:  cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.ExactUser},
 }
 
 func printPrincipals(w io.Writer, answer proto.Message) {
@@ -45,6 +48,8 @@ var showPrincipal = cli.Verb{
 	Short:   "Show a user or workload, with its Unix name",
 	Example: "  acquired identity show /user/ada",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Principal},
 }
 
 var disablePrincipal = cli.Verb{
@@ -60,6 +65,8 @@ It requires Admin on the principal. You cannot disable yourself.`,
 	Flags:   map[string]string{"reason": "reason to record in the audit log"},
 	Says:    "Disabled {principal}",
 	Hint:    cli.HintRevoke,
+
+	ArgTypes: argtype.Args{argtype.Principal},
 }
 
 var enablePrincipal = cli.Verb{
@@ -73,4 +80,6 @@ It requires Admin on the principal.`,
 	Example: "  acquired identity enable /user/alice",
 	Says:    "Enabled {principal}",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Principal},
 }

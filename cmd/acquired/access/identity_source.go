@@ -14,6 +14,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -140,7 +141,9 @@ func (f *sourceFlags) registerCommon(flags *pflag.FlagSet, c *pb.SourceConfig) {
 	flags.StringVar(&c.Into, "into", "", "directory below /user for the source's users; created if it is missing")
 	flags.StringVar(&c.By, "by", "", "workload whose permissions the source uses; required for --member and --role")
 	flags.StringArrayVar(&c.Members, "member", nil, "GROUP=PROJECT: make the group's users members of the project; may be repeated")
+	argtype.DeclareFlag(flags, "member", argtype.KeyedProjects)
 	flags.StringArrayVar(&c.Roles, "role", nil, "GROUP=ROLE: grant the role to the group's users; may be repeated")
+	argtype.DeclareFlag(flags, "role", argtype.KeyedRoles)
 	flags.StringVar(&c.UserName, "name", "", "user name, with attributes or claims in braces (default: {uid} or {sAMAccountName}; {preferred_username}; {eduPersonPrincipalName})")
 	flags.StringVar(&c.Link, "link", "", "attribute or claim that identifies a person across the sources of one --into; users must not be able to edit it (default: the user name for LDAP, otherwise none)")
 	flags.StringArrayVar(&c.LinkDomains, "link-domain", nil, "domain in which NAME@DOMAIN is the same as NAME, besides that of an LDAP base; may be repeated")
@@ -333,6 +336,8 @@ the group lose them now, and the others when they leave it, instead of on any en
 		}
 		return nil
 	},
+
+	FlagTypes: argtype.Flags{"adopt": argtype.Node},
 }
 
 func sourceTryCommand(g *cli.Globals) *cobra.Command {
@@ -397,6 +402,9 @@ over. Run "identity revoke" as well, to end its sessions and keys.`,
 	Flags:   map[string]string{"account": "OpenID, SAML: remove only this identifier, as \"identity source links\" shows it"},
 	Example: "  acquired identity source unlink uni /user/uni/rosa",
 	Says:    "Unlinked {principal} from source {name}",
+
+	ArgTypes:  argtype.Args{argtype.Text, argtype.Principal},
+	FlagTypes: argtype.Flags{"account": argtype.Text},
 }
 
 var removeSource = cli.Verb{

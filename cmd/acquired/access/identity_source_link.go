@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -68,6 +69,7 @@ and a file with accounts can be applied again.`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Text, argtype.Principal, argtype.Text)
 	cmd.Flags().StringVar(&file, "file", "", `file with a line "PRINCIPAL [ACCOUNT]" for each link; "-" is standard input`)
 	return waitLonger(g, cmd)
 }

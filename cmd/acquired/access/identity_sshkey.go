@@ -14,6 +14,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/acl"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
@@ -119,7 +120,9 @@ Users can add their own keys within 10 minutes of logging in. Adding those of ot
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Principal, argtype.Text)
 	cmd.Flags().StringVar(&expires, "expires", "", "when the new keys expire"+datehelp.End+" (default: never)")
+	argtype.DeclareFlag(cmd.Flags(), "expires", argtype.ExclusiveEnd)
 	request.Register(cmd.Flags())
 	return cmd
 }
@@ -178,7 +181,7 @@ func hasKey(there []sshKey, line string) bool {
 }
 
 func identitySSHKeyListCommand(g *cli.Globals) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:         "list PRINCIPAL",
 		Short:       "List the ssh keys of a principal",
 		Annotations: help.Everyday(),
@@ -191,6 +194,7 @@ func identitySSHKeyListCommand(g *cli.Globals) *cobra.Command {
 			})
 		},
 	}
+	return argtype.Declare(cmd, argtype.Principal)
 }
 
 func identitySSHKeyRemoveCommand(g *cli.Globals) *cobra.Command {
@@ -230,6 +234,7 @@ keys. Existing logins stay valid until they expire. To revoke them, run identity
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Principal, argtype.Text)
 	request.Register(cmd.Flags())
 	return cmd
 }

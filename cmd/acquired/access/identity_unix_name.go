@@ -2,6 +2,7 @@ package access
 
 import (
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -17,4 +18,6 @@ the same name, whatever the letter case. It requires Admin on the principal and 
 	Says:     "Set the Unix name of {principal} to {name}",
 	SaysWith: map[string]string{"clear": "Removed the Unix name of {principal}"},
 	Hint:     cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Principal, argtype.Text},
 }

@@ -2,6 +2,7 @@ package access
 
 import (
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -53,5 +54,7 @@ The principal can log in again with its password or ssh key. To prevent that, us
 		Example: "  acquired identity revoke /user/alice",
 		Flags:   map[string]string{"session": "revoke only this session (default: everything)"},
 		Hint:    cli.HintVisible,
+
+		ArgTypes: argtype.Args{argtype.Principal},
 	}
 )

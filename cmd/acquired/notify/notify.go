@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/emptyflag"
 	pb "acquired/proto/acquired/v1"
 )
@@ -107,6 +108,8 @@ var verbs = []cli.Verb{
 		Example:  "  acquired notify test mail --to ada@example.org\n  acquired notify test tickets",
 		Flags:    map[string]string{"to": "for mail: an e-mail address, or the path of a principal"},
 		Says:     "Destination {name} accepted the test message {id}",
+
+		FlagTypes: argtype.Flags{"to": argtype.Path},
 	},
 	{
 		Method:   pb.Notify_Destinations_FullMethodName,

@@ -13,6 +13,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
@@ -164,9 +165,13 @@ error, and are fields in JSON. The exit status is 0 for both yes and no.`,
 			return err
 		},
 	}
+	argtype.Declare(cmd, argtype.Project, argtype.Repeated(argtype.Text))
 	cmd.Flags().StringVar(&request.Principal, "principal", "", "the principal to check (default: you)")
+	argtype.DeclareFlag(cmd.Flags(), "principal", argtype.Principal)
 	cmd.Flags().StringVar(&request.Owner, "owner", "", "the owner of the object acted on (default: none)")
+	argtype.DeclareFlag(cmd.Flags(), "owner", argtype.Path)
 	cmd.Flags().StringVar(&request.Resource, "resource", "", "a resource on which you have Meter, which lets you check other principals")
+	argtype.DeclareFlag(cmd.Flags(), "resource", argtype.Resource)
 	return cmd
 }
 

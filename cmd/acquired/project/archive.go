@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -22,6 +23,8 @@ or allocations. Running jobs finish, and they and stored data are still billed. 
 readable. It requires Admin on the project, and "project unarchive" undoes it.`,
 	Example: "  acquired project archive /project/physics",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project},
 }
 
 var unarchiveVerb = cli.Verb{
@@ -34,6 +37,8 @@ var unarchiveVerb = cli.Verb{
 cannot unarchive what an administrator, or the manager of a parent project, has archived.`,
 	Example: "  acquired project unarchive /project/physics",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project},
 }
 
 // printProjects has a column for the time of archiving only if a project needs it.

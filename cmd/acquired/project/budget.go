@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
@@ -20,7 +21,7 @@ import (
 func BudgetCommand(g *cli.Globals) *cobra.Command {
 	list := cli.Rename(listPayers.Command(g), "project payer list", "budget list")
 	list.Short, list.Aliases = "List the budgets and payers of a project and its parent projects", []string{"show"}
-	list.Annotations = help.Everyday()
+	help.MarkEveryday(list)
 	return cli.Noun("budget", "Limit how much money a project can spend in a month", setBudgetCommand(g), list)
 }
 
@@ -48,6 +49,9 @@ Allocations are outside the budget. For periods and shares, see "acquired projec
 		},
 		Hint:    cli.HintVisible,
 		Warning: warnOfOverdraft,
+
+		ArgTypes:  argtype.Args{argtype.Project, argtype.Amount},
+		FlagTypes: argtype.Flags{"account": argtype.Account, "resource": argtype.Resource},
 	}.With(g, req)
 	cli.Check(cmd, func(cmd *cobra.Command, args []string) error {
 		return completeBudget(cmd, g, req, args)

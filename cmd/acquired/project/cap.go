@@ -10,6 +10,7 @@ import (
 	"acquired/client"
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
 )
@@ -34,6 +35,9 @@ It requires Admin on the project.`,
 	Says:     "Set the cap of each member of {project} to {amount} {asset}, for usage from {start_unix_nanos} on",
 	SaysWith: map[string]string{"member": "Set the cap of {member} in {project} to {amount} {asset}, for usage from {start_unix_nanos} on"},
 	Hint:     cli.HintVisible,
+
+	ArgTypes:  argtype.Args{argtype.Project, argtype.Amount},
+	FlagTypes: argtype.Flags{"asset": argtype.Asset, "start": argtype.Time},
 }, {
 	Method: pb.Usage_MemberCaps_FullMethodName,
 	Use:    "list PROJECT",
@@ -45,6 +49,8 @@ unfinished jobs can cost; Slurm jobs count once they run.`,
 	Print:   printCaps,
 	Warning: warnOfCaps,
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project},
 }, {
 	Method:   pb.Usage_RemoveMemberCap_FullMethodName,
 	Use:      "rm PROJECT",
@@ -55,6 +61,8 @@ unfinished jobs can cost; Slurm jobs count once they run.`,
 	Says:     "Removed all caps of {project}",
 	SaysWith: map[string]string{"member": "Removed the exception for {member} in {project}"},
 	Hint:     cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project},
 }}
 
 func warnOfCaps(ctx context.Context, c *client.Client, _, answer proto.Message) string {

@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -23,6 +24,9 @@ var certificateVerbs = []cli.Verb{{
 	Example: "  acquired project certificate list /project/physics",
 	Flags:   map[string]string{"principal": holderHelp},
 	Hint:    cli.HintVisible,
+
+	ArgTypes:  argtype.Args{argtype.Project},
+	FlagTypes: argtype.Flags{"principal": argtype.Principal},
 }, {
 	Method:  pb.Project_RevokeCertificates_FullMethodName,
 	Use:     "revoke PROJECT",
@@ -34,6 +38,9 @@ revokes those of all members.`,
 	Example: "  acquired project certificate revoke /project/physics --principal /user/bo",
 	Flags:   map[string]string{"principal": "revoke the certificates of this member", "serial": "revoke the certificate with this serial number"},
 	Hint:    cli.HintVisible,
+
+	ArgTypes:  argtype.Args{argtype.Project},
+	FlagTypes: argtype.Flags{"principal": argtype.Principal},
 }}
 
 func certificateCommand(g *cli.Globals) *cobra.Command {
@@ -72,8 +79,10 @@ for standard input; only its public key is used. To create the key too, use proj
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Project, argtype.Text)
 	request.Register(cmd.Flags())
 	cmd.Flags().StringVar(&principal, "principal", "", "the member to issue it for (default: you)")
+	argtype.DeclareFlag(cmd.Flags(), "principal", argtype.Principal)
 	cmd.Flags().Uint32Var(&days, "days", 30, "validity in days, up to 366")
 	return cmd
 }

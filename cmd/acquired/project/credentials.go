@@ -16,6 +16,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
@@ -112,7 +113,9 @@ Each run creates new credentials. The private key never leaves your machine.`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Project, argtype.Text)
 	cmd.Flags().StringVar(&principal, "principal", "", "the member to create them for (default: you)")
+	argtype.DeclareFlag(cmd.Flags(), "principal", argtype.Principal)
 	cmd.Flags().BoolVar(&limited, "limited", false, "limit the access key to this project")
 	cmd.Flags().Uint32Var(&days, "days", 30, "validity in days, up to 366")
 	cmd.Flags().StringVar(&ec2, "ec2-url", "", "URL of the project's compute service")

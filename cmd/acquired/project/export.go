@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 )
@@ -30,6 +31,9 @@ on every project, which /role/itsec has, and View on their members and resources
 	Print:   printExport,
 	Warning: warnOfMissingUnixNames,
 	Hint:    cli.HintVisible,
+
+	ArgTypes:  argtype.Args{argtype.Project},
+	FlagTypes: argtype.Flags{"resource": argtype.Resource},
 }
 
 func printExport(w io.Writer, answer proto.Message) {

@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/endflag"
 	"acquired/cmd/acquired/internal/pool"
 	pb "acquired/proto/acquired/v1"
@@ -13,7 +14,9 @@ import (
 func addFirstAllocation(g *cli.Globals, cmd *cobra.Command, req *pb.CreateProjectRequest) {
 	first := &pb.GrantAllocationRequest{}
 	cmd.Flags().StringVar(&first.Amount, "amount", "", "also grant an allocation of this amount, until --end")
+	argtype.DeclareFlag(cmd.Flags(), "amount", argtype.Amount)
 	cmd.Flags().StringVar(&first.Source, "from", "", pool.Help)
+	argtype.DeclareFlag(cmd.Flags(), "from", argtype.Pool)
 	endflag.Add(cmd, &first.EndUnixNanos)
 	cli.Check(cmd, func(cmd *cobra.Command, _ []string) (err error) {
 		switch {

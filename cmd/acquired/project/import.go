@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/imported"
 	"acquired/cmd/acquired/internal/pool"
@@ -58,6 +59,7 @@ The output names everybody who gains or loses access through a project.`,
 	flags.StringVar(&config.Members.Name, "members", "", "a CSV file with a row for each member of a project")
 	flags.StringVar(&config.Allocations.Name, "allocations", "", "a CSV file with a row for each allocation")
 	flags.StringVar(&config.Pool, "from", "", pool.Help)
+	argtype.DeclareFlag(flags, "from", argtype.Pool)
 	flags.Var(&cli.Choice[string]{Value: &config.Decimal, Allowed: []string{"point", "comma"}}, "decimal", "point or comma: the decimal mark, for an amount such as 1,500")
 	addTableFlags(cmd, &config.DateOrder, &config.Columns)
 	flags.BoolVar(&config.Update, "update", false, "also change and remove, so that the projects in the files match them")

@@ -2,6 +2,7 @@ package project
 
 import (
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
 )
@@ -22,10 +23,15 @@ Resources and workloads are certified for levels. Projects, queues, drives and d
 		"evidence": "the basis of the certification, such as an audit",
 	},
 	Hint: cli.HintVisible,
+
+	ArgTypes:  argtype.Args{argtype.NodeWithLevels, argtype.Text},
+	FlagTypes: argtype.Flags{"expires": argtype.ExclusiveEnd},
 }, {
 	Method:  pb.Project_Levels_FullMethodName,
 	Use:     "levels PATH",
 	Short:   "Show a path's own and effective security levels",
 	Example: "  acquired project levels /project/physics/telescope",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.NodeWithLevels},
 }}

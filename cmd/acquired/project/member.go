@@ -13,6 +13,7 @@ import (
 	"acquired/client"
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/endflag"
 	"acquired/cmd/acquired/internal/past"
 	pb "acquired/proto/acquired/v1"
@@ -50,6 +51,8 @@ memberships that they gave themselves in subprojects end too. Any member except 
 	Warning: warnOfEffects,
 	Example: "  acquired project member rm /project/physics /user/bo",
 	Hint:    cli.HintList("to see the members: acquired project member list PROJECT"),
+
+	ArgTypes: argtype.Args{argtype.Project, argtype.Principal},
 }, {
 	Method:   pb.Project_Members_FullMethodName,
 	Use:      "list PROJECT",
@@ -58,6 +61,8 @@ memberships that they gave themselves in subprojects end too. Any member except 
 	Example:  "  acquired project member list /project/physics",
 	Print:    printMembers,
 	Hint:     cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project},
 }}
 
 // printMembers has the columns of names, ends and notes only if somebody has one.
@@ -113,6 +118,8 @@ func changeMemberCommand(g *cli.Globals) *cobra.Command {
 		Args:    "project principal",
 		Short:   "Set or remove the end date of a membership",
 		Example: "  acquired project member change /project/course bo --end 2027-09-30\n  acquired project member change /project/course bo --no-end",
+
+		ArgTypes: argtype.Args{argtype.Project, argtype.Text},
 	}.Fill(req.ProtoReflect(), func(cmd *cobra.Command) error {
 		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 			return changeEnd(ctx, c, &request, req)
@@ -169,6 +176,7 @@ func leaveCommand(g *cli.Globals) *cobra.Command {
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Project)
 	request.Register(cmd.Flags())
 	return cmd
 }
@@ -186,6 +194,8 @@ var deputyVerbs = []cli.Verb{{
 		return person.DisabledWarning(ctx, c.People, request.(*pb.ChangeMemberRequest).Principal)
 	},
 	Hint: cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project, argtype.Text},
 }, {
 	Method:  pb.Project_ChangeMember_FullMethodName,
 	Request: &pb.ChangeMemberRequest{Deputy: new(false)},
@@ -197,6 +207,8 @@ var deputyVerbs = []cli.Verb{{
 	Says:    "{principal} is an ordinary member of {project}",
 	Example: "  acquired project deputy rm /project/physics bo",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project, argtype.Text},
 }}
 
 var invitationVerbs = []cli.Verb{{
@@ -207,6 +219,8 @@ var invitationVerbs = []cli.Verb{{
 	Shows:   "address invited_by expires_unix_nanos suspended",
 	Example: "  acquired project invitation list /project/course",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project},
 }, {
 	Method:  pb.Project_InvitationLink_FullMethodName,
 	Use:     "link PROJECT ADDRESS",
@@ -214,6 +228,8 @@ var invitationVerbs = []cli.Verb{{
 	Says:    "Give this to {address} only. It works once, for whoever uses it.[\nlink\t{url}]\ncode\t{code}",
 	Example: "  acquired project invitation link /project/course guest@example.org",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project, argtype.Text},
 }, {
 	Method:  pb.Project_RevokeInvitation_FullMethodName,
 	Use:     "rm PROJECT ADDRESS",
@@ -221,6 +237,8 @@ var invitationVerbs = []cli.Verb{{
 	Says:    "Revoked the invitation of {address} to {project}",
 	Example: "  acquired project invitation rm /project/course guest@example.org",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project, argtype.Text},
 }, {
 	Method:  pb.Project_AcceptInvitation_FullMethodName,
 	Use:     "accept CODE",

@@ -14,6 +14,7 @@ import (
 	"acquired/client"
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/endflag"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/imported"
@@ -61,6 +62,7 @@ Rows with a status such as dropped or withdrawn are left out.`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Project, argtype.Repeated(argtype.Text))
 	cmd.Flags().StringVar(&a.file, "file", "", `a list of people, or a CSV file; "-" is standard input`)
 	cmd.Flags().BoolVar(&a.invite, "invite", false, "mail an invitation to each address that no user has")
 	cmd.Flags().BoolVar(&a.quiet, "quiet", false, "send no welcome mail")

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/endflag"
 	"acquired/cmd/acquired/internal/help"
@@ -39,6 +40,9 @@ with the earlier payer until you run "acquired usage reassign".`,
 			"start":              "the start: " + cli.InstantForm + datehelp.Start + " (default: now, or as far back in this month as the project had no payer)",
 		},
 		Hint: cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Project},
+		FlagTypes: argtype.Flags{"account": argtype.Account, "most": argtype.Amount, "resource": argtype.Resource, "start": argtype.Time},
 	}
 	endPayer = cli.Verb{
 		Method:  pb.Project_SetPayer_FullMethodName,
@@ -48,6 +52,9 @@ with the earlier payer until you run "acquired usage reassign".`,
 		Flags:   map[string]string{"resource=resources": "end only the payer that was set for this resource; may be repeated (default: all)"},
 		Example: "  acquired project payer end /project/physics",
 		Hint:    cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Project},
+		FlagTypes: argtype.Flags{"resource": argtype.Resource},
 	}
 	listPayers = cli.Verb{
 		Method:  pb.Project_Payers_FullMethodName,
@@ -57,6 +64,9 @@ with the earlier payer until you run "acquired usage reassign".`,
 		Flags:   map[string]string{"resource": "only who pays for this resource now", "history": "include the payers that have ended"},
 		Print:   printPayers,
 		Hint:    cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Project},
+		FlagTypes: argtype.Flags{"resource": argtype.Resource},
 	}
 )
 

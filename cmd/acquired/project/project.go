@@ -10,6 +10,7 @@ import (
 	"acquired/client/person"
 	"acquired/cmd/acquired/claim"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/advice"
 )
@@ -44,6 +45,7 @@ func createCommand(g *cli.Globals) *cobra.Command {
 	cmd := withFields(create.With(g, req), &req.Fields)
 	addFirstAllocation(g, cmd, req)
 	claims := cmd.Flags().StringArray("claim", nil, "a resource to claim for the project's lifetime, such as /resource/port; may be repeated")
+	argtype.DeclareFlag(cmd.Flags(), "claim", argtype.Resource)
 	cli.Check(cmd, func(*cobra.Command, []string) (err error) {
 		req.Claims, err = claim.ParseItems(*claims)
 		return err
@@ -70,6 +72,8 @@ cannot be renamed.`,
 	},
 	Hint:    cli.HintVisible,
 	Warning: warnOfDisabled,
+
+	ArgTypes: argtype.Args{argtype.Project},
 }
 
 var change = cli.Verb{
@@ -87,6 +91,8 @@ var change = cli.Verb{
 		"title":       "a title, at most 256 bytes",
 		"description": "a description, at most 4096 bytes",
 	},
+
+	ArgTypes: argtype.Args{argtype.Project},
 }
 
 // warnOfManagers warns if the new manager is disabled, and prints what ended for the former one.
@@ -123,6 +129,8 @@ var verbs = []cli.Verb{{
 		return person.DisabledAmong(ctx, c.People, managers...)
 	},
 	Hint: cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project},
 }, {
 	Method:   pb.Project_Describe_FullMethodName,
 	Use:      "show PATH",
@@ -135,6 +143,8 @@ var verbs = []cli.Verb{{
 		return person.DisabledAmong(ctx, c.People, append([]string{p.Manager}, p.Deputies...)...)
 	},
 	Hint: cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project},
 }}
 
 const roleHelp = `A project role is developer, netadmin or sysadmin.
@@ -153,6 +163,8 @@ var roleVerbs = []cli.Verb{{
 		return advice.ProjectRole(ctx, c.Project, request.(*pb.GiveRoleRequest))
 	},
 	Hint: cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project, argtype.Principal, argtype.Text},
 }, {
 	Method:   pb.Project_TakeRole_FullMethodName,
 	Use:      "take PROJECT PRINCIPAL ROLE",
@@ -161,6 +173,8 @@ var roleVerbs = []cli.Verb{{
 	Says:     "Revoked the role {role} of {principal} in {project}",
 	Example:  "  acquired project role take /project/physics /user/bo sysadmin",
 	Hint:     cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project, argtype.Principal, argtype.Text},
 }, {
 	Method:   pb.Project_RolesOf_FullMethodName,
 	Use:      "list PROJECT [PRINCIPAL]",
@@ -169,4 +183,6 @@ var roleVerbs = []cli.Verb{{
 	Long:     "list shows the principal's project and global roles, and which are in effect.\n" + roleHelp,
 	Example:  "  acquired project role list /project/physics /user/bo",
 	Hint:     cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project, argtype.Principal},
 }}

@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -27,6 +28,8 @@ Unlike "project archive", it cannot be undone. Typed at a terminal, it asks firs
 or funds. It does not ask in a script, with --yes, or with an output format such as -o json.`,
 	Example: "  acquired project rm /project/physics/lab",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project},
 }
 
 func removeCommand(g *cli.Globals) *cobra.Command {

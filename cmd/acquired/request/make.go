@@ -10,6 +10,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
 )
@@ -36,6 +37,8 @@ the nodes of the cluster cannot be asked for.`,
 		"reason": "why you ask, for the approver; at most 8192 bytes",
 		"until":  "when the request expires, at most 366 days from now" + datehelp.End + " (default: +30d)",
 	},
+
+	FlagTypes: argtype.Flags{"until": argtype.ExclusiveEnd},
 }
 
 func makeCommand(g *cli.Globals) *cobra.Command {

@@ -16,6 +16,7 @@ import (
 	"acquired/client"
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/endflag"
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
@@ -102,6 +103,8 @@ allocation with another --end, except where two people are required.
 You cannot approve a request if you, or anyone who vouched for you, took part in making it.`,
 	Example: "  acquired request approve 12\n  acquired request approve 13 --amount 100000",
 	Flags:   map[string]string{"amount": "approve this amount instead of the one that was asked for"},
+
+	FlagTypes: argtype.Flags{"amount": argtype.Amount},
 }
 
 var show = cli.Verb{
@@ -138,6 +141,8 @@ var policyVerbs = []cli.Verb{{
 		"reason-help":    "tells requesters what to write",
 		"pools":          "the directory of the accounts that the console offers for a new project (initially /account/centre/pool)",
 	},
+
+	FlagTypes: argtype.Flags{"pools": argtype.Account},
 }}
 
 var verbs = []cli.Verb{{
@@ -153,6 +158,8 @@ var verbs = []cli.Verb{{
 		"project": "list only the requests about this project",
 	},
 	Print: printRequests,
+
+	FlagTypes: argtype.Flags{"project": argtype.Project},
 }, {
 	Method:  pb.Request_Comment_FullMethodName,
 	Use:     "ask ID TEXT",

@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/past"
 	"acquired/cmd/acquired/internal/preview"
@@ -182,7 +183,9 @@ type timesFlag struct{ start, end string }
 
 func (t *timesFlag) register(flags *pflag.FlagSet) {
 	flags.StringVar(&t.start, "start", "", "when it takes effect: "+cli.InstantForm+datehelp.Start+" (default: now)")
+	argtype.DeclareFlag(flags, "start", argtype.Time)
 	flags.StringVar(&t.end, "end", "", "when it expires"+datehelp.End+" (default: never)")
+	argtype.DeclareFlag(flags, "end", argtype.ExclusiveEnd)
 }
 
 // parse returns the start and end in Unix nanoseconds, or 0 for one that is not set.

@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/preview"
 	pb "acquired/proto/acquired/v1"
@@ -62,6 +63,7 @@ the role there, or repeat --to to give the permission only to those who also mee
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Node)
 	dryRun.Register(cmd)
 	request.Register(cmd.Flags())
 	flags.registerPermission(cmd)

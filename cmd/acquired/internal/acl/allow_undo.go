@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/preview"
 	fsmacl "acquired/fsm/acl"
 	pb "acquired/proto/acquired/v1"
@@ -143,6 +144,7 @@ roles to restore. Commas separate the roles of a set, and colons separate the se
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Node, argtype.Repeated(argtype.Text))
 	request.Register(cmd.Flags())
 	forceFlag(cmd, &force)
 	dryRun.Register(cmd)

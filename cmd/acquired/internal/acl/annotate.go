@@ -7,11 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/fsm/identity"
 	pb "acquired/proto/acquired/v1"
-
-	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/help"
 )
 
 func aclAnnotateCommand(g *cli.Globals) *cobra.Command {
@@ -61,6 +61,7 @@ On a user or workload, a new ssh-public-key annotation is saved as ssh-pubkey, t
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Node, argtype.Text)
 	request.Register(cmd.Flags())
 	cmd.Flags().Uint64Var(&unique, "unique", 0, "number of the annotation among those with its tag (default: the next free number)")
 	cmd.Flags().Int64Var(&version, "version", 0, "the expected current version: 0 if it must not exist, -1 for any")

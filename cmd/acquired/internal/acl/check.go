@@ -10,6 +10,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/past"
 	pb "acquired/proto/acquired/v1"
@@ -52,6 +53,7 @@ const principalHelp = "the principal to check; requires Read on it (default: you
 
 func principalFlag(cmd *cobra.Command, principal *string) {
 	cmd.Flags().StringVar(principal, "principal", "", principalHelp)
+	argtype.DeclareFlag(cmd.Flags(), "principal", argtype.Principal)
 }
 
 func aclCheckCommand(g *cli.Globals) *cobra.Command {
@@ -90,6 +92,7 @@ you. The exit status is then 0, whatever the answers are.`,
 			return checkOne(g, cmd, question)
 		},
 	}
+	argtype.Declare(cmd, argtype.Text, argtype.Node)
 	principalFlag(cmd, &principal)
 	when = past.Register(cmd)
 	cmd.Flags().StringVar(&batch, "batch", "", `file with one check per line; "-" is standard input`)
@@ -124,4 +127,7 @@ var capabilities = cli.Verb{
 	Example: "  acquired acl capabilities /data/physics --principal /user/alice",
 	Flags:   map[string]string{"principal": principalHelp},
 	Hint:    cli.HintVisible,
+
+	ArgTypes:  argtype.Args{argtype.Node},
+	FlagTypes: argtype.Flags{"principal": argtype.Principal},
 }

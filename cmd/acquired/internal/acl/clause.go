@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/preview"
 	pb "acquired/proto/acquired/v1"
@@ -38,6 +39,7 @@ func (f *clauseFlags) registerPermission(cmd *cobra.Command) {
 		return choices, cobra.ShellCompDirectiveNoFileComp
 	})
 	cmd.Flags().StringArrayVar(&f.to, "to", nil, "comma-separated roles, of which the caller needs one; repeat to require one from each list")
+	argtype.DeclareFlag(cmd.Flags(), "to", argtype.RoleList)
 }
 
 // annotation gives the clause to write.
@@ -144,6 +146,7 @@ A rule with --end requires --end-widens, because its expiry may allow more acces
 			return writer.put(g, cmd, args[0], written)
 		},
 	}
+	argtype.Declare(cmd, argtype.Node)
 	writer.request.Register(cmd.Flags())
 	flags.registerPermission(cmd)
 	cmd.Flags().BoolVar(&flags.everyone, "everyone", false, "everyone meets the clause")

@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/jsonobject"
 	pb "acquired/proto/acquired/v1"
@@ -59,7 +60,7 @@ func (d description) Table(w io.Writer) {
 }
 
 func aclDescribeCommand(g *cli.Globals) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:         "describe PATH",
 		Short:       "Show the roles, clauses, grants and annotations of a path, and what it inherits",
 		Annotations: help.Everyday(),
@@ -79,6 +80,7 @@ A denial always refuses access. Roles that you may not View are shown as "(hidde
 			})
 		},
 	}
+	return argtype.Declare(cmd, argtype.Node)
 }
 
 func describePath(ctx context.Context, c *client.Client, path string) (description, error) {

@@ -11,11 +11,12 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/access/universe"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
 func aclDumpCommand(g *cli.Globals) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "dump [PATH]",
 		Short: "Export the access tree in the format of acl load",
 		Long: `dump prints the nodes at and below PATH that you may View, with their rules, as YAML, or as JSON with
@@ -43,6 +44,7 @@ keys that an identity source manages are marked with "source", and acl load leav
 			return err
 		},
 	}
+	return argtype.Declare(cmd, argtype.Node)
 }
 
 func dumpTree(ctx context.Context, c *client.Client, notes io.Writer, under string) (universe.Universe, error) {

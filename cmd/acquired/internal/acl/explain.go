@@ -10,6 +10,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/past"
 	pb "acquired/proto/acquired/v1"
@@ -203,6 +204,7 @@ scripts. With --at, which may be "now", it also says who wrote each rule and who
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Text, argtype.Node)
 	principalFlag(cmd, &principal)
 	when = past.Register(cmd)
 	return cmd

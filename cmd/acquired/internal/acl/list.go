@@ -10,6 +10,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
@@ -150,6 +151,7 @@ accounts and roles are marked.`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Node)
 	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "list all descendants, not only the children")
 	cmd.Flags().BoolVarP(&long, "long", "l", false, "also show the kind of each node and the index at which it was created")
 	limit.register(cmd.Flags())

@@ -10,6 +10,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/preview"
 	fsmacl "acquired/fsm/acl"
 	pb "acquired/proto/acquired/v1"
@@ -59,6 +60,7 @@ use "acquired acl clause --default".`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Repeated(argtype.Node))
 	request.Register(cmd.Flags())
 	cmd.Flags().BoolVar(&remove, "remove", false, "remove the marks, so that the rules also bind those who have a grant")
 	forceFlag(cmd, &force)

@@ -12,6 +12,7 @@ import (
 	"acquired/client"
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/preview"
 	pb "acquired/proto/acquired/v1"
@@ -55,6 +56,7 @@ two-person rule or a required security level.`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Node, argtype.Path)
 	request.Register(cmd.Flags())
 	dryRun.Register(cmd)
 	return cmd

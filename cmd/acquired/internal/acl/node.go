@@ -9,6 +9,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/preview"
 	pb "acquired/proto/acquired/v1"
@@ -26,7 +27,7 @@ func aclCreateCommand(g *cli.Globals) *cobra.Command {
 	cmd := createCommand(g, false)
 	cmd.Use = "create PATH"
 	cmd.Short = "Create a leaf node, such as a role or a data set"
-	cmd.Annotations = help.Everyday()
+	help.MarkEveryday(cmd)
 	cmd.Example = "  acquired acl create /role/physics/member --parents"
 	return cmd
 }
@@ -46,6 +47,7 @@ func createCommand(g *cli.Globals, directory bool) *cobra.Command {
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.UnresolvedNode)
 	request.Register(cmd.Flags())
 	cmd.Flags().BoolVar(&parents, "parents", false, "also create missing directories above the path")
 	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed without a change if it already exists")
@@ -78,6 +80,7 @@ as shown by acl describe.`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Node)
 	request.Register(cmd.Flags())
 	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "also remove all nodes below it")
 	forceFlag(cmd, &force)

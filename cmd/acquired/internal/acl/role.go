@@ -9,6 +9,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -60,6 +61,7 @@ func GrantCommand(g *cli.Globals) *cobra.Command {
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Role, argtype.Principal)
 	request.Register(cmd.Flags())
 	times.register(cmd.Flags())
 	return cmd
@@ -124,6 +126,7 @@ func RevokeCommand(g *cli.Globals) *cobra.Command {
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Role, argtype.Principal)
 	request.Register(cmd.Flags())
 	forceFlag(cmd, &force)
 	return cmd

@@ -14,6 +14,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/access/universe"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server"
 )
@@ -99,7 +100,9 @@ To preview a single command, add --dry-run to it.`,
 	flags.register(cmd.Flags())
 	cmd.Flags().BoolVar(&isUniverse, "universe", false, "FILE is an access tree for acl load, not a list of changes")
 	cmd.Flags().StringVar(&request.PrincipalsUnder, "principals-under", "", "only principals at this path and below (default: all)")
+	argtype.DeclareFlag(cmd.Flags(), "principals-under", argtype.Node)
 	cmd.Flags().StringVar(&request.PathsUnder, "paths-under", "", "only this path and paths below it (default: all)")
+	argtype.DeclareFlag(cmd.Flags(), "paths-under", argtype.Node)
 	cmd.Flags().StringArrayVar(&request.Operations, "operation", nil, "only this operation; may be repeated (default: all)")
 	forceFlag(cmd, &request.Change.Force)
 	limit.register(cmd.Flags())

@@ -13,6 +13,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -76,6 +77,7 @@ With -o json, each line is an object. With -o yaml, each change is a document.`,
 	}
 	cmd.Flags().Uint64Var(&request.After, "after", 0, "print changes after this index; 0 prints all that are kept (default: from now on)")
 	cmd.Flags().StringVar(&request.Under, "under", "", "only changes at this path and below (default: all)")
+	argtype.DeclareFlag(cmd.Flags(), "under", argtype.Node)
 	return cmd
 }
 

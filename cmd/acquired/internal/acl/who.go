@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/past"
 	"acquired/fsm/path"
 	"acquired/fsm/tree"
@@ -85,7 +86,9 @@ those on which you have Read.`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Text, argtype.Node)
 	cmd.Flags().StringVar(&under, "under", "", "only principals at this path and below (default: all)")
+	argtype.DeclareFlag(cmd.Flags(), "under", argtype.Node)
 	limit.register(cmd.Flags())
 	when = past.Register(cmd)
 	return cmd
@@ -146,6 +149,7 @@ func aclWhatCanCommand(g *cli.Globals) *cobra.Command {
 	}
 	principalFlag(cmd, &request.Principal)
 	cmd.Flags().StringVar(&request.Under, "under", "", "only this path and paths below it (default: all)")
+	argtype.DeclareFlag(cmd.Flags(), "under", argtype.Node)
 	limit.register(cmd.Flags())
 	return cmd
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 )
 
@@ -15,6 +16,7 @@ const help = datehelp.LastDay + ", such as 2027-12-31; or the instant of the end
 // Add adds --end, which fills a field of the request.
 func Add(cmd *cobra.Command, end *int64) *cobra.Command {
 	text := cmd.Flags().String("end", "", help)
+	argtype.DeclareFlag(cmd.Flags(), "end", argtype.InclusiveEnd)
 	cli.Check(cmd, func(*cobra.Command, []string) (err error) {
 		*end, err = cli.ParseInstant("end", *text, time.Now())
 		if _, notDate := time.Parse(time.DateOnly, *text); err == nil && notDate == nil {

@@ -10,6 +10,7 @@ import (
 	"acquired/client"
 	"acquired/client/history"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
@@ -29,7 +30,8 @@ gained or lost instead, oldest first. It requires Audit on the path.`,
   acquired acl review /data --from 2027-01-01 --until 2027-07-01`,
 		Args: cli.Arguments(1, 1, "PATH"),
 	}
-	f := register(cmd, "review an earlier time: 2027-01-31T15:04:05Z or -7d"+datehelp.EndOfDay)
+	argtype.Declare(cmd, argtype.Project)
+	f := register(cmd, argtype.InclusiveEnd, "review an earlier time: 2027-01-31T15:04:05Z or -7d"+datehelp.EndOfDay)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		return f.Ask(g, func(ctx context.Context, c *client.Client, period *pb.HistoryPeriod) (cli.Shape, error) {
 			if isDate(f.at) {

@@ -9,6 +9,7 @@ import (
 	"acquired/client"
 	"acquired/client/history"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -22,6 +23,7 @@ on the principal. To see your own roles, use whoami.`,
 		Example: "  acquired acl roles /user/alice --at 2027-03-03",
 		Args:    cli.Arguments(1, 1, "PRINCIPAL"),
 	}
+	argtype.Declare(cmd, argtype.Principal)
 	f := Register(cmd)
 	cmd.RunE = func(_ *cobra.Command, args []string) error { return f.roles(g, args[0]) }
 	return cmd

@@ -12,6 +12,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/acl"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/preview"
@@ -67,7 +68,9 @@ To let somebody grant a role to others, grant ApplyRole both on the role and on 
   acquired permission grant /data/lab/report --op Read --to /user/ben --end +7d
   acquired permission grant /data/corpus --op Read --to /project/physics --dry-run`,
 	}
+	argtype.Declare(cmd, argtype.Node)
 	cmd.Flags().StringVar(&endText, "end", "", "when the grant expires: "+cli.InstantForm+datehelp.End+" (default: never)")
+	argtype.DeclareFlag(cmd.Flags(), "end", argtype.ExclusiveEnd)
 	cli.Check(cmd, func(*cobra.Command, []string) (err error) {
 		end, err = cli.ParseInstant("end", endText, time.Now())
 		return err
@@ -88,6 +91,7 @@ path, and succeeds if there is no such grant. It warns if the subject keeps acce
 To exclude somebody whatever their roles and grants are, use "acquired permission deny".`,
 		Example: "  acquired permission revoke /data/lab --op Write --to /role/lab",
 	}
+	argtype.Declare(cmd, argtype.Node)
 	return withEdit(g, cmd, subjectsHelp, func(t target) edit {
 		req := &pb.RevokePermissionRequest{Path: t.path, Operations: t.operations, To: t.to}
 		return edit{
@@ -108,6 +112,7 @@ until you repeat the command with --remove. To restrict access by role, use "acq
 		Example: `  acquired permission deny /data/trial --op Read --to /user/ben
   acquired permission deny /data/trial --op Read --to /user/ben --remove`,
 	}
+	argtype.Declare(cmd, argtype.Node)
 	cmd.Flags().BoolVar(&remove, "remove", false, "remove the denial")
 	return withEdit(g, cmd, "a user or a workload; may be repeated", func(t target) edit {
 		req := &pb.DenyPermissionRequest{Path: t.path, Operations: t.operations, To: t.to, Remove: remove}
@@ -124,11 +129,12 @@ func withEdit(g *cli.Globals, cmd *cobra.Command, toHelp string, makeEdit func(t
 	var request cli.RequestFlag
 	var operations, subjects []string
 	dryRun := preview.Flag{OnStdout: true}
-	cmd.Annotations = help.Everyday()
+	help.MarkEveryday(cmd)
 	cmd.Args = cli.Arguments(1, 1, "PATH")
 	cmd.Flags().StringArrayVar(&operations, "op", nil, "comma-separated operations: "+strings.Join(acl.OperationNames(), ", "))
 	_ = cmd.RegisterFlagCompletionFunc("op", cobra.FixedCompletions(acl.OperationNames(), cobra.ShellCompDirectiveNoFileComp))
 	cmd.Flags().StringArrayVar(&subjects, "to", nil, toHelp)
+	argtype.DeclareFlag(cmd.Flags(), "to", argtype.UnresolvedNode)
 	cli.RequireFlag(cmd, "op")
 	cli.RequireFlag(cmd, "to")
 	request.Register(cmd.Flags())

@@ -10,6 +10,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/acl"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
@@ -63,7 +64,9 @@ may perform an operation, use "acquired acl who-can".`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Node)
 	cmd.Flags().StringVar(&to, "to", "", `only those that name this role, user, workload or project, or "everyone"`)
+	argtype.DeclareFlag(cmd.Flags(), "to", argtype.UnresolvedNode)
 	cmd.Flags().BoolVar(&req.Inherited, "inherited", false, "list those that apply to PATH instead: its own, and those above it")
 	pages.Register(cmd.Flags())
 	return cmd

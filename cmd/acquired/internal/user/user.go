@@ -15,6 +15,7 @@ import (
 	"acquired/client"
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/fsm/notify"
 	pb "acquired/proto/acquired/v1"
@@ -43,6 +44,8 @@ var listVerb = cli.Verb{
 	Flags:    map[string]string{"disabled": "list only disabled users", "in=under": "only users in this directory, such as /user/uni"},
 	Shows:    "user=path name=display_name email disabled",
 	Hint:     cli.HintVisible,
+
+	FlagTypes: argtype.Flags{"in": argtype.ExactUser},
 }
 
 var changeVerb = cli.Verb{
@@ -206,6 +209,7 @@ run identity password set or identity ssh-key add.`,
 	cmd.Flags().StringVar(&u.name, "name", "", "the full name")
 	cmd.Flags().StringVar(&u.email, "email", "", "where the user's mail is sent")
 	cmd.Flags().StringArrayVar(&u.roles, "role", nil, "a role to grant, such as member; may be repeated")
+	argtype.DeclareFlag(cmd.Flags(), "role", argtype.Role)
 	request.Register(cmd.Flags())
 	return cmd
 }

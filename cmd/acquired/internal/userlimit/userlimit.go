@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 )
@@ -30,6 +31,8 @@ heaviest user, and then the limits of single principals. You can list your own l
 requires Read on /.`,
 	Example: "  acquired user-limit list\n  acquired user-limit list /user/ada",
 	Print:   printLimits,
+
+	ArgTypes: argtype.Args{argtype.Principal},
 }
 
 var reset = cli.Verb{
@@ -40,6 +43,8 @@ var reset = cli.Verb{
 	Request:  &pb.SetUserLimitRequest{RestoreDefault: true},
 	Says:     "Limit {name} has its default again",
 	SaysWith: map[string]string{"principal": "Limit {name} of {principal} is the same as for everyone again"},
+
+	ArgTypes: argtype.Args{argtype.Text, argtype.Principal},
 }
 
 func setCommand(g *cli.Globals) *cobra.Command {
@@ -53,6 +58,8 @@ It requires Admin on /, and is audited.`,
 		Example:  "  acquired user-limit set jobs --to 100000\n  acquired user-limit set job-bytes /workload/portal --to 8GiB",
 		Says:     "Set limit {name} to {limit} for everyone",
 		SaysWith: map[string]string{"principal": "Set limit {name} to {limit} for {principal}"},
+
+		ArgTypes: argtype.Args{argtype.Text, argtype.Principal},
 	}.With(g, req)
 	to := cmd.Flags().String("to", "", "the new limit: a number, or for bytes a size such as 8GiB")
 	cli.RequireFlag(cmd, "to")
