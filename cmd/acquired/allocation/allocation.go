@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/endflag"
 	"acquired/cmd/acquired/internal/pool"
@@ -42,6 +43,9 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 		},
 		Print: printGranted,
 		Hint:  cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Project, argtype.Amount},
+		FlagTypes: argtype.Flags{"from": argtype.Pool, "resource": argtype.Resource, "start": argtype.Time},
 	}
 	change = cli.Verb{
 		Method:   pb.Allocation_Change_FullMethodName,
@@ -59,6 +63,9 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 			"description": "a new note, such as the number of the award",
 		},
 		Print: printResult("Changed"),
+
+		ArgTypes:  argtype.Args{argtype.AllocationID},
+		FlagTypes: argtype.Flags{"add": argtype.Amount, "reduce": argtype.Amount, "start": argtype.Time},
 	}
 	extend = cli.Verb{
 		Method:   pb.Allocation_Change_FullMethodName,
@@ -71,6 +78,9 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 		Flags:    map[string]string{"add": "also move this amount from the source to the allocation"},
 		Request:  &pb.ChangeAllocationRequest{OnlyExtend: true},
 		Print:    printResult("Extended"),
+
+		ArgTypes:  argtype.Args{argtype.AllocationID},
+		FlagTypes: argtype.Flags{"add": argtype.Amount},
 	}
 	show = cli.Verb{
 		Method:   pb.Allocation_List_FullMethodName,
@@ -80,6 +90,8 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 		Everyday: true,
 		Example:  "  acquired allocation show 1",
 		Print:    printList,
+
+		ArgTypes: argtype.Args{argtype.AllocationID},
 	}
 	cancel = cli.Verb{
 		Method:   pb.Allocation_Cancel_FullMethodName,
@@ -91,6 +103,8 @@ its subprojects until --end. It requires Spend on the account and Admin on the p
 		Long:     "cancel returns the remainder to the source, and money that was carried over to the allocation it came\nfrom. It still pays for the usage until now, and for jobs that have reserved money. Later usage stays\ndue, unless other funds cover it.",
 		Example:  "  acquired allocation cancel 1",
 		Print:    printResult("Cancelled"),
+
+		ArgTypes: argtype.Args{argtype.AllocationID},
 	}
 	list = cli.Verb{
 		Method:   pb.Allocation_List_FullMethodName,
@@ -104,6 +118,8 @@ last weeks, if that is before its end. JSON has more fields.`,
 		Flags:   map[string]string{"id=allocation": "only this allocation"},
 		Print:   printList,
 		Hint:    cli.HintVisible,
+
+		ArgTypes: argtype.Args{argtype.Project},
 	}
 )
 

@@ -3,13 +3,13 @@ package allocation
 import (
 	"errors"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -17,7 +17,7 @@ import (
 // acceptProjectForID lets a project's name stand for its allocation in the verbs that take an ID.
 func acceptProjectForID(g *cli.Globals, noun *cobra.Command) *cobra.Command {
 	for _, cmd := range noun.Commands() {
-		if !slices.Contains(strings.Fields(cmd.Use), "ID") {
+		if argtype.OfArgs(cmd).At(0) != argtype.AllocationID {
 			continue
 		}
 		cmd.Long += "\n\nID can also be a project, if only one of its allocations has not ended. A number is always an ID."

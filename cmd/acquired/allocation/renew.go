@@ -9,6 +9,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/endflag"
 	"acquired/fsm/usage"
@@ -31,6 +32,9 @@ Without Spend on the source, ask for it with "acquired request make -- allocatio
 	},
 	Print:   printResult("Granted"),
 	Warning: warnOfDebt,
+
+	ArgTypes:  argtype.Args{argtype.AllocationID},
+	FlagTypes: argtype.Flags{"amount": argtype.Amount, "start": argtype.Time},
 }
 
 func warnOfDebt(ctx context.Context, c *client.Client, _, answer proto.Message) string {

@@ -15,6 +15,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/books/journal"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/bookkeeping"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/fsm/ledger"
@@ -68,6 +69,7 @@ an entry's INDEX.COUNTER to --after. The new part has no header, so parts can be
 		},
 	}
 	cmd.Flags().StringVar(&flags.request.Under, "under", "", "only entries of accounts at this path and below (default: all)")
+	argtype.DeclareFlag(cmd.Flags(), "under", argtype.Account)
 	cmd.Flags().Var(&cli.Choice[string]{Value: &flags.format, Allowed: journal.Names}, "format", "file format: jsonl, csv or hledger")
 	cmd.Flags().StringVar(&flags.request.Cursor, "after", "", "continue after this index, or the cursor of an earlier export")
 	cmd.Flags().Uint64Var(&flags.request.UntilIndex, "until-index", 0, "only entries up to this index (default: all)")

@@ -3,12 +3,14 @@ package ledger
 import (
 	"fmt"
 	"io"
+	"maps"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/fsm/audit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -88,6 +90,8 @@ which audit verify checks offline.`,
 			"text":         "only lines that contain this text, in any letter case",
 			"refused":      "only refused commands",
 		},
+
+		FlagTypes: argtype.Flags{"path": argtype.Node},
 	})
 	cmd.Flags().BoolVarP(&request.Follow, "follow", "f", false, "print JSON lines, and wait for new ones")
 	cmd.Flags().String("cursor-file", "", "with --follow, keep the position in this file, and continue from it if it exists")
@@ -132,6 +136,8 @@ func ledgerAuditCommand(g *cli.Globals) *cobra.Command {
 		Example: `  acquired ledger audit --account /account/physics/alice --from -7d
   acquired ledger audit --principal /user/alice -o json`,
 		Flags: map[string]string{"account": "only lines about this account (default: all)"},
+
+		FlagTypes: argtype.Flags{"account": argtype.Account},
 	})
 }
 
@@ -142,6 +148,7 @@ func auditCommand(g *cli.Globals, request *pb.AuditRequest, v cli.Verb) *cobra.C
 	v.Flags["principal"] = "only requests of this principal (default: all)"
 	v.Flags["newest-first"] = "start with the newest line"
 	v.Flags["from"], v.Flags["until"] = fromHelp, untilHelp
+	maps.Copy(v.FlagTypes, argtype.Flags{"principal": argtype.Principal, "from": argtype.Time, "until": argtype.ExclusiveEnd})
 	v.Print = func(w io.Writer, answer proto.Message) {
 		if until := answer.(*pb.AuditResponse).ArchivedUntilUnixNanos; until != 0 {
 			fmt.Fprintf(w, "Lines up to %s are in the archive.\n\n", cli.FormatTime(until))

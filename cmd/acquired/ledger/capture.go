@@ -8,6 +8,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -41,6 +42,9 @@ hold's delegate.`,
 			"effective":   effectiveHelp,
 			"description": descriptionHelp,
 		},
+
+		ArgTypes:  argtype.Args{argtype.HoldID, argtype.Amount},
+		FlagTypes: argtype.Flags{"effective": argtype.Time},
 	}.Fill(capture.ProtoReflect(), func(cmd *cobra.Command) error {
 		capture.Id = flags.resolve()
 		steps := []*pb.Step{{Step: &pb.Step_Capture{Capture: capture}}}

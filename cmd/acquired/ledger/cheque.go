@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	pb "acquired/proto/acquired/v1"
-
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
+	pb "acquired/proto/acquired/v1"
 )
 
 func chequeCommand(g *cli.Globals) *cobra.Command {
@@ -35,6 +35,9 @@ account's limit of 10000 open holds.`,
 			"resource":    "what the cheque is for, 1 to 256 bytes; the recipient must name the same",
 			"description": descriptionHelp,
 		},
+
+		ArgTypes:  argtype.Args{argtype.Account, argtype.Path, argtype.Amount},
+		FlagTypes: argtype.Flags{"resource": argtype.Text},
 	}}.of(g, &pb.Step{Step: &pb.Step_WriteCheque{WriteCheque: cheque}})
 	cmd.Flags().Uint32Var(&cheque.Uses, "uses", 1, "how many times it can be cashed, 1 to 1000000")
 	var expiry expiryFlags
@@ -71,6 +74,9 @@ cash it. --key verifies the signature first. With --hash and --resource, FILE is
 			"hold":        "reserve the amount instead of moving it",
 			"description": descriptionHelp,
 		},
+
+		ArgTypes:  argtype.Args{argtype.Text, argtype.Account, argtype.Amount},
+		FlagTypes: argtype.Flags{"resource": argtype.Text},
 	}.Fill(cash.ProtoReflect(), func(cmd *cobra.Command) (err error) {
 		if lifetime != "" && !cash.Hold {
 			return cli.Usage("--for is for --hold")

@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -186,7 +187,7 @@ func showDocumentCommand(g *cli.Globals, kind string) *cobra.Command {
   acquired ledger %[1]s show ID --save FILE`, kind),
 	}, func(_ context.Context, _ *client.Client, id string) (string, error) { return id, nil })
 	if kind == "invoice" || kind == "receipt" {
-		cmd.Annotations = help.Everyday()
+		help.MarkEveryday(cmd)
 	}
 	return cmd
 }
@@ -279,6 +280,7 @@ func documentsCommand(g *cli.Globals) *cobra.Command {
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Account)
 	list.Register(cmd.Flags())
 	return cmd
 }

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	pb "acquired/proto/acquired/v1"
-
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
+	pb "acquired/proto/acquired/v1"
 )
 
 func exchangeCommand(g *cli.Globals) *cobra.Command {
@@ -28,6 +28,9 @@ remainder. It requires Spend on FROM and on the broker account that pays TO.`,
 			"effective":                  effectiveHelp,
 			"description":                descriptionHelp,
 		},
+
+		ArgTypes:  argtype.Args{argtype.Account, argtype.Account, argtype.Amount},
+		FlagTypes: argtype.Flags{"broker-gives": argtype.Account, "broker-takes": argtype.Account, "effective": argtype.Time},
 	}}.of(g, &pb.Step{Step: &pb.Step_Exchange{Exchange: exchange}})
 	rate := cmd.Flags().String("rate", "", "N/D: TO gets N units for each D units that FROM pays; whole numbers from 1")
 	cli.Check(cmd, func(*cobra.Command, []string) (err error) {

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -24,6 +25,9 @@ limit on the day it is placed, even if it is later released.`,
 			"delegate":    "a principal that may also capture and release; you need View on it (default: none)",
 			"description": descriptionHelp,
 		},
+
+		ArgTypes:  argtype.Args{argtype.Account, argtype.Account, argtype.Amount},
+		FlagTypes: argtype.Flags{"delegate": argtype.Person},
 	}}.of(g, &pb.Step{Step: &pb.Step_Hold{Hold: hold}})
 	cmd.Args = cli.Arguments(3, 3, "FROM TO AMOUNT, or show ID")
 	var expiry expiryFlags

@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	pb "acquired/proto/acquired/v1"
-
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
+	pb "acquired/proto/acquired/v1"
 )
 
 func invoiceCommand(g *cli.Globals) *cobra.Command {
@@ -42,8 +42,12 @@ The payer finds it with "invoice list", and anyone with the signed invoice can p
 			"effective":   effectiveHelp,
 			"description": descriptionHelp,
 		},
+
+		ArgTypes:  argtype.Args{argtype.Account, argtype.Account},
+		FlagTypes: argtype.Flags{"due": argtype.ExclusiveEnd, "effective": argtype.Time},
 	}}.of(g, &pb.Step{Step: &pb.Step_IssueInvoice{IssueInvoice: invoice}})
 	lines := cmd.Flags().StringArray("line", nil, "DESCRIPTION=AMOUNT, a line of the invoice; may be repeated, up to 256")
+	argtype.DeclareFlag(cmd.Flags(), "line", argtype.KeyedAmount)
 	parseAmounts(cmd, func() (err error) {
 		invoice.Lines, err = parseInvoiceLines(*lines)
 		return err

@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -44,6 +45,9 @@ It requires Spend on FROM. You can omit FROM if the invoice is addressed to your
 		Example: `  acquired invoice pay invoice-7 --save receipt.note
   acquired invoice pay invoice.note /account/physics 50.00 --key keys`,
 		Flags: map[string]string{"effective": effectiveHelp, "description": descriptionHelp},
+
+		ArgTypes:  argtype.Args{argtype.TransferID, argtype.AccountOrAmount, argtype.Amount},
+		FlagTypes: argtype.Flags{"effective": argtype.Time},
 	}.Fill(p.step.ProtoReflect(), func(cmd *cobra.Command) error { return p.run(g, cmd) })
 	p.flags.stepFlags.register(cmd.Flags(), "payment")
 	p.flags.save.register(cmd.Flags())

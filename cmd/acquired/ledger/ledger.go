@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -83,6 +84,15 @@ those changes too.`,
 			"owner":          `a principal, or "none"; for information only, and grants no permissions (default none)`,
 		},
 		Hint: func(err error) error { return cli.HintVisible(hintAsset(err)) },
+
+		ArgTypes: argtype.Args{argtype.ExactAccount},
+		FlagTypes: argtype.Flags{
+			"asset":       argtype.Asset,
+			"ceiling":     argtype.Amount,
+			"daily-limit": argtype.Amount,
+			"overdraft":   argtype.Amount,
+			"owner":       argtype.Path,
+		},
 	}.With(g, account)
 	cmd.Aliases = []string{"open"}
 	cmd.Flags().StringVar(&account.Kind, "kind", "normal", "normal, ephemeral or transient")

@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -115,5 +116,6 @@ acquired ledger hold show ID.`,
 		},
 	}
 	cmd.Flags().StringVar(&request.Under, "under", "", "only entries of accounts at or below this path; requires Read on it (default: /account)")
+	argtype.DeclareFlag(cmd.Flags(), "under", argtype.Account)
 	return cmd
 }

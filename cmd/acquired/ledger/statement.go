@@ -9,6 +9,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -165,6 +166,9 @@ parent directory, or acquired ledger export --under PATH.`,
 			"subtree":      "entries of all accounts of the asset at and below PATH, up to 2000 accounts (default: only the account)",
 			"asset":        "with --subtree: the asset (default: the only one)",
 		},
+
+		ArgTypes:  argtype.Args{argtype.Account},
+		FlagTypes: argtype.Flags{"asset": argtype.Asset, "from": argtype.Time, "until": argtype.ExclusiveEnd},
 	}.Fill(request.ProtoReflect(), func(cmd *cobra.Command) error {
 		if request.Asset != "" && !request.Subtree {
 			return cli.Usage("--asset is for --subtree: an account has one asset")

@@ -14,6 +14,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -169,6 +170,7 @@ func parseAmounts(cmd *cobra.Command, parse func() error) {
 // sharesFlag adds the flag that says who is paid, in place of one account.
 func sharesFlag(cmd *cobra.Command, shares *[]*pb.Share) {
 	given := cmd.Flags().StringArray("share", nil, "an account that gets a part: ACCOUNT=AMOUNT for a fixed amount, or ACCOUNT:WEIGHT for a share of the rest; may be repeated, up to 64")
+	argtype.DeclareFlag(cmd.Flags(), "share", argtype.AccountShare)
 	parseAmounts(cmd, func() error {
 		for _, s := range *given {
 			share, ok := parseShare(s)

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 )
 
@@ -16,6 +17,7 @@ type expiryFlags struct{ lifetime, expires string }
 func (e *expiryFlags) register(flags *pflag.FlagSet, unless string) {
 	flags.StringVar(&e.lifetime, "for", "", "how long it lasts, at most ten years: 90m, 36h or 7d, in whole seconds (default: "+unless+")")
 	flags.StringVar(&e.expires, "expires", "", "when it expires, instead of --for: "+cli.WrittenInstantForm+datehelp.End)
+	argtype.DeclareFlag(flags, "expires", argtype.ExclusiveEnd)
 }
 
 // parse gives the end in nanoseconds since 1970, or a lifetime in seconds. With

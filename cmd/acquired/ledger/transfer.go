@@ -16,6 +16,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -128,6 +129,7 @@ The exit status is 1 if any chain is refused.`,
 			return result.checkChains()
 		},
 	}
+	argtype.Declare(cmd, argtype.Account, argtype.Account, argtype.Amount)
 	request.Register(cmd.Flags())
 	flags.register(cmd.Flags())
 	sharesFlag(cmd, &flags.single.Shares)
@@ -155,12 +157,18 @@ func describeTransfer(transfers []*pb.Transfer, answer *pb.TransferResponse) tra
 func (f *transferFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.single.Id, "id", "", "id of the transfer (default: the request id)")
 	flags.StringVar(&f.single.Debit, "from", "", "account that pays")
+	argtype.DeclareFlag(flags, "from", argtype.Account)
 	flags.StringVar(&f.single.Credit, "to", "", "account that is paid")
+	argtype.DeclareFlag(flags, "to", argtype.Account)
 	flags.StringVar(&f.single.Amount, "amount", "", "how much, in the unit of the asset")
+	argtype.DeclareFlag(flags, "amount", argtype.Amount)
 	flags.StringVar(&f.single.Asset, "asset", "", "refuse the transfer if the accounts have another asset (default: any)")
+	argtype.DeclareFlag(flags, "asset", argtype.Asset)
 	flags.StringArrayVar(&f.single.ThenDebit, "then", nil, "fallback account that pays any shortfall; may be repeated, up to 16")
+	argtype.DeclareFlag(flags, "then", argtype.Account)
 	flags.BoolVar(&f.single.UpTo, "up-to", false, "move as much of the amount as is available, even zero (default: all or nothing)")
 	flags.StringVar(&f.effective, "effective", "", effectiveHelp)
+	argtype.DeclareFlag(flags, "effective", argtype.Time)
 	flags.StringVar(&f.single.Description, "description", "", descriptionHelp)
 	flags.StringVar(&f.file, "file", "", `file of at most 8190 transfers, "-" is standard input`)
 	flags.BoolVar(&f.chains, "chains", false, "with --file: each chain of linked transfers succeeds or fails alone (default: the whole list does)")

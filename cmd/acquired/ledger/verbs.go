@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
 )
@@ -16,6 +17,8 @@ var verbs = []cli.Verb{{
 	Says:     "Created asset {code}",
 	Example:  "  acquired ledger create-asset USD --scale 2",
 	Flags:    map[string]string{"scale": "digits after the decimal point, 0 to 18; it can never change"},
+
+	ArgTypes: argtype.Args{argtype.Asset},
 }, {
 	Method:  pb.Ledger_ChangeAccount_FullMethodName,
 	Use:     "freeze PATH",
@@ -25,6 +28,8 @@ var verbs = []cli.Verb{{
 	Flags:   map[string]string{"if-version": ifVersionHelp},
 	Request: &pb.ChangeAccountRequest{Frozen: new(true)},
 	Hint:    hintAccount,
+
+	ArgTypes: argtype.Args{argtype.Account},
 }, {
 	Method:  pb.Ledger_ChangeAccount_FullMethodName,
 	Use:     "unfreeze PATH",
@@ -34,6 +39,8 @@ var verbs = []cli.Verb{{
 	Flags:   map[string]string{"if-version": ifVersionHelp},
 	Request: &pb.ChangeAccountRequest{Frozen: new(false)},
 	Hint:    hintAccount,
+
+	ArgTypes: argtype.Args{argtype.Account},
 }, {
 	Method:  pb.Ledger_CloseAccount_FullMethodName,
 	Use:     "close PATH",
@@ -42,6 +49,8 @@ var verbs = []cli.Verb{{
 	Says:    "Closed account {path}",
 	Example: "  acquired account close /account/physics/alice",
 	Hint:    hintAccount,
+
+	ArgTypes: argtype.Args{argtype.Account},
 }, {
 	Method:   pb.Ledger_Accounts_FullMethodName,
 	Use:      "accounts [PATH]",
@@ -52,6 +61,8 @@ var verbs = []cli.Verb{{
 	Shows: "account=path asset state balance.balance pending_debits=balance.debits_pending " +
 		"pending_credits=balance.credits_pending balance.available",
 	Hint: cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Account},
 }, {
 	Method:  pb.Ledger_Holds_FullMethodName,
 	Use:     "holds ACCOUNT",
@@ -60,6 +71,8 @@ var verbs = []cli.Verb{{
 	Flags:   map[string]string{"closed": "also list holds that were captured, released or have expired (default: only open ones)"},
 	Shows:   "id state from=debit to=credit held remaining asset expires_unix_nanos",
 	Hint:    hintAccount,
+
+	ArgTypes: argtype.Args{argtype.Account},
 }, {
 	Method: pb.Ledger_TrialBalance_FullMethodName,
 	Use:    "trial-balance",
@@ -86,6 +99,9 @@ accounts disappear when they are empty, so another account may be at PATH now.`,
 	Flags: asOfFlags,
 	Shows: "path asset " + amountsShown,
 	Hint:  hintAccount,
+
+	ArgTypes:  argtype.Args{argtype.Account},
+	FlagTypes: argtype.Flags{"at": argtype.Time},
 }
 
 var rollUp = cli.Verb{
@@ -101,6 +117,9 @@ that have disappeared since. It sums at most 100,000 accounts.`,
 	Shows: rollUpFields,
 	JSON:  rollUpFields,
 	Hint:  cli.HintVisible,
+
+	ArgTypes:  argtype.Args{argtype.Account},
+	FlagTypes: argtype.Flags{"at": argtype.Time},
 }
 
 const rollUpFields = "asset accounts debits_posted credits_posted debits_pending credits_pending balance"
@@ -112,6 +131,8 @@ var showAccount = cli.Verb{
 	Example: "  acquired account show /account/physics/alice",
 	Print:   printAccount,
 	Hint:    hintAccount,
+
+	ArgTypes: argtype.Args{argtype.Account},
 }
 
 var setAccount = cli.Verb{
@@ -126,6 +147,9 @@ var setAccount = cli.Verb{
 		"if-version": ifVersionHelp,
 	},
 	Hint: hintAccount,
+
+	ArgTypes:  argtype.Args{argtype.Account},
+	FlagTypes: argtype.Flags{"owner": argtype.Path},
 }
 
 var limits = cli.Verb{
@@ -148,6 +172,9 @@ its revenue account. A refund does not count.`,
 		"if-version":     ifVersionHelp,
 	},
 	Hint: hintAccount,
+
+	ArgTypes:  argtype.Args{argtype.Account},
+	FlagTypes: argtype.Flags{"ceiling": argtype.Amount, "daily-limit": argtype.Amount, "overdraft": argtype.Amount},
 }
 
 var showHold = cli.Verb{
@@ -170,6 +197,8 @@ var periodVerbs = []cli.Verb{{
 		"until": "end of the period, which must be after the end of the last one and not in the future: " + cli.WrittenInstantForm + datehelp.End,
 		"name":  "name of the period, at most 64 bytes (default: none)",
 	},
+
+	FlagTypes: argtype.Flags{"until": argtype.ExclusiveEnd},
 }, {
 	Method:  pb.Ledger_Periods_FullMethodName,
 	Use:     "list",
@@ -197,6 +226,8 @@ var release = stepVerb{"release", "release", false, cli.Verb{
 	Long: `release returns AMOUNT, or all that remains of a hold, to the payer. You must have Spend on the payee, or
 be the hold's delegate. The payer has to wait for the hold to expire.`,
 	Example: "  acquired ledger release job-7",
+
+	ArgTypes: argtype.Args{argtype.HoldID, argtype.Amount},
 }}
 
 var extend = stepVerb{"extend", "extension", false, cli.Verb{
@@ -207,6 +238,9 @@ A hold created from a cheque cannot be extended.`,
 	Example: `  acquired ledger extend job-7 20.00
   acquired ledger extend job-7 --expires +7d`,
 	Flags: map[string]string{"expires": "the new expiry, later than the current one: " + cli.WrittenInstantForm + datehelp.End + " (default: unchanged)"},
+
+	ArgTypes:  argtype.Args{argtype.HoldID, argtype.Amount},
+	FlagTypes: argtype.Flags{"expires": argtype.ExclusiveEnd},
 }}
 
 var creditInvoice = stepVerb{"credit_invoice", "credit note", false, cli.Verb{
@@ -218,6 +252,9 @@ account.`,
 	Example: `  acquired invoice credit invoice-7 30.00 --description "storage was down"
   acquired ledger refund payment-7 30.00`,
 	Flags: map[string]string{"effective": effectiveHelp, "description": "the reason, 1 to 256 bytes"},
+
+	ArgTypes:  argtype.Args{argtype.TransferID, argtype.Amount},
+	FlagTypes: argtype.Flags{"effective": argtype.Time},
 }}
 
 var voidInvoice = stepVerb{"void_invoice", "voiding", false, cli.Verb{
@@ -227,6 +264,9 @@ var voidInvoice = stepVerb{"void_invoice", "voiding", false, cli.Verb{
 	Long:    "void cancels a whole invoice. It requires Spend on its revenue account.",
 	Example: "  acquired invoice void invoice-7",
 	Flags:   map[string]string{"effective": effectiveHelp, "description": descriptionHelp},
+
+	ArgTypes:  argtype.Args{argtype.TransferID},
+	FlagTypes: argtype.Flags{"effective": argtype.Time},
 }}
 
 var cancelCheque = stepVerb{"cancel_cheque", "cancellation", false, cli.Verb{
@@ -251,6 +291,9 @@ credit note reduced it.`,
 		"effective":   effectiveHelp,
 		"description": descriptionHelp,
 	},
+
+	ArgTypes:  argtype.Args{argtype.TransferID, argtype.Amount},
+	FlagTypes: argtype.Flags{"effective": argtype.Time, "from": argtype.Account, "to": argtype.Account},
 }}
 
 var issueReceipt = stepVerb{"issue_receipt", "receipt", true, cli.Verb{
@@ -259,4 +302,6 @@ var issueReceipt = stepVerb{"issue_receipt", "receipt", true, cli.Verb{
 	Long: `issue creates a receipt for the amount captured from a hold so far. You must have Spend on the payee, or
 be the hold's delegate. A hold with more than 100 payments cannot have a receipt.`,
 	Example: "  acquired ledger receipt issue job-7 --id job-7-receipt --save receipt.note",
+
+	ArgTypes: argtype.Args{argtype.HoldID},
 }}

@@ -9,6 +9,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -37,6 +38,8 @@ its name and annotations. It requires Admin on the cluster's resource.`,
 	Flags:   map[string]string{"cluster": clusterHelp},
 	Says:    "{project} has the account {account} on the cluster {cluster}",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project, argtype.Text},
 }, {
 	Method:  pb.Usage_BindAccount_FullMethodName,
 	Use:     "unbind PROJECT",
@@ -46,6 +49,8 @@ its name and annotations. It requires Admin on the cluster's resource.`,
 	Flags:   map[string]string{"cluster": clusterHelp},
 	Says:    "{project} has no account on the cluster {cluster}",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project},
 }, {
 	Method:   pb.Usage_EnforceProject_FullMethodName,
 	Use:      "enforce PROJECT",
@@ -72,6 +77,8 @@ and fair share apply. If it has funds, its jobs are still charged, and can run u
 	},
 	Warning: warnOfConnectorMode,
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project},
 }, {
 	Method:   pb.Usage_ConfirmHeld_FullMethodName,
 	Use:      "confirm RESOURCE",
@@ -93,6 +100,8 @@ See them first with "slurm plan". It requires Admin on the resource. Jobs that a
 		}
 	},
 	Hint: cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Resource},
 }}
 
 // warnOfConnectorMode says why "slurm enforce" will not have its effect yet.

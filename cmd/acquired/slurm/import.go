@@ -13,6 +13,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/accountmap"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/connector"
 	"acquired/cmd/acquired/internal/endflag"
 	"acquired/cmd/acquired/internal/help"
@@ -135,12 +136,15 @@ If an earlier import or "project import" has funded the project, it lists the di
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&im.into, "into", "/project", "where to create the projects")
+	argtype.DeclareFlag(flags, "into", argtype.Project)
 	flags.StringVar(&im.users, "users", defaultUsers, "the directory of the users' principals")
 	flags.StringVar(&im.manager, "manager", portal.PlaceholderManager, "the manager of projects whose account has no coordinator; created if missing")
 	flags.StringVar(&im.top, "top", defaultTop, "the connector's own account, which gets no project")
 	flags.BoolVar(&im.DryRun, "dry-run", false, "show what would be created, and change nothing")
 	flags.StringVar(&im.grants.resource, "allocations", "", "grant the accounts' balances as allocations for this resource, until --end")
+	argtype.DeclareFlag(flags, "allocations", argtype.Resource)
 	flags.StringVar(&im.grants.from, "from", "", "the account that funds the allocations (default: the pool of \"slurm init\")")
+	argtype.DeclareFlag(flags, "from", argtype.Account)
 	flags.StringVar(&im.grants.plan, "plan", defaultPlan, "the plan whose price converts the balances")
 	flags.BoolVar(&im.grants.update, "update", false, "also change existing allocations, so that they have the balances")
 	return endflag.Add(cmd, &im.grants.end)

@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/connector"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/lazyregexp"
@@ -81,10 +82,13 @@ the next day on.`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Resource)
 	flags := cmd.Flags()
 	flags.StringVar(&s.Plan, "plan", defaultPlan, "the name of the plan")
 	flags.StringVar(&s.Asset, "asset", "SU", "the currency, or another unit such as service units")
+	argtype.DeclareFlag(flags, "asset", argtype.Asset)
 	flags.StringVar(&s.Price, "price", "1", "the price of one core for an hour")
+	argtype.DeclareFlag(flags, "price", argtype.Price)
 	flags.Uint64Var(&s.CoreWeight, "core-weight", 0, "Slurm's billing for one core (default: the CPU weight of the default partition)")
 	return cmd
 }

@@ -17,6 +17,7 @@ import (
 	"acquired/client"
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/billchange"
 	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
@@ -65,6 +66,9 @@ You see the jobs of the projects that you may Read.`,
 		Print:   printJobs,
 		Warning: warnOfJobs,
 		Hint:    cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Project},
+		FlagTypes: argtype.Flags{"from": argtype.Time, "project": argtype.Project, "resource": argtype.Resource, "until": argtype.ExclusiveEnd},
 	}
 	refundJobs = cli.Verb{
 		Method: pb.Usage_RefundSlurmJobs_FullMethodName,
@@ -79,6 +83,15 @@ You see the jobs of the projects that you may Read.`,
 			"reason":    "why, for the job list, the monthly file and the audit log",
 			"refund-to": billchange.RefundToHelp,
 		}),
+
+		FlagTypes: argtype.Flags{
+			"amount":    argtype.Amount,
+			"from":      argtype.Time,
+			"project":   argtype.Project,
+			"refund-to": argtype.Account,
+			"resource":  argtype.Resource,
+			"until":     argtype.ExclusiveEnd,
+		},
 	}
 	moveJobs = cli.Verb{
 		Method:  pb.Usage_MoveSlurmJobs_FullMethodName,
@@ -91,6 +104,15 @@ You see the jobs of the projects that you may Read.`,
 			"refund-to": billchange.RefundToHelp,
 		}),
 		Print: printCorrection("Moved", "Already there, or refunded"),
+
+		FlagTypes: argtype.Flags{
+			"from":      argtype.Time,
+			"project":   argtype.Project,
+			"refund-to": argtype.Account,
+			"resource":  argtype.Resource,
+			"to":        argtype.Project,
+			"until":     argtype.ExclusiveEnd,
+		},
 	}
 )
 

@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/connector"
 	"acquired/cmd/acquired/internal/help"
 )
@@ -36,6 +37,7 @@ end meanwhile. It requires the permissions of "slurm run".`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Resource)
 	addRoundFlags(cmd.Flags(), &config)
 	return cmd
 }

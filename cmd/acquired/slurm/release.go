@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/connector"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -39,6 +40,8 @@ enforcing one project, use "slurm enforce --off".`,
 		}
 	},
 	Hint: cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Resource, argtype.Project},
 }
 
 func releaseCommand(g *cli.Globals) *cobra.Command {

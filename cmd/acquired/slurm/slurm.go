@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -36,6 +37,9 @@ for sbatch -A. A row without amounts is a subproject for which the project above
 	Print:   printBalance,
 	Warning: explainEmptyBalance,
 	Hint:    cli.HintVisible,
+
+	ArgTypes:  argtype.Args{argtype.Project},
+	FlagTypes: argtype.Flags{"resource": argtype.Resource},
 }}
 
 func explainEmptyBalance(_ context.Context, _ *client.Client, request, answer proto.Message) string {

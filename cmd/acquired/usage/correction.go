@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/billchange"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/fsm/money"
@@ -39,6 +40,9 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 			}
 		},
 		Hint: cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Resource},
+		FlagTypes: argtype.Flags{"refund-to": argtype.Account},
 	}
 	running = cli.Verb{
 		Method:  pb.Usage_Running_FullMethodName,
@@ -48,6 +52,9 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 		Flags:   map[string]string{"resource": "only instances of this resource and those below it"},
 		Shows:   "resource instance project plan metric per_hour unit since_unix_nanos",
 		Hint:    cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Project},
+		FlagTypes: argtype.Flags{"resource": argtype.Resource},
 	}
 	stop = cli.Verb{
 		Method:  pb.Usage_Stop_FullMethodName,
@@ -66,6 +73,9 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 			billchange.Print(w, res.Changes)
 		},
 		Hint: cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Resource, argtype.Text},
+		FlagTypes: argtype.Flags{"at": argtype.Time, "project": argtype.Project, "refund-to": argtype.Account},
 	}
 	writeOff = cli.Verb{
 		Method:   pb.Usage_WriteOff_FullMethodName,
@@ -86,6 +96,9 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 			}
 		},
 		Hint: cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Project},
+		FlagTypes: argtype.Flags{"resource": argtype.Resource},
 	}
 	hold = cli.Verb{
 		Method:   pb.Usage_HoldMonth_FullMethodName,
@@ -96,6 +109,8 @@ may reuse the id. Voiding that one too requires another reason, so repeating a c
 		Says:     "Month {month} closes at {closes_unix_nanos}",
 		Example:  "  acquired usage hold --month 2027-01 --until 2027-02-15",
 		Flags:    map[string]string{"until": "when the month closes, at most 366 days after its end: " + cli.InstantForm + datehelp.End},
+
+		FlagTypes: argtype.Flags{"until": argtype.ExclusiveEnd},
 	}
 	release = cli.Verb{
 		Method:   pb.Usage_HoldMonth_FullMethodName,
@@ -169,6 +184,9 @@ Later months keep their price: change that with "acquired price set".`,
 		},
 		Hint:    cli.HintVisible,
 		Warning: warnOfKeptPrices,
+
+		ArgTypes:  argtype.Args{argtype.Resource, argtype.Text},
+		FlagTypes: argtype.Flags{"asset": argtype.Asset, "price": argtype.Price},
 	}
 	cmd := billchange.Correction{Verb: verb, Request: req, PreviewQuery: pb.Usage_PreviewPrice_FullMethodName}.Command(g)
 	monthRangeFlags(cmd, &req.FromUnixNanos, &req.UntilUnixNanos)

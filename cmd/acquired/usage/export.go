@@ -15,6 +15,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/statement"
@@ -49,12 +50,15 @@ The rows are collected in a temporary file, so an export that fails writes nothi
   acquired usage export --category /resource/vm=Compute --category /resource/db=Databases`,
 		Args: cli.Arguments(0, 1, "PROJECT"),
 	}
+	argtype.Declare(cmd, argtype.Project)
 	x, format := &costExport{}, "focus"
 	month := monthFlag(cmd, "month", "the month, such as 2027-01 (default: this month)")
 	cmd.Flags().Var(&cli.Choice[string]{Value: &format, Allowed: []string{"focus"}}, "format", "format of the export: focus")
 	cmd.Flags().StringVar(&x.Provider, "provider", "acquired", "your organization's name, as provider, publisher and invoice issuer")
 	cmd.Flags().StringVar(&x.asset, "asset", "", "only costs in this asset")
+	argtype.DeclareFlag(cmd.Flags(), "asset", argtype.Asset)
 	categories := cmd.Flags().StringArray("category", nil, "RESOURCE=CATEGORY: the ServiceCategory of a resource and those below it; may be repeated")
+	argtype.DeclareFlag(cmd.Flags(), "category", argtype.Resource)
 	x.coverage.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if g.Output == cli.FormatJSON || g.Output == cli.FormatYAML {

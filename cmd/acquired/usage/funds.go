@@ -10,6 +10,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/billchange"
 	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
@@ -41,6 +42,9 @@ the latest credit for the month or, with --day, for that day. Without an amount,
 			"refund-to": billchange.RefundToHelp,
 		},
 		Hint: cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Project, argtype.Amount},
+		FlagTypes: argtype.Flags{"asset": argtype.Asset, "day": argtype.WholeDay, "refund-to": argtype.Account, "resource": argtype.Resource},
 	}
 	payDebts = cli.Verb{
 		Method: pb.Usage_PayDebts_FullMethodName,
@@ -60,6 +64,9 @@ requires Spend on the account, or on the allocation's source.`,
 			printPaidDebts(w, res.Debts)
 		},
 		Hint: cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Project},
+		FlagTypes: argtype.Flags{"account": argtype.Account, "resource": argtype.Resource},
 	}
 	classVerbs = []cli.Verb{{
 		Method: pb.Usage_SetClass_FullMethodName,
@@ -75,6 +82,9 @@ parent's class again. It requires Admin on /resource.`,
 			"Usage that was already counted keeps its price. To reprice it, use acquired usage reassign."},
 		Says: "Set the class of {project}[ to {class}], from {from_unix_nanos} on",
 		Hint: cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Project, argtype.Text},
+		FlagTypes: argtype.Flags{"start": argtype.Time},
 	}, {
 		Method:  pb.Usage_Classes_FullMethodName,
 		Use:     "list PROJECT",
@@ -82,6 +92,8 @@ parent's class again. It requires Admin on /resource.`,
 		Example: "  acquired usage class list /project/spin-off",
 		Print:   printClasses,
 		Hint:    cli.HintVisible,
+
+		ArgTypes: argtype.Args{argtype.Project},
 	}}
 )
 
@@ -132,6 +144,9 @@ refunds and collects the difference. It requires Admin on the project and on the
 		},
 		Warning: warnOfSubprojects,
 		Hint:    cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Project},
+		FlagTypes: argtype.Flags{"refund-to": argtype.Account, "resource": argtype.Resource},
 	}
 	cmd := billchange.Correction{Verb: verb, Request: req, PreviewQuery: pb.Usage_PreviewReassign_FullMethodName}.Command(g)
 	return withMonth(cmd, &req.MonthUnixNanos)
@@ -170,6 +185,9 @@ frozen or closed. To pay it to another account, name that with --refund-to.`,
 			}
 		},
 		Hint: cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Project},
+		FlagTypes: argtype.Flags{"refund-to": argtype.Account},
 	}
 	return billchange.Command(g, verb, req)
 }

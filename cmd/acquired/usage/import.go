@@ -15,6 +15,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/slurm/sacct"
 	"acquired/cmd/acquired/usage/accounting"
 	"acquired/proto/fault"
@@ -53,9 +54,12 @@ To take an import back as a whole, see "acquired usage imports undo".`,
 	flags := cmd.Flags()
 	flags.Var(&cli.Choice[string]{Value: &f.Format, Allowed: accounting.Formats}, "format", "format of the file: "+strings.Join(accounting.Formats, ", "))
 	flags.StringVar(&f.resource, "resource", "", "resource that was used")
+	argtype.DeclareFlag(flags, "resource", argtype.Resource)
 	flags.StringVar(&f.plan, "plan", "", "plan of the resource")
 	flags.StringVar(&f.project, "project", "", "project for the accounts that have none")
+	argtype.DeclareFlag(flags, "project", argtype.Project)
 	flags.StringToStringVar(&f.accounts, "account", nil, "project of an account, as `ACCOUNT=PROJECT`; may be repeated")
+	argtype.DeclareFlag(flags, "account", argtype.Project)
 	flags.StringVar(&f.Cluster, "cluster", "", "name of the cluster that wrote the file; for sacct, its ClusterName")
 	flags.StringVar(&zone, "time-zone", "", "time zone of the file's local times, such as Europe/Berlin")
 	flags.StringSliceVar(&f.Columns, "columns", nil, "names of the columns, for a file without a header")

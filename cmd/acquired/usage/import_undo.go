@@ -10,6 +10,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/billchange"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/correction"
@@ -22,6 +23,8 @@ var listImports = cli.Verb{
 	Example: "  acquired usage imports /resource/hpc",
 	Shows:   "name file by started_unix_nanos counted state",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Resource},
 }
 
 func importsCommand(g *cli.Globals) *cobra.Command {
@@ -36,6 +39,9 @@ It works in steps: if it is interrupted, run it again. It requires Admin on the 
 		Example: "  acquired usage imports undo /resource/hpc 20270131-150405-k3xq --reason 'the wrong time zone'",
 		Flags:   map[string]string{"reason": "why, for the monthly file and the audit log", "refund-to": billchange.RefundToHelp},
 		Hint:    cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Resource, argtype.Text},
+		FlagTypes: argtype.Flags{"refund-to": argtype.Account},
 	}
 	list := listImports.Command(g)
 	list.AddCommand(billchange.Correction{

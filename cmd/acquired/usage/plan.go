@@ -19,6 +19,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
@@ -30,6 +31,8 @@ var planVerbs = []cli.Verb{{
 	Example: "  acquired usage plan list /resource/object-storage",
 	Shows:   "name version from_unix_nanos revenue without_price",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Resource},
 }, {
 	Method:  pb.Usage_Plans_FullMethodName,
 	Use:     "show RESOURCE [NAME]",
@@ -37,6 +40,8 @@ var planVerbs = []cli.Verb{{
 	Example: "  acquired price show /resource/object-storage basic -o yaml",
 	Print:   printPlans,
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Resource, argtype.Text},
 }, {
 	Method:  pb.Usage_WithdrawPlan_FullMethodName,
 	Use:     "withdraw RESOURCE NAME --version N",
@@ -45,6 +50,8 @@ var planVerbs = []cli.Verb{{
 	Example: "  acquired price withdraw /resource/object-storage basic --version 2",
 	Flags:   map[string]string{"version": "a version that starts tomorrow (UTC) or later"},
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Resource, argtype.Text},
 }}
 
 // planFile is a plan as people write it.

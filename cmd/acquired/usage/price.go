@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
@@ -71,7 +72,7 @@ func (l *priceList) add(versions []*pb.UsagePlan) {
 }
 
 func listPricesCommand(g *cli.Globals) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:         "list [RESOURCE]",
 		Short:       "List the present and future prices of all resources, or of one and those below it",
 		Annotations: help.Everyday(),
@@ -96,6 +97,7 @@ func listPricesCommand(g *cli.Globals) *cobra.Command {
 			})
 		},
 	}
+	return argtype.Declare(cmd, argtype.Resource)
 }
 
 // plansFrom returns the versions of a resource's plans that apply at a time or later.

@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/fsm/unit"
@@ -55,11 +56,14 @@ names the measure that it reports. For maxima, gauges and formulas, use "acquire
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) { return p.apply(ctx, cmd, c) })
 		},
 	}
+	argtype.Declare(cmd, argtype.Resource, argtype.Text)
 	flags := cmd.Flags()
 	flags.StringVar(&p.plan, "plan", "", "the plan (default: the only one, or basic for the first; for a storage tier, storage)")
 	flags.StringVar(&p.metric, "metric", "", "the metric (default: the one that the unit names, or the only one that has a price)")
 	flags.StringVar(&start, "start", "", "when the price starts: "+cli.InstantForm+datehelp.Start+" (default: tomorrow, or at once if the plan is unused)")
+	argtype.DeclareFlag(flags, "start", argtype.Time)
 	flags.StringVar(&p.revenue, "revenue", "", "the account that is paid; required for the first price")
+	argtype.DeclareFlag(flags, "revenue", argtype.Account)
 	flags.Uint64Var(&p.per, "per", 0, "the quantity in your own records that makes one unit (default: derived from the unit)")
 	return cli.Askable(cmd)
 }

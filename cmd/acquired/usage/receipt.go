@@ -9,6 +9,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
@@ -16,7 +17,7 @@ import (
 
 func receiptCommand(g *cli.Globals) *cobra.Command {
 	req, asset := &pb.UsageReceiptRequest{}, ""
-	cmd := ledger.ShowDocument(g, "receipt", &cobra.Command{
+	cmd := &cobra.Command{
 		Use:         "receipt [PROJECT]",
 		Short:       "Print a signed receipt for a month of a project, or for one sale",
 		Annotations: help.Everyday(),
@@ -26,7 +27,9 @@ new receipt. "acquired ledger document verify FILE --key KEYS" checks one offlin
 
 With --id, it prints the receipt for one finished sale of a service instead.`,
 		Example: "  acquired usage receipt /project/physics --resource /resource/vm --month 2027-01 --save receipt.txt\n  acquired usage receipt --id SALE",
-	}, func(ctx context.Context, c *client.Client, project string) (string, error) {
+	}
+	argtype.Declare(cmd, argtype.Project)
+	cmd = ledger.ShowDocument(g, "receipt", cmd, func(ctx context.Context, c *client.Client, project string) (string, error) {
 		req.Project = project
 		issued, err := c.Usage.Receipt(ctx, req)
 		if err != nil {
@@ -37,7 +40,9 @@ With --id, it prints the receipt for one finished sale of a service instead.`,
 	cmd.Args = cli.Arguments(0, 1, "PROJECT, or --id SALE")
 	cmd.Flags().StringVar(&req.Id, "id", "", "the id of a sale, instead of PROJECT and --resource")
 	cmd.Flags().StringVar(&req.Resource, "resource", "", "the resource that was paid for")
+	argtype.DeclareFlag(cmd.Flags(), "resource", argtype.Resource)
 	cmd.Flags().StringVar(&asset, "asset", "", "the asset, if the project paid in several")
+	argtype.DeclareFlag(cmd.Flags(), "asset", argtype.Asset)
 	cli.Check(cmd, func(cmd *cobra.Command, args []string) error {
 		isForMonth := len(args) > 0 || req.Resource != "" || cmd.Flags().Changed("month")
 		switch {

@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -38,12 +39,14 @@ It covers a project and its subprojects or, without one, all projects, and requi
   acquired usage recharges /project/physics --month 2027-01 --by job --allocation 7`,
 		Args: cli.Arguments(0, 1, "PROJECT"),
 	}
+	argtype.Declare(cmd, argtype.Project)
 	month := monthFlag(cmd, "month", "the month of the usage or, with --final, of the file, such as 2027-01 (default: this month)")
 	byProject := cmd.Flags().Bool("by-project", false, "split the rows by project and resource")
 	req := &pb.RechargesRequest{}
 	cmd.Flags().BoolVar(&req.Final, "final", false, "list the month's postings, which never change once it has closed")
 	cmd.Flags().StringVar(&req.By, "by", "", "split the rows by day or job")
 	cmd.Flags().StringVar(&req.Account, "account", "", "only the rows of this account")
+	argtype.DeclareFlag(cmd.Flags(), "account", argtype.Account)
 	cmd.Flags().StringVar(&req.Allocation, "allocation", "", "only the rows of the allocation with this id")
 	var covered coverage
 	covered.register(cmd)

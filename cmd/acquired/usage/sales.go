@@ -2,6 +2,7 @@ package usage
 
 import (
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -16,6 +17,9 @@ For finished sales, use "acquired usage records".`,
 	Flags:   map[string]string{"resource": "only sales of this resource and those below it"},
 	Shows:   "id user project resource reserved asset expires_unix_nanos",
 	Hint:    cli.HintVisible,
+
+	ArgTypes:  argtype.Args{argtype.Project},
+	FlagTypes: argtype.Flags{"resource": argtype.Resource},
 }, {
 	Method:   pb.Usage_ReleaseSale_FullMethodName,
 	Use:      "release-sale RESOURCE --id SALE --reason TEXT",
@@ -27,4 +31,6 @@ the work: if the service finishes the sale later, its usage is still charged.`,
 	Flags:   map[string]string{"id": "the sale, from acquired usage sales", "reason": "why, for the audit log"},
 	Says:    "Released {id}",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Resource},
 }}

@@ -12,6 +12,7 @@ import (
 	"acquired/client"
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/statement"
@@ -32,6 +33,7 @@ and closing balance.`,
   acquired usage statement /project/physics --month 2026-07 --to 2027-06`,
 		Args: cli.Arguments(1, 1, "PROJECT"),
 	}
+	argtype.Declare(cmd, argtype.Project)
 	first := monthFlag(cmd, "month", "the month, such as 2027-01 (default: this month)")
 	last := monthFlag(cmd, "to", "the last month, if there are several")
 	var covered coverage

@@ -12,6 +12,7 @@ import (
 	"acquired/client"
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/billchange"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/help"
@@ -44,6 +45,7 @@ func reportCommand(g *cli.Globals) *cobra.Command {
 	monthRangeFlags(cmd, &req.FromUnixNanos, &req.UntilUnixNanos)
 	by := cmd.Flags().StringSlice("by", []string{"resource", "metric"}, "group rows by month, day, project, resource, plan, space, consumer, person, instance, metric")
 	format, at := ownFormat, cmd.Flags().String("at", "", "with --format abacus: report the records that were counted by this time, "+cli.InstantForm+datehelp.Instant+" (default: now)")
+	argtype.DeclareFlag(cmd.Flags(), "at", argtype.Time)
 	cmd.Flags().Var(&cli.Choice[string]{Value: &format, Allowed: []string{ownFormat, abacusFormat}}, "format", "acquired, or abacus for the JSON that Cloud Foundry Abacus gives for an organization")
 	cli.Check(cmd, func(*cobra.Command, []string) error {
 		if *at != "" && format != abacusFormat {
@@ -87,6 +89,7 @@ func billsCommand(g *cli.Globals) *cobra.Command {
 func monthFlag(cmd *cobra.Command, name, help string) *time.Time {
 	month := new(time.Time)
 	text := cmd.Flags().String(name, "", help)
+	argtype.DeclareFlag(cmd.Flags(), name, argtype.Month)
 	cli.Check(cmd, func(*cobra.Command, []string) (err error) {
 		if *text == "" {
 			return nil

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -38,6 +39,9 @@ JSON and CSV are exact.`,
 		JSON:     rowFields,
 		JSONWith: map[string]string{"count": rowFields + " records"},
 		Hint:     cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Project},
+		FlagTypes: argtype.Flags{"resource": argtype.Resource},
 	}
 	bills = cli.Verb{
 		Method:   pb.Usage_Bills_FullMethodName,
@@ -52,6 +56,8 @@ JSON and CSV are exact.`,
 		Example: "  acquired usage bills /project/physics --month 2027-01\n  acquired usage bills --unpaid",
 		Print:   printBills,
 		Hint:    cli.HintVisible,
+
+		ArgTypes: argtype.Args{argtype.Project},
 	}
 	retry = cli.Verb{
 		Method:   pb.Usage_Retry_FullMethodName,
@@ -65,6 +71,8 @@ JSON and CSV are exact.`,
 			"source":    "the source of the ids (default: you)",
 			"into-open": "charge records of a closed month to the funds of their days, as corrections in the open month",
 		},
+
+		ArgTypes: argtype.Args{argtype.Resource},
 	}
 )
 
@@ -83,6 +91,8 @@ var verbs = []cli.Verb{{
 	},
 	Shows: "end_unix_nanos id project resource plan instance index",
 	Hint:  cli.HintVisible,
+
+	FlagTypes: argtype.Flags{"project": argtype.Project, "resource": argtype.Resource, "until": argtype.ExclusiveEnd},
 }, {
 	Method:   pb.Usage_Failed_FullMethodName,
 	Use:      "failed RESOURCE",
@@ -91,6 +101,8 @@ var verbs = []cli.Verb{{
 	Example:  "  acquired usage failed /resource/vm",
 	Shows:    "time=unix_nanos reason id=record.id source=record.source project=record.project plan=record.plan end=record.end_unix_nanos",
 	Hint:     hintFailedRecords,
+
+	ArgTypes: argtype.Args{argtype.Resource},
 }, {
 	Method:   pb.Usage_Discard_FullMethodName,
 	Use:      "discard RESOURCE --id ID --reason TEXT",
@@ -102,6 +114,8 @@ var verbs = []cli.Verb{{
 		"id=ids": "the record; may be repeated", "source": "the source of the ids (default: you)", "reason": "why, for the audit log",
 	},
 	Hint: cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Resource},
 }, {
 	Method:   pb.Usage_Terms_FullMethodName,
 	Use:      "terms",
