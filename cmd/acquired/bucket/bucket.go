@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -29,6 +30,8 @@ dataset, or the drives of a store.`,
 	},
 	Says: "Placed {path} at s3://{bucket}/[{prefix}] in store {store}",
 	Hint: cli.HintList("create a new dataset with acquired acl create PATH; acquired drive store list shows the stores"),
+
+	ArgTypes: argtype.Args{argtype.Dataset},
 }, {
 	Method:  pb.Bucket_Unplace_FullMethodName,
 	Use:     "unplace PATH",
@@ -36,6 +39,8 @@ dataset, or the drives of a store.`,
 	Long:    "unplace removes the mapping of a dataset. Its objects stay, and keys that were issued work until they expire.",
 	Example: "  acquired drive unplace /data/sky",
 	Says:    "Unplaced {path}",
+
+	ArgTypes: argtype.Args{argtype.Dataset},
 }, {
 	Method:  pb.Bucket_Placements_FullMethodName,
 	Use:     "datasets",
@@ -47,12 +52,16 @@ dataset, or the drives of a store.`,
 	Short:   "List the objects of a dataset",
 	Example: "  acquired drive objects /data/sky --prefix 2026/",
 	Flags:   map[string]string{"prefix": "list only the names that start with this"},
+
+	ArgTypes: argtype.Args{argtype.Dataset},
 }, {
 	Method:  pb.Bucket_Lent_FullMethodName,
 	Use:     "lent PATH",
 	Short:   "List the unexpired keys and URLs of a dataset",
 	Long:    "lent lists everyone's keys and URLs if you have Admin on the dataset, and otherwise your own. The audit log has the expired ones.",
 	Example: "  acquired drive lent /data/sky",
+
+	ArgTypes: argtype.Args{argtype.Dataset},
 }}
 
 // seconds converts the value of a flag, where 0 means the default.

@@ -14,6 +14,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/fsm/command"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -57,6 +58,7 @@ acquired whenever they need a key, and get the same one until it is about to exp
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Dataset)
 	f := cmd.Flags()
 	f.StringSliceVar(&req.Operations, "operation", []string{"Read"}, "Read, Write or Admin; may be repeated")
 	cli.DurationVar(f, &lifetime, "lifetime", 0, "how long the key is valid, from 15m to 12h (default 1h)")
@@ -169,6 +171,7 @@ requires Write, and DELETE requires Admin.`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Dataset, argtype.Repeated(argtype.Text))
 	cmd.Flags().StringVar(&req.Method, "method", "GET", "GET, PUT or DELETE")
 	cli.DurationVar(cmd.Flags(), &lifetime, "lifetime", 0, "how long the URLs are valid, up to 12h (default 15m)")
 	return cmd

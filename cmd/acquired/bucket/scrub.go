@@ -15,6 +15,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -62,6 +63,7 @@ Each object that is left is listed with the reason. It requires Admin on /resour
 		RunE:    func(cmd *cobra.Command, args []string) error { return runScrub(g, cmd, args, req) },
 	}
 	cmd.Flags().StringVar(&req.SalvageTo, "to", "", "folder for the objects that their own drive cannot take, which only administrators can read; for operators only")
+	argtype.DeclareFlag(cmd.Flags(), "to", argtype.CopiedPath)
 	return cmd
 }
 

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
@@ -130,6 +131,7 @@ func putResourceCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.PutResourceRequest{}
 	cmd := putResource.With(g, req)
 	parts := cmd.Flags().StringArray("part", nil, "a resource that each unit also consumes, such as /resource/cores=5; may be repeated")
+	argtype.DeclareFlag(cmd.Flags(), "part", argtype.Resource)
 	rest := new(time.Duration)
 	cli.DurationVar(cmd.Flags(), rest, "rest", 0, "how long a released unit waits before it is reused")
 	selfService := cmd.Flags().Bool("self-service", false, "let project admins place and release their own claims")
@@ -151,6 +153,8 @@ func putResourceCommand(g *cli.Globals) *cobra.Command {
 
 // withItems makes a command take resources after its other arguments.
 func withItems(cmd *cobra.Command, u *units, items *[]*pb.ClaimItem) *cobra.Command {
+	types := append(argtype.OfArgs(cmd), argtype.Repeated(argtype.Resource))
+	argtype.Declare(cmd, types...)
 	return withMore(cmd, "RESOURCE[=AMOUNT]", maxItems, func(args []string) (err error) {
 		*items, err = u.parseItems(args)
 		return err

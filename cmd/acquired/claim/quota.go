@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/fsm/bucket"
 	"acquired/fsm/path"
 	"acquired/fsm/unit"
@@ -130,5 +131,8 @@ func removeQuotaCommand(g *cli.Globals) *cobra.Command {
 		Flags:    map[string]string{"for=principal": "remove only this member's quota"},
 		Request:  &pb.SetLimitRequest{Total: "none"},
 		Hint:     cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Project, argtype.Resource},
+		FlagTypes: argtype.Flags{"for": argtype.Person},
 	}.Command(g)
 }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 )
@@ -33,6 +34,9 @@ func listQuotasCommand(g *cli.Globals) *cobra.Command {
 		Example:  "  acquired quota list /project/physics",
 		Flags:    map[string]string{"resource": "only quotas for this resource"},
 		Hint:     cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Project},
+		FlagTypes: argtype.Flags{"resource": argtype.Resource},
 	}
 	cmd, _ := withUnits(g, verb, req, func(u *units, w io.Writer, answer proto.Message) {
 		list := answer.(*pb.LimitsResponse)

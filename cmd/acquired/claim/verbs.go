@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/fsm/claim"
 	pb "acquired/proto/acquired/v1"
@@ -43,6 +44,8 @@ Retrying with the same id changes nothing.`,
 			"levels":        "security levels that the resources must be certified for, such as high/moderate/low",
 		},
 		Hint: hintLimits,
+
+		FlagTypes: argtype.Flags{"expires": argtype.ExclusiveEnd, "for": argtype.Person, "project": argtype.Project},
 	}
 	change = cli.Verb{
 		Method:  pb.Claim_Change_FullMethodName,
@@ -51,6 +54,8 @@ Retrying with the same id changes nothing.`,
 		Long:    "change sets new amounts for a claim's resources. Only increases are checked against quotas.",
 		Example: "  acquired claim change volume-3 /resource/gigabytes=200",
 		Hint:    hintLimits,
+
+		ArgTypes: argtype.Args{argtype.Text},
 	}
 	keep = cli.Verb{
 		Method:  pb.Claim_Keep_FullMethodName,
@@ -81,6 +86,8 @@ one claim may hold.`,
 			"for=principal": "the member that the claims would be for (default: the project itself)",
 		},
 		Hint: cli.HintVisible,
+
+		FlagTypes: argtype.Flags{"for": argtype.Person, "project": argtype.Project},
 	}
 	putResource = cli.Verb{
 		Method:   pb.Claim_PutResource_FullMethodName,
@@ -102,6 +109,8 @@ ports or addresses: each unit belongs to one claim at a time.`,
 			"units=ranges": "the units of a pool, numbers or addresses, such as 5000-5999 or 192.0.2.0/28; may be repeated",
 		},
 		Hint: cli.HintVisible,
+
+		ArgTypes: argtype.Args{argtype.Resource},
 	}
 )
 
@@ -127,6 +136,9 @@ their queue says so: see the --count flags of queue change.`,
 	},
 	Warning: warnOfUncountedJobs,
 	Hint:    cli.HintVisible,
+
+	ArgTypes:  argtype.Args{argtype.Project, argtype.Resource},
+	FlagTypes: argtype.Flags{"for": argtype.Person},
 }
 
 var list = cli.Verb{
@@ -141,6 +153,8 @@ var list = cli.Verb{
 		"unfit": "only claims whose resources no longer have the required security levels",
 	},
 	Hint: cli.HintVisible,
+
+	FlagTypes: argtype.Flags{"for": argtype.Person, "project": argtype.Project, "resource": argtype.Resource},
 }
 
 var fitting = cli.Verb{
@@ -153,6 +167,9 @@ var fitting = cli.Verb{
 		"levels": "security levels required in addition to the project's",
 	},
 	Hint: cli.HintVisible,
+
+	ArgTypes:  argtype.Args{argtype.Project},
+	FlagTypes: argtype.Flags{"for": argtype.Person, "under": argtype.Resource},
 }
 
 var resources = cli.Verb{
@@ -163,6 +180,8 @@ var resources = cli.Verb{
 	Everyday: true,
 	Example:  "  acquired resource list /resource/instance",
 	Hint:     cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Resource},
 }
 
 var removeResource = cli.Verb{
@@ -173,6 +192,8 @@ var removeResource = cli.Verb{
 	Says:     "Removed resource {path}",
 	Example:  "  acquired resource rm /resource/instance/m1.large",
 	Hint:     cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Resource},
 }
 
 var verifyClaims = cli.Verb{

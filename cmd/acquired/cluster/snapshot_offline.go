@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/server"
 )
 
@@ -36,6 +37,7 @@ type offlineFlags struct {
 func (f *offlineFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.dir, "data", "", "save the data `directory` of a stopped node (offline)")
 	cmd.Flags().StringVar(&f.until, "until", "", "with --data: stop after this log index, or before this time, such as 2027-01-31T14:04:00+01:00 or -2h. A date excludes that day (UTC)")
+	argtype.DeclareFlag(cmd.Flags(), "until", argtype.ExclusiveEnd)
 	cmd.Flags().StringVar(&f.backup, "from", "", "with --until: the backup `file` to start from (default: the state on the node's disk)")
 	f.identity.register(cmd)
 }

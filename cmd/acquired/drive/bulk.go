@@ -13,6 +13,7 @@ import (
 	"acquired/client"
 	"acquired/client/drive"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -78,6 +79,7 @@ as its name unless that is a folder or ends with a slash. Nothing is overwritten
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Repeated(argtype.CopiedPath), argtype.CopiedPath)
 	id.Register(cmd.Flags())
 	cmd.Flags().BoolVar(&overwrite, "overwrite", false, "add a version to a file that exists")
 	return cmd
@@ -187,6 +189,7 @@ move. New files still go to the tier of their drive, which "drive change --tier"
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.DrivePath, argtype.Text)
 	cli.DurationVar(cmd.Flags(), &minAge, "older-than", 0, "move only the versions that were uploaded at least this long ago")
 	cmd.Flags().BoolVar(&all, "all", false, "also move older versions, and what was removed from PATH to the trash")
 	return cmd

@@ -16,6 +16,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/prepaid"
 	pb "acquired/proto/acquired/v1"
@@ -54,11 +55,19 @@ var driveVerbs = []cli.Verb{
 			}
 			cli.RowCursor(w, res.Cursor)
 		},
+
+		ArgTypes: argtype.Args{argtype.DrivePath},
 	},
-	{Method: pb.Drive_Describe_FullMethodName, Use: "show PATH", Short: "Show the settings of a drive and the space that it uses", Print: printDrive},
+	{
+		Method: pb.Drive_Describe_FullMethodName, Use: "show PATH", Short: "Show the settings of a drive and the space that it uses", Print: printDrive,
+
+		ArgTypes: argtype.Args{argtype.DrivePath},
+	},
 	{
 		Method: pb.Drive_Remove_FullMethodName, Use: "remove PATH", Short: "Remove a whole drive", Confirm: true, Says: "Removed drive {path}",
 		Flags: map[string]string{"purge": "delete its files and its trash too; this cannot be undone"},
+
+		ArgTypes: argtype.Args{argtype.DrivePath},
 	},
 	{
 		Method: pb.Drive_Trash_FullMethodName, Use: "trash PATH", Short: "List the trash of a drive",
@@ -70,12 +79,24 @@ var driveVerbs = []cli.Verb{
 			}
 			cli.RowCursor(w, res.Cursor)
 		},
+
+		ArgTypes: argtype.Args{argtype.DrivePath},
 	},
-	{Method: pb.Drive_EmptyTrash_FullMethodName, Use: "empty-trash PATH", Short: "Delete everything in the trash of a drive", Confirm: true, Says: "Emptied the trash of {path}"},
-	{Method: pb.Drive_Uploads_FullMethodName, Use: "uploads PATH", Short: "List the unfinished uploads and tier moves of a drive"},
+	{
+		Method: pb.Drive_EmptyTrash_FullMethodName, Use: "empty-trash PATH", Short: "Delete everything in the trash of a drive", Confirm: true, Says: "Emptied the trash of {path}",
+
+		ArgTypes: argtype.Args{argtype.DrivePath},
+	},
+	{
+		Method: pb.Drive_Uploads_FullMethodName, Use: "uploads PATH", Short: "List the unfinished uploads and tier moves of a drive",
+
+		ArgTypes: argtype.Args{argtype.DrivePath},
+	},
 	{
 		Method: pb.Drive_Warm_FullMethodName, Use: "warm PATH", Short: "Retrieve a file from a cold tier", Says: "{path} can be read from about {ready}",
 		Flags: map[string]string{"version": "an older version", "days": "how long it stays readable (default 7)"},
+
+		ArgTypes: argtype.Args{argtype.DrivePath},
 	},
 }
 
@@ -94,6 +115,8 @@ var verifyVerb = cli.Verb{
 		}
 		return nil
 	},
+
+	ArgTypes: argtype.Args{argtype.DrivePath},
 }
 
 func used(d *pb.DriveInfo) uint64 {
@@ -156,7 +179,9 @@ func (f *settingsFlags) register(cmd *cobra.Command) {
 	flags.Uint32Var(&f.trashDays, "trash-days", 0, "for how many days to keep removed files (30 in a new drive)")
 	flags.BoolVar(&f.relay, "relay", false, "pass all bytes through the nodes, so that a revoked permission stops running transfers")
 	flags.StringVar(&f.paidUntil, "paid-until", "", "prepay --size until this date, at today's price"+datehelp.End)
+	argtype.DeclareFlag(flags, "paid-until", argtype.ExclusiveEnd)
 	flags.StringVar(&f.payer, "payer", "", "the account that prepays (default: the funds of the project)")
+	argtype.DeclareFlag(flags, "payer", argtype.Account)
 }
 
 func (f *settingsFlags) parse(cmd *cobra.Command) (s *pb.DriveSettings, err error) {
@@ -234,6 +259,8 @@ folder has that name, it becomes the new drive.`,
 			}
 			return cli.HintList(hint)(err)
 		},
+
+		ArgTypes: argtype.Args{argtype.ExactDrive},
 	}.With(g, req), &req.Settings)
 }
 
@@ -243,6 +270,8 @@ func changeCommand(g *cli.Globals) *cobra.Command {
 		Method: pb.Drive_Change_FullMethodName, Use: "change PATH", Short: "Change the settings of a drive", Print: printChange("Changed", &req.Settings),
 		Example: "  acquired drive change /drive/physics/run7 --versions 20 --trash-days 90",
 		Flags:   map[string]string{"tier": "the storage tier of new files; drive tier moves the existing ones"},
+
+		ArgTypes: argtype.Args{argtype.DrivePath},
 	}.With(g, req), &req.Settings))
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/textfile"
@@ -30,6 +31,7 @@ Files that "drive cp" made share their bytes with the original. destroy names th
 erases them too.`,
 		Example: "  acquired drive destroy /drive/physics/run7/patients.csv --copies",
 	}
+	argtype.Declare(cmd, argtype.DrivePath)
 	write(g, cmd, func(ctx, once context.Context, c *client.Client, args []string) (cli.Shape, error) {
 		req.Path = args[0]
 		copies, errListing := listCopies(ctx, c, req)
@@ -142,6 +144,7 @@ It requires Admin on the drive.`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.DrivePath)
 	cmd.Flags().Uint32Var(&keep, "keep", 0, "keep this many older versions of each file")
 	cli.DurationVar(cmd.Flags(), &age, "older-than", 0, "delete only the versions that were replaced at least this long ago")
 	return cli.AskFirst(cmd, nil)

@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -114,7 +115,7 @@ func (e *exposure) addTrash(ctx context.Context, c *client.Client, outer string)
 }
 
 func exposureCommand(g *cli.Globals) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use: "exposure PATH", Short: "List the links, shares and trash that bypass the access rules of a drive", Args: cli.Arguments(1, 1, "PATH"),
 		Long: `Lists the links and shares of a drive, and for a drive inside another one, the files that were
 removed from its path before it became a drive. Those are in the trash of the outer drive, whose
@@ -126,6 +127,7 @@ Without Admin, Share or Publish on a drive, you see only your own links and shar
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) { return findExposure(ctx, c, args[0]) })
 		},
 	}
+	return argtype.Declare(cmd, argtype.DrivePath)
 }
 
 // maxWarnings is how much of an exposure drive create prints.

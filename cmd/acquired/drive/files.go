@@ -15,6 +15,7 @@ import (
 	"acquired/client"
 	"acquired/client/drive"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -27,8 +28,14 @@ func fileCommands(g *cli.Globals) []*cobra.Command {
 		cli.Verb{
 			Method: pb.Drive_Stat_FullMethodName, Use: "stat PATH", Short: "Show a file, a version or a folder",
 			Flags: map[string]string{"version": "an older version"}, Shows: "path size version sha256 tier by created_unix_nanos modified_unix_nanos executable symlink damaged",
+
+			ArgTypes: argtype.Args{argtype.DrivePath},
 		}.Command(g),
-		cli.Verb{Method: pb.Drive_Versions_FullMethodName, Use: "versions PATH", Short: "List the versions of a file, oldest first", Print: printVersions}.Command(g),
+		cli.Verb{
+			Method: pb.Drive_Versions_FullMethodName, Use: "versions PATH", Short: "List the versions of a file, oldest first", Print: printVersions,
+
+			ArgTypes: argtype.Args{argtype.DrivePath},
+		}.Command(g),
 	}
 }
 
@@ -65,6 +72,8 @@ func lsCommand(g *cli.Globals) *cobra.Command {
 			}
 			cli.RowCursor(w, res.Cursor)
 		},
+
+		ArgTypes: argtype.Args{argtype.DrivePath},
 	}.With(g, req)
 	cmd.Flags().BoolVarP(&req.Recursive, "recursive", "r", false, "list everything below the folder")
 	return namingInnerDrives(g, cmd, &req.Recursive)
@@ -113,39 +122,47 @@ func some(paths []string) string {
 func mkdirStep(p string) *pb.FileStep { return &pb.FileStep{Step: &pb.FileStep_Mkdir{Mkdir: p}} }
 
 func mkdirCommand(g *cli.Globals) *cobra.Command {
-	return write(g, &cobra.Command{
+	cmd := &cobra.Command{
 		Use: "mkdir PATH...", Short: "Create folders and their parents", Args: cli.Arguments(1, maxBatch, "1 to 1000 paths"),
-	}, func(_, once context.Context, c *client.Client, paths []string) (cli.Shape, error) {
+	}
+	argtype.Declare(cmd, argtype.Repeated(argtype.DrivePath))
+	return write(g, cmd, func(_, once context.Context, c *client.Client, paths []string) (cli.Shape, error) {
 		res, err := op(once, c, cli.Described(paths, mkdirStep)...)
 		return cli.Say(answer(res), "Created %s", some(paths)), err
 	})
 }
 
 func rmCommand(g *cli.Globals) *cobra.Command {
-	return write(g, &cobra.Command{
+	cmd := &cobra.Command{
 		Use: "rm PATH...", Short: "Move files and folders to the trash", Args: cli.Arguments(1, maxBatch, "1 to 1000 paths"),
 		Annotations: help.Everyday(),
-	}, func(_, once context.Context, c *client.Client, paths []string) (cli.Shape, error) {
+	}
+	argtype.Declare(cmd, argtype.Repeated(argtype.DrivePath))
+	return write(g, cmd, func(_, once context.Context, c *client.Client, paths []string) (cli.Shape, error) {
 		res, err := op(once, c, cli.Described(paths, func(p string) *pb.FileStep { return &pb.FileStep{Step: &pb.FileStep_Remove{Remove: p}} })...)
 		return cli.Say(answer(res), "Moved %s to the trash; acquired drive restore undoes this", some(paths)), err
 	})
 }
 
 func unlockCommand(g *cli.Globals) *cobra.Command {
-	return write(g, &cobra.Command{
+	cmd := &cobra.Command{
 		Use: "unlock PATH", Short: "Break the lock that an editor holds on a mounted file", Args: cli.Arguments(1, 1, "PATH"),
 		Long: "Breaks the WebDAV lock on a file or folder, so that others can save it again.\nBreaking another user's lock requires Admin on the drive.",
-	}, func(_, once context.Context, c *client.Client, args []string) (cli.Shape, error) {
+	}
+	argtype.Declare(cmd, argtype.DrivePath)
+	return write(g, cmd, func(_, once context.Context, c *client.Client, args []string) (cli.Shape, error) {
 		res, err := op(once, c, &pb.FileStep{Step: &pb.FileStep_Unlock{Unlock: &pb.LockFile{Path: args[0], Force: true}}})
 		return cli.Say(answer(res), "Unlocked %s", some(args)), err
 	})
 }
 
 func mvCommand(g *cli.Globals) *cobra.Command {
-	return write(g, &cobra.Command{
+	cmd := &cobra.Command{
 		Use: "mv FROM... TO", Short: "Move or rename files and folders, also between drives", Args: sourcesAndDestination,
 		Long: "Move or rename files and folders, also between drives.\nIf TO is a folder or ends with a slash, the sources go into it. Nothing is overwritten.",
-	}, func(ctx, once context.Context, c *client.Client, args []string) (cli.Shape, error) {
+	}
+	argtype.Declare(cmd, argtype.Repeated(argtype.CopiedPath), argtype.CopiedPath)
+	return write(g, cmd, func(ctx, once context.Context, c *client.Client, args []string) (cli.Shape, error) {
 		sources, to := args[:len(args)-1], args[len(args)-1]
 		into, err := isFolder(ctx, c, to)
 		if err != nil {
@@ -172,13 +189,14 @@ func isFileAndFolder(ctx context.Context, c *client.Client, at string) bool {
 
 func restoreCommand(g *cli.Globals) *cobra.Command {
 	var version, id, to string
-	var cmd *cobra.Command
-	cmd = write(g, &cobra.Command{
+	cmd := &cobra.Command{
 		Use: "restore PATH", Short: "Bring back a removed file or folder, or an older version", Args: cli.Arguments(1, 1, "PATH"),
 		Annotations: help.Everyday(),
 		Example: `  acquired drive restore /drive/physics/run7/plots
   acquired drive restore /drive/physics/run7/a.csv --version 81234.2`,
-	}, func(ctx, once context.Context, c *client.Client, args []string) (cli.Shape, error) {
+	}
+	argtype.Declare(cmd, argtype.DrivePath)
+	cmd = write(g, cmd, func(ctx, once context.Context, c *client.Client, args []string) (cli.Shape, error) {
 		if version != "" {
 			res, err := op(once, c, &pb.FileStep{Step: &pb.FileStep_Revert{Revert: &pb.StatFileRequest{Path: args[0], Version: version}}})
 			return cli.Say(answer(res), "Version %s of %s is current again", version, some(args)), err
@@ -195,6 +213,7 @@ func restoreCommand(g *cli.Globals) *cobra.Command {
 	cmd.Flags().StringVar(&version, "version", "", "make this older version the current one")
 	cmd.Flags().StringVar(&id, "id", "", "the entry of the trash (default: the last one removed from PATH)")
 	cmd.Flags().StringVar(&to, "to", "", "where to put it (default: the path that it was removed from)")
+	argtype.DeclareFlag(cmd.Flags(), "to", argtype.CopiedPath)
 	cmd.MarkFlagsMutuallyExclusive("version", "id")
 	cmd.MarkFlagsMutuallyExclusive("version", "to")
 	return cmd

@@ -12,6 +12,7 @@ import (
 	"acquired/client"
 	"acquired/client/drive"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -46,6 +47,7 @@ continues with the version that it began with.`,
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) { return f.get(ctx, cmd, c) })
 		},
 	}
+	argtype.Declare(cmd, argtype.DrivePath, argtype.Text)
 	f.register(g, cmd)
 	cmd.Flags().StringVar(&f.Version, "version", "", "an older version of the file")
 	cmd.Flags().BoolVar(&f.Overwrite, "force", false, "replace local files that differ")

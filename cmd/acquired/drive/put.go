@@ -17,6 +17,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/treesync"
 	"acquired/proto/fault"
@@ -59,6 +60,7 @@ what is missing.`,
 			return err
 		},
 	}
+	argtype.Declare(cmd, argtype.Repeated(argtype.Text), argtype.CopiedPath)
 	f.register(g, cmd)
 	flags := cmd.Flags()
 	flags.BoolVar(&f.New, "new", false, "refuse to replace a file")

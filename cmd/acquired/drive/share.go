@@ -13,6 +13,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -30,16 +31,24 @@ func shareCommands(g *cli.Globals) []*cobra.Command {
 			Method: pb.Drive_Shares_FullMethodName, Use: "shares [PATH]", Short: "List the shares and links of a drive, or what is shared with you",
 			Flags: map[string]string{"inactive=only_inactive": "list only those that do not work now"}, Print: printShares,
 			Hint: cli.HintList("give the path of a whole drive, not of a file or folder; see acquired drive list"),
+
+			ArgTypes: argtype.Args{argtype.DrivePath},
 		},
 		{
 			Method: pb.Drive_AdoptShare_FullMethodName, Use: "adopt ID", Short: "Keep a share or link working under your own permissions", Says: "You now back share {id}",
 			Long: `A share works only while one of its backers has the permissions that it passes on. Adopt it to
 keep it working, at the same address, after its creator has left.`,
+
+			ArgTypes: argtype.Args{argtype.ShareID},
 		},
-		{Method: pb.Drive_EndShare_FullMethodName, Use: "unshare ID", Short: "Delete a share or link", Says: "Deleted share {id}"},
+		{
+			Method: pb.Drive_EndShare_FullMethodName, Use: "unshare ID", Short: "Delete a share or link", Says: "Deleted share {id}",
+
+			ArgTypes: argtype.Args{argtype.ShareID},
+		},
 	}), shareCommand(g), linkCommand(g), urlCommand(g), renewCommand(g), exposureCommand(g))
 	for _, cmd := range commands {
-		if strings.HasSuffix(cmd.Use, " ID") {
+		if argtype.OfArgs(cmd).At(0) == argtype.ShareID {
 			acceptLinkURL(g, cmd)
 		}
 	}
@@ -96,6 +105,9 @@ future members. Sharing with a project that you cannot see requires its path, an
 		Flags: map[string]string{
 			"with": "a principal, a project, a directory of principals, or a role; can be repeated", "version": versionHelp, "expires": expiresHelp,
 		},
+
+		ArgTypes:  argtype.Args{argtype.DrivePath},
+		FlagTypes: argtype.Flags{"expires": argtype.ExclusiveEnd},
 	}.Fill(req.ProtoReflect(), func(cmd *cobra.Command) error {
 		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 			if err := resolveRecipients(ctx, c, req.With); err != nil {
@@ -166,6 +178,9 @@ func linkCommand(g *cli.Globals) *cobra.Command {
 			`If you ask for it with "request make", "request show" prints the URL once it is approved.`,
 		Example: "  acquired drive link /drive/physics/run7/plot.png --expires +30d",
 		Flags:   map[string]string{"version": versionHelp, "expires": expiresHelp},
+
+		ArgTypes:  argtype.Args{argtype.DrivePath},
+		FlagTypes: argtype.Flags{"expires": argtype.ExclusiveEnd},
 	}.Fill(req.ProtoReflect(), func(cmd *cobra.Command) error {
 		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 			share, err := c.Drive.Share(client.WithRequestID(ctx, id.Resolve()), req)
@@ -191,7 +206,7 @@ func linkCommand(g *cli.Globals) *cobra.Command {
 }
 
 func urlCommand(g *cli.Globals) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use: "url ID", Short: "Print the URL of a link again", Args: cli.Arguments(1, 1, "ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
@@ -203,12 +218,15 @@ func urlCommand(g *cli.Globals) *cobra.Command {
 			})
 		},
 	}
+	return argtype.Declare(cmd, argtype.ShareID)
 }
 
 func renewCommand(g *cli.Globals) *cobra.Command {
-	return write(g, &cobra.Command{
+	cmd := &cobra.Command{
 		Use: "renew ID", Short: "Revoke the URL of a link, and print a new one", Args: cli.Arguments(1, 1, "ID"),
-	}, func(ctx, once context.Context, c *client.Client, args []string) (cli.Shape, error) {
+	}
+	argtype.Declare(cmd, argtype.ShareID)
+	return write(g, cmd, func(ctx, once context.Context, c *client.Client, args []string) (cli.Shape, error) {
 		if _, err := c.Drive.RenewShare(once, &pb.RenewShareRequest{Id: args[0]}); err != nil {
 			return nil, err
 		}

@@ -12,6 +12,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -61,8 +62,10 @@ audit queue /queue/audit/NAME, on which you need Submit. Asking is recorded in t
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Resource, argtype.Text)
 	cli.DurationVar(cmd.Flags(), &limit, "time", 0, "time limit of the scan (default: 1h, or the queue's maximum if shorter)")
 	cmd.Flags().StringVar(&spec.Project, "project", "", "the project that pays, if the queue has a price")
+	argtype.DeclareFlag(cmd.Flags(), "project", argtype.Project)
 	once.Register(cmd.Flags())
 	return cmd
 }

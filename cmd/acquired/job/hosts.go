@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	pb "acquired/proto/acquired/v1"
 )
@@ -25,6 +26,9 @@ when its worker restarts, until you run "worker resume". Drain each queue that t
 		fmt.Fprintf(w, "Drained the host; jobs still running there: %d\n", answer.(*pb.DrainHostResponse).Running)
 	},
 	Hint: cli.HintVisible,
+
+	ArgTypes:  argtype.Args{argtype.Queue, argtype.Text},
+	FlagTypes: argtype.Flags{"at": argtype.Time},
 }
 
 var resumeVerb = cli.Verb{
@@ -35,6 +39,8 @@ var resumeVerb = cli.Verb{
 	Request: &pb.DrainHostRequest{Resume: true},
 	Says:    "Resumed {host} in {queue}",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Queue, argtype.Text},
 }
 
 func printWorkers(w io.Writer, answer proto.Message) {

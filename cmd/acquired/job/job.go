@@ -19,6 +19,7 @@ import (
 	"acquired/client"
 	"acquired/client/person"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/billchange"
 	"acquired/cmd/acquired/internal/emptyflag"
 	"acquired/cmd/acquired/internal/help"
@@ -106,6 +107,15 @@ the size that they request.` + countingHelp,
 			"audit":         "its jobs are audit scans, for \"audit ask\"",
 			"brokered":      brokeredHelp,
 		}),
+
+		ArgTypes: argtype.Args{argtype.Queue},
+		FlagTypes: argtype.Flags{
+			"count-cores":  argtype.Resource,
+			"count-gpus":   argtype.Resource,
+			"count-jobs":   argtype.Resource,
+			"count-memory": argtype.Resource,
+			"resource":     argtype.Resource,
+		},
 	}
 	changeQueue = cli.Verb{
 		Method:   pb.Job_ChangeQueue_FullMethodName,
@@ -122,6 +132,15 @@ the size that they request.` + countingHelp,
 			"brokered": brokeredHelp,
 		}),
 		Hint: cli.HintVisible,
+
+		ArgTypes: argtype.Args{argtype.Queue},
+		FlagTypes: argtype.Flags{
+			"count-cores":  argtype.Resource,
+			"count-gpus":   argtype.Resource,
+			"count-jobs":   argtype.Resource,
+			"count-memory": argtype.Resource,
+			"resource":     argtype.Resource,
+		},
 	}
 	requeueVerb = cli.Verb{
 		Method:  pb.Job_Requeue_FullMethodName,
@@ -140,6 +159,8 @@ var verbs = []cli.Verb{{
 	Says:    "Removed queue {path}",
 	Example: "  acquired queue rm /queue/short",
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Queue},
 }, {
 	Method:  pb.Job_SetShare_FullMethodName,
 	Use:     "set-share PROJECT --weight N",
@@ -149,6 +170,8 @@ var verbs = []cli.Verb{{
 	Example: "  acquired job set-share /project/physics/lhc --weight 3",
 	Flags:   map[string]string{"weight": "1 to 1000; 0 removes the project's own share"},
 	Hint:    cli.HintVisible,
+
+	ArgTypes: argtype.Args{argtype.Project},
 }, {
 	Method:   pb.Job_Queues_FullMethodName,
 	Use:      "queues [PATH]",
@@ -158,6 +181,8 @@ var verbs = []cli.Verb{{
 	Long:     `queues lists the queues at and below a path. Counts require Submit, Read or Admin on the queue; otherwise they are "-".`,
 	Example:  "  acquired queue list",
 	Print:    printQueues,
+
+	ArgTypes: argtype.Args{argtype.Queue},
 }}
 
 var refundVerb = cli.Verb{
@@ -168,6 +193,9 @@ var refundVerb = cli.Verb{
 Without an amount, it returns all that has not been refunded yet. It requires Admin on the resource.`,
 	Example: "  acquired job refund 81234.2 --reason 'the file system was down'",
 	Flags:   map[string]string{"reason": "why, for the statement, the monthly file and the audit log", "refund-to": billchange.RefundToHelp},
+
+	ArgTypes:  argtype.Args{argtype.Text, argtype.Amount},
+	FlagTypes: argtype.Flags{"refund-to": argtype.Account},
 }
 
 var listVerb = cli.Verb{
@@ -186,6 +214,8 @@ var listVerb = cli.Verb{
 	Warning: func(ctx context.Context, c *client.Client, _, answer proto.Message) string {
 		return person.DisabledAmong(ctx, c.People, cli.Described(answer.(*pb.JobsResponse).Jobs, submitterOf)...)
 	},
+
+	FlagTypes: argtype.Flags{"payer": argtype.Account, "project": argtype.Project, "queue": argtype.Queue},
 }
 
 func submitterOf(j *pb.JobDescription) string { return cmp.Or(j.SubmitterNow, j.Submitter) }

@@ -15,6 +15,7 @@ import (
 	"acquired/client"
 	"acquired/client/work"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/job/forward"
 	"acquired/fsm/money"
@@ -99,13 +100,18 @@ login there picks them up. Jobs wait while your other jobs have reserved the fun
 			return cli.HintVisible(work.Run(life, f.Local, w, func(ctx context.Context, t *work.Task) error { return f.Run(life, ctx, t) }))
 		},
 	}
+	argtype.Declare(cmd, argtype.Queue)
 	flags := cmd.Flags()
 	partner.register(cmd)
 	flags.StringVar(&f.Queue, "to", "", "the partner's queue")
+	argtype.DeclareFlag(flags, "to", argtype.Queue)
 	cli.RequireFlag(cmd, "to")
 	flags.StringVar(&f.Payer, "payer", "", "your account at the partner")
+	argtype.DeclareFlag(flags, "payer", argtype.ExactAccount)
 	flags.StringVar(&f.Project, "project", "", "your project at the partner, instead of --payer")
+	argtype.DeclareFlag(flags, "project", argtype.Project)
 	flags.StringVar(&f.MaxPrice, "max-price", "", "refuse jobs that cost more than this a core-hour at the partner, including memory, GPUs and the start (default: no limit)")
+	argtype.DeclareFlag(flags, "max-price", argtype.Price)
 	flags.BoolVar(&adopt, "adopt", false, "also take jobs that were forwarded with another login or to another partner; those that this login cannot find run again")
 	flags.Uint32Var(&cores, "cores", 1000, "how many cores the forwarded jobs may request together")
 	flags.StringVar(&w.Host, "host", "", "the name under which the forwarder is listed and drained (default: the host name)")
@@ -172,7 +178,9 @@ charged here, which leaves the exit status 0. It requires Admin on the queue.`,
 			return err
 		},
 	}
+	argtype.Declare(cmd, argtype.Queue)
 	partner.register(cmd)
 	cmd.Flags().StringVar(&from, "from", "-28d", "only jobs submitted since this time; both clusters must still keep them"+datehelp.Start)
+	argtype.DeclareFlag(cmd.Flags(), "from", argtype.Time)
 	return cmd
 }

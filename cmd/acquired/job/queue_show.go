@@ -10,6 +10,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -26,7 +27,7 @@ type shownQueue struct {
 
 // ShowQueueCommand is "queue show".
 func ShowQueueCommand(g *cli.Globals) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:         "show PATH",
 		Short:       "Show a queue's settings, its workers and how busy they are",
 		Annotations: help.Everyday(),
@@ -44,6 +45,7 @@ func ShowQueueCommand(g *cli.Globals) *cobra.Command {
 			})
 		},
 	}
+	return argtype.Declare(cmd, argtype.Queue)
 }
 
 func readQueue(ctx context.Context, c *client.Client, path string) (shownQueue, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/job/scaler"
 )
 
@@ -55,6 +56,7 @@ It touches no machine that is not in that file.`,
 			return cli.HintVisible(scaler.Run(cmd.Context(), c, config))
 		},
 	}
+	argtype.Declare(cmd, argtype.Queue)
 	flags := cmd.Flags()
 	flags.StringVar(&config.Start, "start", "", "shell command that starts a machine")
 	flags.StringVar(&config.Stop, "stop", "", "shell command that stops a machine")

@@ -17,12 +17,12 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/help"
-	"acquired/proto/fault"
-
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/worker"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // specFlags fill what is to run.
@@ -69,6 +69,18 @@ var specVerb = cli.Verb{
 		"out=output":      "a folder in a drive for the job's files in out/ (if there are none, its new and changed files) and its complete output",
 		"payer":           "the account that pays, instead of the payer of the project",
 		"start-after":     "the earliest start" + datehelp.Start, "start-by": "when the job expires if it has not started" + datehelp.End + " (default: +30d)",
+	},
+
+	ArgTypes: argtype.Args{argtype.Queue, argtype.CommandLine},
+	FlagTypes: argtype.Flags{
+		"in":          argtype.CopiedPath,
+		"max-cost":    argtype.Amount,
+		"out":         argtype.CopiedPath,
+		"payer":       argtype.Account,
+		"project":     argtype.Project,
+		"start-after": argtype.Time,
+		"start-by":    argtype.ExclusiveEnd,
+		"uses":        argtype.Dataset,
 	},
 }
 
@@ -274,7 +286,7 @@ func submitCommand(g *cli.Globals) *cobra.Command {
 		return statusOf(ended)
 	})
 	cmd.Short = "Submit a job to a queue"
-	cmd.Annotations = help.Everyday()
+	help.MarkEveryday(cmd)
 	cmd.Long = `submit queues a job and reserves the most that one run can cost: its size for the whole of --time.
 When the job finishes, it is charged for the time it ran and the rest is released.
 
@@ -318,6 +330,7 @@ func quoteCommand(g *cli.Globals) *cobra.Command {
 		})
 	})
 	cmd.Use = "quote QUEUE"
+	argtype.Declare(cmd, argtype.Queue)
 	cmd.Short = "Show how much submit would reserve"
 	cmd.Example = "  acquired job quote /queue/short --payer /account/physics --cores 4 --time 1h"
 	return cmd

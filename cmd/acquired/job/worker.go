@@ -12,6 +12,7 @@ import (
 
 	"acquired/client/drive"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/worker"
 	pb "acquired/proto/acquired/v1"
@@ -27,6 +28,8 @@ func WorkerCommand(g *cli.Globals) *cobra.Command {
 		Example: "  acquired worker list /queue/short",
 		Print:   printWorkers,
 		Hint:    cli.HintVisible,
+
+		ArgTypes: argtype.Args{argtype.Queue},
 	}.Command(g))
 }
 
@@ -65,6 +68,7 @@ lease expires or, with --state, as soon as it restarts. Results that it could no
 			return runWorker(g, cmd, &f)
 		},
 	}
+	argtype.Declare(cmd, argtype.Repeated(argtype.Queue), argtype.CommandLine)
 	f.register(cmd.Flags())
 	return cmd
 }

@@ -11,6 +11,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	pb "acquired/proto/acquired/v1"
 )
@@ -69,13 +70,17 @@ with only --context-file to get a further key for an existing service.`,
 			})
 		},
 	}
+	argtype.Declare(cmd, argtype.Resource)
 	flags := cmd.Flags()
 	flags.StringVar(&d.Price, "price", "", "the price of one unit, such as '0.01 USD per token' or '2 USD per million tokens'")
+	argtype.DeclareFlag(flags, "price", argtype.Price)
 	flags.StringVar(&d.Metric, "metric", "", "the name of the measure that the service reports; a unit in it is converted, as in gpu_seconds or bytes")
 	flags.Uint64Var(&d.Per, "per", 0, "how much of the measure is one unit, if the price does not say so")
 	flags.StringVar(&d.Revenue, "revenue", "", "the existing account that is paid")
+	argtype.DeclareFlag(flags, "revenue", argtype.Account)
 	flags.StringVar(&d.ContextFile, "context-file", "", "write the service's context to this new file")
 	flags.StringArrayVar(&d.otherRoles, "role", nil, "another role for the workload; may be repeated")
+	argtype.DeclareFlag(flags, "role", argtype.Role)
 	return cmd
 }
 

@@ -17,6 +17,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/books/swf"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/bookkeeping"
 	"acquired/cmd/acquired/internal/datehelp"
 	"acquired/cmd/acquired/internal/lazyregexp"
@@ -124,14 +125,20 @@ The timeout is 5 minutes, unless --timeout is set.`,
 		},
 	}
 	cmd.Flags().StringVar(&flags.asset, "asset", "", "asset to charge in; created if missing")
+	argtype.DeclareFlag(cmd.Flags(), "asset", argtype.Asset)
 	cmd.Flags().StringVar(&flags.price, "price", "", "price per unit; may have more decimal places than the asset")
+	argtype.DeclareFlag(cmd.Flags(), "price", argtype.Price)
 	cmd.Flags().Var(&cli.Choice[string]{Value: &flags.per, Allowed: []string{"core-hour"}}, "per", "the unit that the price is for: core-hour")
 	cmd.Flags().StringVar(&flags.prefix, "from", "", "parent path of the users' accounts")
+	argtype.DeclareFlag(cmd.Flags(), "from", argtype.ExactAccount)
 	cmd.Flags().StringVar(&flags.payee, "to", "", "account that is paid")
+	argtype.DeclareFlag(cmd.Flags(), "to", argtype.ExactAccount)
 	cmd.Flags().StringVar(&flags.overdraft, "overdraft", flags.overdraft, `overdraft of new user accounts, which holds may use, or "unlimited"`)
+	argtype.DeclareFlag(cmd.Flags(), "overdraft", argtype.Amount)
 	cmd.Flags().StringVar(&flags.name, "log", "", "name of the log in ids (default: PREFIX without /account/)")
 	cmd.Flags().Uint32Var(&flags.scale, "scale", flags.scale, "decimal places of the asset, if it is created")
 	cmd.Flags().StringVar(&flags.start, "start", "", "the log's start time, if it is missing or wrong: 2027-01-31 or 2027-01-31T15:04:05Z"+datehelp.Instant)
+	argtype.DeclareFlag(cmd.Flags(), "start", argtype.Time)
 	cmd.Flags().BoolVar(&flags.dryRun, "dry-run", false, "show what would be charged, without charging")
 	cmd.Flags().BoolVar(&flags.yes, "yes", false, "do not ask before charging jobs whose charges cannot be back-dated")
 	cmd.Flags().IntVar(&flags.batch, "batch", flags.batch, "holds, captures and receipts per atomic request, 3 to 1000")
