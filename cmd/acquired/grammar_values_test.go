@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/datehelp"
 )
 
@@ -95,17 +96,26 @@ func TestGrammarNumberFlags(t *testing.T) {
 	})
 }
 
+// dateSentences has the ways in which the help may explain each type of time.
+var dateSentences = map[argtype.Type][]string{
+	argtype.Time:         {datehelp.Start, datehelp.Instant},
+	argtype.ExclusiveEnd: {datehelp.End},
+	argtype.InclusiveEnd: {datehelp.LastDay, datehelp.EndOfDay},
+	argtype.WholeDay:     {datehelp.WholeDay},
+}
+
 func TestGrammarDates(t *testing.T) {
 	mentionsDate := regexp.MustCompile(`\d{4}-\d\d-\d\d|A date|(at|before|from|since|until) this (time|date)`)
 	forEachFlag(func(cmd *cobra.Command, flag *pflag.Flag) {
 		if flag.Name == "month" {
 			checkFlagReads(t, cmd, flag, "January 2027", "2027-01")
 		}
-		if flag.Value.Type() != "string" || !mentionsDate.MatchString(flag.Usage) {
+		sentences, isTime := dateSentences[argtype.OfFlag(flag)]
+		if !isTime && (flag.Value.Type() != "string" || !mentionsDate.MatchString(flag.Usage)) {
 			return
 		}
-		if !datehelp.TakesDate(flag.Usage) {
-			t.Errorf("%s --%s cannot repeat what a date means: add a sentence of datehelp", cmd.CommandPath(), flag.Name)
+		if !slices.ContainsFunc(sentences, func(s string) bool { return strings.Contains(flag.Usage, s) }) {
+			t.Errorf("%s --%s has the type %s: declare a time, and add its sentence of datehelp", cmd.CommandPath(), flag.Name, argtype.OfFlag(flag))
 		}
 		for typed, want := range map[string]string{
 			"2027-01-31": "2027-01-31", "31 Jan 2027": "2027-01-31", "1 March 2027": "2027-03-01", "+7d": "+7d",

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -71,7 +72,7 @@ func rewriteAmounts(cmd *cobra.Command, args []string, rewrite func(string) stri
 }
 
 func isPriceFlag(flag *pflag.Flag) bool {
-	return isAmountFlag(flag) && strings.HasSuffix(flag.Name, "price")
+	return argtype.OfFlag(flag) == argtype.Price
 }
 
 func amountsOf(cmd *cobra.Command, args []string) (amounts []string) {

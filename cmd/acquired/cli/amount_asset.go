@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"acquired/client"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -36,20 +37,20 @@ func possibleAssets(c *client.Client, cmd *cobra.Command, args []string) ([]stri
 			return accountAssets(ctx, c, account)
 		}
 	}
-	switch subject := Optional(arguments(cmd.Use), 0); {
+	switch subject := argtype.OfArgs(cmd).At(0); {
 	case len(args) == 0:
 		return nil, nil
-	case subject == "HOLD":
+	case subject == argtype.HoldID:
 		hold, err := c.Ledger.Hold(ctx, &pb.HoldRequest{Id: args[0]})
 		return []string{hold.GetAsset()}, err
-	case subject == "INVOICE", subject == "OF":
+	case subject == argtype.TransferID:
 		found, err := c.Ledger.Lookup(ctx, &pb.LookupRequest{Ids: args[:1]})
 		return Described(found.GetTransfers(), func(r *pb.RecordedTransfer) string { return r.Transfer.GetAsset() }), err
-	case subject == "ID" && cmd.Parent().Name() == "allocation" && !cmd.Flags().Changed("from"):
+	case subject == argtype.AllocationID && !cmd.Flags().Changed("from"):
 		return allocationAssets(ctx, c, &pb.ListAllocationsRequest{Allocation: args[0]})
 	case cmd.Flag("from") != nil && cmd.Flag("end") != nil: // it grants an allocation
 		return poolAssets(ctx, c, firstFlagValue(cmd, "from"))
-	case subject == "PROJECT":
+	case subject == argtype.Project:
 		return projectAssets(ctx, c, args[0])
 	}
 	return nil, nil

@@ -3,8 +3,6 @@ package cli
 import (
 	"context"
 	"path"
-	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -12,70 +10,48 @@ import (
 	"github.com/spf13/pflag"
 
 	"acquired/client"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
 // completeTimeout is how long a person waits for names after pressing the key.
 const completeTimeout = 2 * time.Second
 
-// What stands for the path of a node, and for an asset, in usage lines and as flags.
-var (
-	pathWords  = []string{"PATH", "PRINCIPAL", "ACCOUNT", "FROM", "TO", "OF", "ROLE", "RECIPIENT", "RECEIVABLE", "REVENUE", "PREFIX"}
-	pathFlags  = []string{"as", "principal", "role", "from", "to", "account", "under", "total", "path", "principals-under", "paths-under", "owner", "refund-to"}
-	assetWords = []string{"CODE", "ASSET"}
-	assetFlags = []string{"asset"}
-)
-
 // completeNames makes all commands at and below cmd offer the paths and assets of the
 // cluster where they take one.
 func (g *Globals) completeNames(cmd *cobra.Command) {
-	words := arguments(cmd.Use)
 	other := cmd.ValidArgsFunction
-	if len(words) > 0 {
+	if types := argtype.OfArgs(cmd); len(types) > 0 {
 		cmd.ValidArgsFunction = func(cmd *cobra.Command, given []string, begun string) ([]string, cobra.ShellCompDirective) {
-			word := ""
-			if len(given) < len(words) {
-				word = words[len(given)]
+			if complete := g.completerOf(types.At(len(given))); complete != nil && !omitsQueue(cmd) {
+				return complete(cmd, given, begun)
 			}
-			switch {
-			case slices.Contains(pathWords, word):
-				return g.completePath(cmd, given, begun)
-			case slices.Contains(assetWords, word):
-				return g.completeAsset(cmd, given, begun)
-			case other != nil:
+			if other != nil {
 				return other(cmd, given, begun)
 			}
 			return nil, cobra.ShellCompDirectiveDefault
 		}
 	}
-	complete := func(f *pflag.Flag) {
-		if _, known := cmd.GetFlagCompletionFunc(f.Name); known || f.Value.Type() == "bool" {
-			return
+	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
+		if complete := g.completerOf(argtype.OfFlag(flag)); complete != nil {
+			_ = cmd.RegisterFlagCompletionFunc(flag.Name, complete) // a flag keeps a function that it has
 		}
-		switch {
-		case slices.Contains(pathFlags, f.Name):
-			_ = cmd.RegisterFlagCompletionFunc(f.Name, g.completePath)
-		case slices.Contains(assetFlags, f.Name):
-			_ = cmd.RegisterFlagCompletionFunc(f.Name, g.completeAsset)
-		}
-	}
-	cmd.LocalFlags().VisitAll(complete)
+	})
 	for _, below := range cmd.Commands() {
 		g.completeNames(below)
 	}
 }
 
-var argumentName = regexp.MustCompile(`[A-Z]+`)
-
-// arguments gives the names of the arguments in a usage line: ROLE for ROLE[,ROLE...].
-func arguments(use string) (words []string) {
-	for _, word := range strings.Fields(use)[1:] {
-		if strings.HasPrefix(word, "--") {
-			break
-		}
-		words = append(words, argumentName.FindString(word))
+// completerOf returns the function that completes a type, or nil.
+func (g *Globals) completerOf(t argtype.Type) cobra.CompletionFunc {
+	kind, isName := nameKinds[t]
+	switch {
+	case t == argtype.Asset:
+		return g.completeAsset
+	case t == argtype.Path, t == argtype.Principal, isName && kind.syntax != afterKey:
+		return g.completePath
 	}
-	return words
+	return nil
 }
 
 // completePath offers the nodes of the directory that was typed.

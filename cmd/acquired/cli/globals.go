@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"acquired/client"
+	"acquired/cmd/acquired/internal/argtype"
 )
 
 // Globals are the flags that every command has.
@@ -72,6 +73,7 @@ func (g *Globals) register(root *cobra.Command) {
 	read := &Choice[client.Read]{&g.read, []client.Read{client.Seen, client.Latest, client.Any}}
 	g.Flags.StringVar(&g.Context, "context", "", "name or file of the context, which holds the cluster's addresses and your credential (default: $ACQUIRED_CONTEXT, then the current context)")
 	g.Flags.StringVar(&g.As, "as", "", "act as this principal without authenticating; works only in demo mode")
+	argtype.DeclareFlag(g.Flags, "as", argtype.Path)
 	g.Flags.VarP(output, "output", "o", "output format: table, json, yaml or csv; csv prints whole lists unless --limit is given")
 	g.Flags.Var(read, "read", "read consistency: latest, seen (at least as new as this command has seen), or any (possibly stale)")
 	DurationVar(g.Flags, &g.Timeout, "timeout", g.Timeout, "timeout for each call; connecting times out after 10s unless this is set")

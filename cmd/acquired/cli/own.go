@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"acquired/client"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -30,11 +32,11 @@ func ownKind(cmd *cobra.Command) (kind nameKind, flag string) {
 	if !slices.Contains(listingVerbs, cmd.Name()) || cmd.Flags().Lookup("request-id") != nil {
 		return nameKind{}, ""
 	}
-	word := Optional(arguments(cmd.Use), 0)
-	switch kind = kindOf(cmd, word); {
-	case word == "" && cmd.Name() == "records":
+	first := argtype.OfArgs(cmd).At(0)
+	switch kind = nameKinds[first]; {
+	case first == argtype.Text && cmd.Name() == "records":
 		return projectName, "--project="
-	case word == "PRINCIPAL":
+	case first == argtype.Principal:
 		return personName, ""
 	case kind.lookup == byLevels:
 		return projectName, ""
@@ -44,11 +46,12 @@ func ownKind(cmd *cobra.Command) (kind nameKind, flag string) {
 	return nameKind{}, ""
 }
 
+var firstArgument = regexp.MustCompile(`^(\S+) ([A-Z]+)`)
+
 // markOwnOptional puts brackets around a listing's first argument in its usage line.
 func markOwnOptional(cmd *cobra.Command) {
 	if kind, flag := ownKind(cmd); kind.directory != "" && flag == "" {
-		word := arguments(cmd.Use)[0]
-		cmd.Use = strings.Replace(cmd.Use, " "+word, " ["+word+"]", 1)
+		cmd.Use = firstArgument.ReplaceAllString(cmd.Use, "$1 [$2]")
 	}
 }
 

@@ -6,10 +6,12 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"acquired/client"
 	"acquired/client/person"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -58,38 +60,50 @@ func findPeopleIn(ctx context.Context, c *client.Client, request protoreflect.Me
 	return nil
 }
 
-// findPeopleFirst makes a command, and those below it, accept a person's name for the argument PRINCIPAL
-// and the flag --principal. Logins and certificates are left out: they come before there is a connection.
+// findPeopleFirst makes a command, and those below it, accept a person's name where it takes an argtype.Principal.
 func (g *Globals) findPeopleFirst(cmd *cobra.Command) {
 	for _, below := range cmd.Commands() {
 		g.findPeopleFirst(below)
 	}
 	run := cmd.RunE
-	if run == nil || cmd.Name() == "login" || cmd.Name() == "certificate" {
+	if run == nil {
 		return
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		for i, word := range strings.Fields(cmd.Use)[1:] {
-			if strings.Trim(word, "[]") == "PRINCIPAL" && i < len(args) && !strings.Contains(cmd.Use, "--") {
-				if args[i], err = g.FindPerson(cmd.Context(), args[i]); err != nil {
-					return hintOptional(cmd, word, err)
-				}
+		for i := range args {
+			if argumentType(cmd, args, i) != argtype.Principal {
+				continue
+			}
+			if args[i], err = g.FindPerson(cmd.Context(), args[i]); err != nil {
+				return hintOptional(cmd, args[:i], err)
 			}
 		}
-		if flag := cmd.Flags().Lookup("principal"); flag != nil && flag.Value.Type() == "string" && flag.Usage != serviceLoginHelp {
-			found, err := g.FindPerson(cmd.Context(), flag.Value.String())
-			if err != nil {
-				return err
-			}
-			_ = flag.Value.Set(found) // a string flag takes any text
+		if err := g.findPeopleInFlags(cmd); err != nil {
+			return err
 		}
 		return run(cmd, args)
 	}
 }
 
-// hintOptional explains an optional PRINCIPAL that matches nobody: it may have been meant as a key's name.
-func hintOptional(cmd *cobra.Command, word string, err error) error {
-	if word != "[PRINCIPAL]" || !errors.Is(err, fault.NotFound) {
+func (g *Globals) findPeopleInFlags(cmd *cobra.Command) (err error) {
+	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+		if err != nil || argtype.OfFlag(flag) != argtype.Principal || flag.Value.Type() != "string" {
+			return
+		}
+		var found string
+		if found, err = g.FindPerson(cmd.Context(), flag.Value.String()); err == nil {
+			err = flag.Value.Set(found)
+		}
+	})
+	return err
+}
+
+// hintOptional explains an optional principal that matches nobody: it may have been meant as a key's name.
+func hintOptional(cmd *cobra.Command, argsBefore []string, err error) error {
+	own, _ := ownKind(cmd)
+	isLast := len(argsBefore) == len(argtype.OfArgs(cmd))-1
+	isOptional := own == personName || isLast && cmd.ValidateArgs(argsBefore) == nil
+	if !isOptional || !errors.Is(err, fault.NotFound) {
 		return err
 	}
 	return WithHint(err, "PRINCIPAL is a person, and can be left out: %s", cmd.UseLine())

@@ -119,7 +119,7 @@ Exit status: 0 success; 1 refused; 2 wrong usage or an unreadable local file;
 	g.register(root)
 	g.completeNames(root)
 	g.findPeopleFirst(root)
-	g.applyNameRules(root)
+	g.acceptShortNames(root)
 	g.acceptPrintedValues(root)
 	root.InitDefaultCompletionCmd()
 	for _, cmd := range root.Commands() {

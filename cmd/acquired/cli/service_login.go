@@ -9,6 +9,7 @@ import (
 
 	"acquired/client"
 	"acquired/client/contextfile"
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -18,7 +19,8 @@ type ServiceLogin struct{ key, principal, prefix string }
 // Register adds the flags to the command of a service, such as "worker".
 func (l *ServiceLogin) Register(flags *pflag.FlagSet, service string) {
 	flags.StringVar(&l.key, "key", "", "private SSH key with which the "+service+" logs in, and renews its login (default: the context's credential)")
-	flags.StringVar(&l.principal, "principal", "", serviceLoginHelp)
+	flags.StringVar(&l.principal, "principal", "", "the principal that --key belongs to")
+	argtype.DeclareFlag(flags, "principal", argtype.Path)
 }
 
 // RegisterPartner adds the flags for the login at a partner cluster.
@@ -95,6 +97,3 @@ func (l *ServiceLogin) dialWithKey(ctx context.Context, g *Globals, file Context
 	}
 	return g.DialWith(ctx, file.Stranger(), func(config *client.Config) { config.SSHKey, config.Principal = key, principal })
 }
-
-// serviceLoginHelp tells this --principal from those that name somebody else.
-const serviceLoginHelp = "the principal that --key belongs to"

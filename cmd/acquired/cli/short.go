@@ -7,10 +7,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"acquired/client/person"
+	"acquired/cmd/acquired/internal/argtype"
 )
 
-// A node can be named without its directory: physics is /project/physics. nameRules tells from the usage
-// line and the names of flags what each value is, so a verb needs no code for this.
+// A node can be named without its directory: physics is /project/physics. A verb declares the types of its
+// arguments and flags, and needs no other code for this.
 
 // ExpandShortNames replaces the short names that need no lookup, in a command's arguments and flags, by their paths.
 func ExpandShortNames(cmd *cobra.Command, args []string) {
@@ -29,10 +30,10 @@ type nameReplacer func(kind nameKind, name string) string
 // replaceNames calls replace for each short name in a command's arguments and flags, and stores the result.
 func replaceNames(cmd *cobra.Command, args []string, replace nameReplacer) {
 	for i, arg := range args {
-		args[i] = kindOf(cmd, argumentWord(cmd, args, i)).replaceIn(arg, replace)
+		args[i] = nameKinds[argumentType(cmd, args, i)].replaceIn(arg, replace)
 	}
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
-		kind := kindOf(cmd, "--"+flag.Name)
+		kind := nameKinds[argtype.OfFlag(flag)]
 		if kind.directory == "" {
 			return
 		}

@@ -22,10 +22,10 @@ const (
 	maxListed = 20
 )
 
-// applyNameRules makes a command, and those below it, look up short names before their other checks.
-func (g *Globals) applyNameRules(cmd *cobra.Command) {
+// acceptShortNames makes a command, and those below it, look up short names before their other checks.
+func (g *Globals) acceptShortNames(cmd *cobra.Command) {
 	for _, below := range cmd.Commands() {
-		g.applyNameRules(below)
+		g.acceptShortNames(below)
 	}
 	markOwnOptional(cmd)
 	checks, run := cmd.PreRunE, cmd.RunE

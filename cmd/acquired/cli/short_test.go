@@ -6,39 +6,55 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 
+func expanded(t *testing.T, cmd *cobra.Command, line string) string {
+	t.Helper()
+	if err := cmd.ParseFlags(strings.Fields(line)); err != nil {
+		t.Fatal(err)
+	}
+	args := cmd.Flags().Args()
+	ExpandShortNames(cmd, args)
+	return strings.Join(args, " ")
+}
+
 func TestExpandShortNames(t *testing.T) {
-	const submit = "submit QUEUE {SCRIPT [ARGUMENT...] | -- COMMAND...}"
-	for _, c := range []struct{ noun, use, given, want string }{
-		{"project", "show PATH", "physics/lab", "/project/physics/lab"},
-		{"project", "show PATH", "am://project/physics", "am://project/physics"},
-		{"ledger", "open-account PATH", "lab/grant", "/account/lab/grant"},
-		{"drive", "sign PATH NAME...", "sky a b", "/data/sky a b"},
-		{"slurm", "bind PROJECT ACCOUNT", "physics phys", "/project/physics phys"},
-		{"project", "give PROJECT PRINCIPAL ROLE", "physics ada developer", "/project/physics ada developer"},
-		{"acl", "describe PATH", "physics", "physics"},
-		{"acl", "review PATH", "physics", "/project/physics"},
-		{"acl", "review PATH", "/data", "/data"},
-		{"quota", "set PROJECT RESOURCE [TOTAL]", "physics /resource/a 8", "/project/physics /resource/a 8"},
-		{"worker", "run QUEUE... [-- COMMAND...]", "a b -- c", "/queue/a /queue/b c"},
-		{"job", submit, "short fit.sh", "/queue/short fit.sh"},
-		{"job", submit, "--max-cost 3 fit.sh", "fit.sh"},
-		{"job", submit, "--max-cost 3 -- true", "true"},
-		{"job", submit, "-- true", "true"},
+	submit := argtype.Args{argtype.Queue, argtype.CommandLine}
+	for _, c := range []struct {
+		types       argtype.Args
+		given, want string
+	}{
+		{argtype.Args{argtype.Project}, "physics/lab", "/project/physics/lab"},
+		{argtype.Args{argtype.Project}, "am://project/physics", "am://project/physics"},
+		{argtype.Args{argtype.Project}, "/data", "/data"},
+		{argtype.Args{argtype.ExactAccount}, "lab/grant", "/account/lab/grant"},
+		{argtype.Args{argtype.Dataset, argtype.Repeated(argtype.Text)}, "sky a b", "/data/sky a b"},
+		{argtype.Args{argtype.Repeated(argtype.Text), argtype.Dataset}, "a b sky", "a b /data/sky"},
+		{argtype.Args{argtype.Project, argtype.Principal, argtype.Text}, "physics ada developer", "/project/physics ada developer"},
+		{argtype.Args{argtype.Node}, "physics", "physics"},
+		{argtype.Args{argtype.Project, argtype.Resource}, "physics /resource/a 8", "/project/physics /resource/a 8"},
+		{argtype.Args{argtype.Repeated(argtype.Queue), argtype.CommandLine}, "a b -- c", "/queue/a /queue/b c"},
+		{submit, "short fit.sh", "/queue/short fit.sh"},
+		{submit, "--max-cost 3 fit.sh", "fit.sh"},
+		{submit, "--max-cost 3 -- true", "true"},
+		{submit, "-- true", "true"},
 	} {
-		cmd := &cobra.Command{Use: c.use}
+		cmd := argtype.Declare(&cobra.Command{Use: "verb ROLE ROLE ROLE"}, c.types...)
 		cmd.Flags().String("max-cost", "", "")
-		Noun("acquired", "", Noun(c.noun, "", cmd))
-		if err := cmd.ParseFlags(strings.Fields(c.given)); err != nil {
-			t.Fatal(err)
+		if got := expanded(t, cmd, c.given); got != c.want {
+			t.Errorf("%v with %q: got %q, want %q", c.types, c.given, got, c.want)
 		}
-		args := cmd.Flags().Args()
-		ExpandShortNames(cmd, args)
-		if got := strings.Join(args, " "); got != c.want {
-			t.Errorf("%s %s with %q: got %q, want %q", c.noun, c.use, c.given, got, c.want)
-		}
+	}
+}
+
+func TestCommandsOfOtherProgramsKeepShortNames(t *testing.T) {
+	cmd := &cobra.Command{Use: "launch NAME PROJECT QUEUE... [-- COMMAND...]"}
+	resource := cmd.Flags().String("resource", "", "")
+	got := expanded(t, cmd, "fit physics a b --resource cpu -- true") + " " + *resource
+	if want := "fit /project/physics /queue/a /queue/b true /resource/cpu"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

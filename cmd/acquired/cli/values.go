@@ -9,18 +9,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"acquired/cmd/acquired/internal/datehelp"
+	"acquired/cmd/acquired/internal/argtype"
 )
 
 // Numbers and dates can be typed as the console prints them. They are rewritten to their plain form before a
 // command sees them. Any other text is left as it is, for the command or the cluster to judge.
-
-var (
-	// amountWords stand for an amount in a usage line.
-	amountWords = strings.Fields("AMOUNT CEILING")
-	// amountFlags are the string flags that take an amount.
-	amountFlags = strings.Fields("add amount ceiling daily-limit max-cost max-price most overdraft price reduce")
-)
 
 // acceptPrintedValues applies the rules for numbers and dates to a command and those below it.
 func (g *Globals) acceptPrintedValues(cmd *cobra.Command) {
@@ -66,35 +59,39 @@ type rewrittenList struct {
 }
 
 func addRewriting(flag *pflag.Flag) {
-	kind := flag.Value.Type()
+	kind, declared := flag.Value.Type(), argtype.OfFlag(flag)
 	list, isList := flag.Value.(pflag.SliceValue)
 	switch {
-	case isList && strings.Contains(flag.Usage, "=AMOUNT"):
+	case isList && (declared == argtype.KeyedAmount || declared == argtype.AccountShare):
 		flag.Value = rewrittenList{rewrittenValue{flag.Value, inPair(plainAmount)}, list}
 	case isList:
 	case isAmountFlag(flag):
 		flag.Value = rewrittenValue{flag.Value, plainAmount}
 	case strings.HasPrefix(kind, "int"), strings.HasPrefix(kind, "uint"):
 		flag.Value = rewrittenValue{flag.Value, plainInteger}
-	case datehelp.TakesDate(flag.Usage):
+	case takesDate(flag):
 		flag.Value = rewrittenValue{flag.Value, plainDate}
-	case flag.Name == "month", strings.HasPrefix(flag.Usage, "the last month"):
+	case declared == argtype.Month:
 		flag.Value = rewrittenValue{flag.Value, plainMonth}
 	}
 }
 
 func isAmountFlag(flag *pflag.Flag) bool {
-	return flag.Value.Type() == "string" && slices.Contains(amountFlags, flag.Name)
+	return flag.Value.Type() == "string" && (argtype.OfFlag(flag) == argtype.Amount || isPriceFlag(flag))
 }
 
 // amountPosition returns which argument is an amount, or -1.
 func amountPosition(cmd *cobra.Command, args []string) int {
-	at := slices.IndexFunc(arguments(cmd.Use), func(word string) bool { return slices.Contains(amountWords, word) })
+	types := argtype.OfArgs(cmd)
+	at := slices.Index(types, argtype.Amount)
 	if at < len(args) {
 		return at
 	}
-	hasSharesForTo := strings.Contains(cmd.Use, "TO AMOUNT") && cmd.Flags().Changed("share")
-	if at == len(args) && (hasSharesForTo || strings.Contains(cmd.Use, "] [AMOUNT]")) {
+	if at == 0 || at > len(args) {
+		return -1
+	}
+	sharesReplaceAccount := types[at-1] == argtype.Account && cmd.Flags().Changed("share")
+	if sharesReplaceAccount || types[at-1] == argtype.AccountOrAmount {
 		return at - 1 // the optional argument before it may have been left out
 	}
 	return -1
@@ -117,6 +114,25 @@ func reformatTime(text, plain string, printed ...string) string {
 	return text
 }
 
+// dateMeaning describes the instant that a day stands for in a flag. It returns "" if the flag takes no date.
+func dateMeaning(flag *pflag.Flag, day time.Time) string {
+	start := day.Format(time.RFC3339)
+	end := day.AddDate(0, 0, 1).Format(time.RFC3339)
+	switch argtype.OfFlag(flag) {
+	case argtype.Time:
+		return start + ", the start of that day"
+	case argtype.ExclusiveEnd:
+		return start + ", so that day is excluded"
+	case argtype.InclusiveEnd:
+		return end + ", so that day is included"
+	case argtype.WholeDay:
+		return "any time from " + start + " until " + end
+	}
+	return ""
+}
+
+func takesDate(flag *pflag.Flag) bool { return dateMeaning(flag, time.Time{}) != "" }
+
 const notedAnnotation = "acquired-date-noted"
 
 // noteDates prints, once and earliest first, the instant that each date without a time stands for.
@@ -127,9 +143,9 @@ func noteDates(cmd *cobra.Command) {
 	for _, flag := range flags {
 		day, err := time.Parse(time.DateOnly, flag.Value.String())
 		_, isNoted := flag.Annotations[notedAnnotation]
-		if err == nil && !isNoted && datehelp.TakesDate(flag.Usage) {
+		if err == nil && !isNoted && takesDate(flag) {
 			_ = cmd.Flags().SetAnnotation(flag.Name, notedAnnotation, nil) // the flag exists
-			fmt.Fprintf(cmd.ErrOrStderr(), "note: --%s %s means %s\n", flag.Name, flag.Value, datehelp.Meaning(flag.Usage, day))
+			fmt.Fprintf(cmd.ErrOrStderr(), "note: --%s %s means %s\n", flag.Name, flag.Value, dateMeaning(flag, day))
 		}
 	}
 }

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"acquired/cmd/acquired/internal/argtype"
+)
+
+// listTypes returns a line for each command that takes more than text.
+func listTypes(root *cobra.Command) string {
+	var b strings.Builder
+	for _, cmd := range commandsFrom(root) {
+		var words []string
+		for _, t := range argtype.OfArgs(cmd) {
+			words = append(words, string(t))
+		}
+		cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
+			if t := argtype.OfFlag(flag); t != argtype.Text {
+				words = append(words, fmt.Sprintf("--%s=%s", flag.Name, t))
+			}
+		})
+		if len(words) > 0 {
+			fmt.Fprintf(&b, "%s: %s\n", cmd.CommandPath(), strings.Join(words, " "))
+		}
+	}
+	return b.String()
+}
+
+// Scripts rely on these types, so a change to a recorded one needs a reason.
+func TestTypesAreAsRecorded(t *testing.T) {
+	wantGolden(t, "testdata/argument-types.txt", listTypes(commandTree()))
+}
+
+func TestTypesDoNotDependOnHelp(t *testing.T) {
+	root := commandTree()
+	want := listTypes(root)
+	for _, cmd := range commandsFrom(root) {
+		cmd.Use = cmd.Name()
+		cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
+			reworded := *flag
+			reworded.Name, reworded.Usage = "other", ""
+			if argtype.OfFlag(&reworded) != argtype.OfFlag(flag) {
+				t.Errorf("%s --%s has no declared type", cmd.CommandPath(), flag.Name)
+			}
+		})
+	}
+	if diff := cmp.Diff(want, listTypes(root)); diff != "" {
+		t.Errorf("these commands do not declare the types of their arguments:\n%s", diff)
+	}
+}
