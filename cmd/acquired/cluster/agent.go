@@ -246,12 +246,17 @@ func fatalStatus(err error) int {
 	return cli.StatusFatal
 }
 
-// filesFolder returns the absolute path of files.folder, if that is set.
+// filesFolder returns the absolute path of files.folder, or else of the folder that cluster init created
+// for the nodes of one host. It returns "" if there is neither.
 func (c AgentConfig) filesFolder() string {
-	if c.Files.Folder == "" {
+	if c.Files.Folder != "" {
+		return filepath.Clean(c.Path(c.Files.Folder))
+	}
+	shared := filepath.Clean(c.Path(filepath.Join("..", sharedFilesFolder)))
+	if _, err := os.Stat(shared); err != nil {
 		return ""
 	}
-	return filepath.Clean(c.Path(c.Files.Folder))
+	return shared
 }
 
 // readKey reads one of the node's key files.

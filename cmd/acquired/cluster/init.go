@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -89,8 +90,9 @@ func (p clusterPlan) create(folder string) (cluster string, changed bool, err er
 	return cluster, true, err
 }
 
-// sharedFilesFolder is files.folder of nodes on one host. It is beside their directories.
-const sharedFilesFolder = "../files"
+// sharedFilesFolder is beside the directories of nodes on one host, and is their default files.folder.
+// agent.yaml does not name it, because scripts append that key.
+const sharedFilesFolder = "shared-files"
 
 // sharesOneHost is false for a single node, which keeps its files in its data directory.
 func (p clusterPlan) sharesOneHost() bool {
@@ -110,11 +112,13 @@ func (p clusterPlan) fill(folder string, authority *pki.Authority, keys clusterK
 	if err := writeAuthority(filepath.Join(folder, "ca"), authority); err != nil {
 		return err
 	}
+	if p.sharesOneHost() {
+		if err := os.Mkdir(filepath.Join(folder, sharedFilesFolder), 0o700); err != nil {
+			return err
+		}
+	}
 	for _, node := range nodes {
 		config := standardConfig(authority.Cluster(), node, membership{gossip: gossips, initial: ids}, p.log)
-		if p.sharesOneHost() {
-			config.Files.Folder = sharedFilesFolder
-		}
 		shared := []namedFile{{config.Gossip.Key, keys.gossip}, {config.SealingKey, keys.sealing}}
 		if err := writeNode(filepath.Join(folder, node.id), config, authority, shared); err != nil {
 			return err
@@ -215,7 +219,7 @@ func initCommand(g *cli.Globals) *cobra.Command {
 
 It works offline. A node serves gRPC and Raft on the base port, and gossip, HTTP, SSH logins and HTTPS
 on the next four ports. The last two listen on loopback only. Nodes that share a host are 10 ports
-apart. If all do, they also share DIR/files for folder stores.`,
+apart. If all do, they also share DIR/shared-files for folder stores.`,
 		Example: "  acquired cluster init DIR --host 10.0.0.1,10.0.0.2,10.0.0.3",
 		Args:    cli.Arguments(1, 1, "DIR"),
 		RunE: func(cmd *cobra.Command, args []string) error {
