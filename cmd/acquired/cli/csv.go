@@ -73,6 +73,7 @@ func rowsOf(s Shape) [][]string {
 // addedColumns are nested fields that are newer than a released column which follows them in JSON.
 var addedColumns = []string{
 	"allocation.renews", "allocation.renewed_by", "allocation.archived", "allocation.standing", "allocation.imported_as", "source.no_guests",
+	"last_write",
 }
 
 // withAddedColumnsLast keeps the released columns in their positions.
