@@ -35,7 +35,7 @@ func (p *planner) summarize() {
 			p.plan.Warnings = append(p.plan.Warnings, fmt.Sprintf(format, string(e.at)+" "+e.what+e.more()))
 		}
 	}
-	warn(p.keptMarks, `default marks are kept (%s), because the file has no "default" field`)
+	warn(p.keptMarks, `default marks are kept (%s), because the file has no "default" field. Grants pass these clauses, even edited ones: to prevent that, add "default: false"`)
 	warn(p.removedMarks, "this removes default marks, so grants no longer pass these clauses (%s)")
 	warn(p.permissions.keptDenials, `denials are kept (%s), because the file may be older than they are: to remove them, add "denials: []" to a node`)
 	warn(p.permissions.skippedDenials, "denials are left out, because their subjects do not exist yet (%s): load the file again with --merge once they do")

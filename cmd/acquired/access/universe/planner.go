@@ -299,7 +299,7 @@ func (p *planner) annotations(n *Node, have *had) error {
 			unmatched = append(unmatched, want)
 		}
 	}
-	numberSeveralContacts(unmatched, wanted, have.items)
+	p.numberSeveralContacts(n.Path, unmatched, wanted, have.items)
 	for _, want := range unmatched {
 		if at := indexOfSame(left, &want, false); at >= 0 {
 			p.match(n.Path, &want, &left[at])
