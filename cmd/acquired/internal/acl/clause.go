@@ -143,6 +143,9 @@ A rule with --end requires --end-widens, because its expiry may allow more acces
 			if cmd.Flags().Changed("default") {
 				written.GetClause().IsDefault = &isDefault
 			}
+			if g.Output == cli.FormatTable && written.StartUnixNanos > time.Now().UnixNano() {
+				fmt.Fprintln(cmd.ErrOrStderr(), "note: the clause starts later, but gains and losses of access are counted for the present")
+			}
 			return writer.put(g, cmd, args[0], written)
 		},
 	}
