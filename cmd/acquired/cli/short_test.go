@@ -56,6 +56,11 @@ func TestCommandsOfOtherProgramsKeepShortNames(t *testing.T) {
 	if want := "fit /project/physics /queue/a /queue/b true /resource/cpu"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
+	for usage, want := range map[string]string{"book RESOURCE[=AMOUNT]...": "/resource/a", "show [project]": "a", "show NAME": "a"} {
+		if got := expanded(t, &cobra.Command{Use: usage}, "a"); got != want {
+			t.Errorf("%s: got %q, want %q", usage, got, want)
+		}
+	}
 }
 
 func TestPathsInDrives(t *testing.T) {

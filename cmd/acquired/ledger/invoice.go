@@ -44,7 +44,7 @@ The payer finds it with "invoice list", and anyone with the signed invoice can p
 		},
 
 		ArgTypes:  argtype.Args{argtype.Account, argtype.Account},
-		FlagTypes: argtype.Flags{"due": argtype.ExclusiveEnd, "effective": argtype.Time},
+		FlagTypes: argtype.Flags{"due": argtype.ExclusiveEnd, "effective": argtype.Time, "payer": argtype.Text},
 	}}.of(g, &pb.Step{Step: &pb.Step_IssueInvoice{IssueInvoice: invoice}})
 	lines := cmd.Flags().StringArray("line", nil, "DESCRIPTION=AMOUNT, a line of the invoice; may be repeated, up to 256")
 	argtype.DeclareFlag(cmd.Flags(), "line", argtype.KeyedAmount)

@@ -2,6 +2,7 @@ package argtype
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,28 +12,37 @@ import (
 // Other programs build commands with package cli, and cannot import this one. Earlier releases gave a type
 // to their arguments and flags with the names below, so they keep it. None of acquired's own commands
 // depends on this: see TestTypesDoNotDependOnHelp.
-var impliedTypes = map[string]Type{
-	"project":   Project,
-	"resource":  Resource,
-	"queue":     Queue,
-	"role":      Role,
-	"account":   Account,
-	"principal": Principal,
-	"amount":    Amount,
-	"month":     Month,
-}
+var (
+	impliedByWord = map[string]Type{
+		"PROJECT": Project, "RESOURCE": Resource, "QUEUE": Queue, "ROLE": Role, "ACCOUNT": Account, "PRINCIPAL": Principal,
+		"AMOUNT": Amount, "CEILING": Amount, "HOLD": HoldID, "INVOICE": TransferID, "OF": TransferID, "PATH": Path,
+	}
+	impliedByFlag = map[string]Type{
+		"project": Project, "queue": Queue, "role": Role, "principal": Principal, "delegate": Person, "month": Month,
+		"resource": Resource, "count-cores": Resource, "count-memory": Resource, "count-gpus": Resource, "count-jobs": Resource,
+		"account": Account, "payer": Account, "revenue": Account, "refund-to": Account, "pools": Account,
+		"add": Amount, "amount": Amount, "ceiling": Amount, "daily-limit": Amount, "max-cost": Amount, "most": Amount,
+		"overdraft": Amount, "reduce": Amount, "price": Price, "max-price": Price,
+	}
+)
+
+var placeholder = regexp.MustCompile(`[A-Z]+`)
 
 // impliedArgs returns the types of a usage line's arguments, or nil if all are Text.
 func impliedArgs(usage string) Args {
-	_, words, _ := strings.Cut(usage, " ")
+	verb, words, _ := strings.Cut(usage, " ")
+	findsPeople := verb != "login" && verb != "certificate" && !strings.Contains(words, "--")
 	var types Args
 	for word := range strings.FieldsSeq(words) {
-		name := strings.ToLower(strings.Trim(word, "[]."))
-		if strings.HasPrefix(name, "--") {
+		if strings.HasPrefix(word, "--") || word == "[--" {
 			break
 		}
-		t := cmp.Or(impliedTypes[name], Text)
-		if strings.Contains(word, repeatedMark) {
+		t := cmp.Or(impliedByWord[placeholder.FindString(word)], Text)
+		isRepeated := strings.Contains(word, repeatedMark)
+		if t == Principal && (isRepeated || !findsPeople) {
+			t = Path
+		}
+		if isRepeated {
 			t = Repeated(t)
 		}
 		types = append(types, t)
@@ -47,8 +57,11 @@ func impliedArgs(usage string) Args {
 }
 
 func impliedFlag(flag *pflag.Flag) Type {
-	if !strings.HasPrefix(flag.Value.Type(), "string") {
+	t := cmp.Or(impliedByFlag[flag.Name], Text)
+	kind := flag.Value.Type()
+	isListOfNames := strings.HasPrefix(kind, "string") && t != Amount && t != Price
+	if kind != "string" && !isListOfNames {
 		return Text
 	}
-	return cmp.Or(impliedTypes[flag.Name], Text)
+	return t
 }

@@ -5,7 +5,8 @@ package argtype
 // A Type says what an argument or a flag holds.
 type Type string
 
-// Text reaches the verb as it was typed. It needs no declaration, except before another argument.
+// Text reaches the verb as it was typed. It needs no declaration, except before another argument, or
+// under one of the names in implied.go.
 const Text Type = "text"
 
 // Names in one directory: physics is /project/physics, without asking the cluster.
