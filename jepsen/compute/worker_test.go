@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"acquired/jepsen/internal/testutil"
+	"acquired/jepsen/programtest"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -66,7 +67,7 @@ func (s *site) workerCommand(flags ...string) (cmd *exec.Cmd, scratch string) {
 
 // inMountNamespace makes a command run after a script that mounts something only for it.
 func inMountNamespace(t *testing.T, cmd *exec.Cmd, mount string) *exec.Cmd {
-	if err := exec.Command("unshare", "--mount", "true").Run(); err != nil || os.Geteuid() != 0 {
+	if err := exec.Command(programtest.Need(t, "unshare"), "--mount", "true").Run(); err != nil || os.Geteuid() != 0 {
 		t.Skip("requires root and mount namespaces: ", err)
 	}
 	inside := exec.Command("unshare", append([]string{"--mount", "sh", "-ec", mount + `; exec "$@"`, "-"}, cmd.Args...)...)
