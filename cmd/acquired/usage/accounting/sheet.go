@@ -95,6 +95,9 @@ var (
 // quantity reads a number or a duration.
 func (s *sheetCells) quantity(cell, measure string) (*big.Rat, error) {
 	if hoursAndMinutes().MatchString(cell) {
+		if s.DurationUnit != "hours" && !s.NotInSeconds[measure] {
+			return nil, fmt.Errorf("%q can be read in two ways: write it with hours and seconds, as 03:30:00", cell)
+		}
 		if s.DurationUnit != "hours" {
 			return nil, fmt.Errorf("%q can be read in two ways: write it with seconds, as 03:30:00, or give --duration-unit hours", cell)
 		}
@@ -108,6 +111,9 @@ func (s *sheetCells) quantity(cell, measure string) (*big.Rat, error) {
 	}
 	if secondsIn[s.DurationUnit] > 1 && s.hasSmallFactor(measure) {
 		s.warnOnce("factor", "both --duration-unit and a factor in --measure reduce "+measure+": check that the seconds are not converted twice")
+	}
+	if secondsIn[s.DurationUnit] > 1 && !s.NotInSeconds[measure] {
+		s.warnOnce("seconds", "the plan seems to count "+measure+" in seconds: if so, --duration-unit "+s.DurationUnit+" charges too little")
 	}
 	seconds, err := sacct.Seconds(cell)
 	return big.NewRat(seconds, secondsIn[s.DurationUnit]), err
