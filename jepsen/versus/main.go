@@ -89,7 +89,7 @@ func main() {
 	flag.StringVar(&s.etcd, "etcd", "etcd", "the program of etcd")
 	flag.StringVar(&s.postgres, "postgres", "/usr/lib/postgresql/15/bin", "the folder with the programs of PostgreSQL, or empty to leave it out")
 	flag.IntVar(&s.rounds, "rounds", 3, "how often to measure each")
-	flag.DurationVar(&s.duration, "duration", 4*time.Second, "how long to begin calls")
+	flag.DurationVar(&s.duration, "duration", 10*time.Second, "how long to begin calls")
 	flag.IntVar(&s.basePort, "base-port", 7600, "first of 10 ports on loopback")
 	flag.StringVar(&s.to, "to", "", "also write the medians to tables in this folder")
 	flag.Func("callers", "how many calls are in progress, several after commas (default 1,16,256)", func(list string) (err error) {
