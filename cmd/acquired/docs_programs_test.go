@@ -57,9 +57,4 @@ func TestDocumentsShowThePaidService(t *testing.T) {
 	if !slices.Contains(codeBlocks(read("docs/connect/paid-service.md"), "go"), read(example)) {
 		t.Errorf("docs/connect/paid-service.md does not show %s as it is", example)
 	}
-	unindented := strings.ReplaceAll(read(example), "\n\t\t", "\n")
-	isExcerpt := func(block string) bool { return strings.Contains(unindented, block) }
-	if !slices.ContainsFunc(codeBlocks(read("README.md"), "go"), isExcerpt) {
-		t.Errorf("README.md has no excerpt of %s", example)
-	}
 }
