@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -79,6 +80,9 @@ func (g *Globals) searchName(cmd *cobra.Command, kind nameKind, name string) (st
 	return found, err
 }
 
+// fileVersion matches the id of a version, which "drive get" and "drive stat" take in place of a path.
+var fileVersion = regexp.MustCompile(`^\d+\.\d+$`)
+
 // find returns the only visible match for a name, or else its exact path.
 func (k nameKind) find(ctx context.Context, c *client.Client, name string) (string, error) {
 	matches, err := k.matches(ctx, c, name)
@@ -89,7 +93,7 @@ func (k nameKind) find(ctx context.Context, c *client.Client, name string) (stri
 		return onlyMatch(name, matches)
 	case k == accountName: // as a filter, a guessed path would give an empty list
 		return "", WithHint(fault.NotFound.New("no account that you can see is named %q", name), "use the full path, or see acquired account list")
-	case k == driveName: // a project may have no drives yet
+	case k == driveName && !fileVersion.MatchString(name): // a project may have no drives yet
 		return k.directory + "/" + name, nil
 	}
 	return k.exactPath(name), nil
