@@ -34,7 +34,7 @@ func listTypes(root *cobra.Command) string {
 
 // Scripts rely on these types, so a change to a recorded one needs a reason.
 func TestTypesAreAsRecorded(t *testing.T) {
-	wantGolden(t, "testdata/argument-types.txt", listTypes(commandTree()))
+	wantGolden(t, "testdata/argument-types.golden", listTypes(commandTree()))
 }
 
 func TestTypesDoNotDependOnHelp(t *testing.T) {
