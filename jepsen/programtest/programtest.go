@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Need returns the path of a program. It skips the test with -short, and calls Missing if there is none.
+// Need returns the path of a program. It skips the test with -short, and calls Missing if it is not installed.
 func Need(t testing.TB, program string) string {
 	t.Helper()
 	if testing.Short() {

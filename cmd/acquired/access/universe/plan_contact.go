@@ -2,7 +2,7 @@ package universe
 
 import "acquired/fsm/path"
 
-// numberSeveralContacts gives numbers to the addresses and display names that are to be written, if a node
+// numberSeveralContacts assigns numbers to new addresses and display names if a node
 // will have several. Earlier releases loaded such a file, and the cluster now accepts a second one
 // only with a number.
 func (p *planner) numberSeveralContacts(at path.Path, toWrite, inFile, inCluster []item) {
