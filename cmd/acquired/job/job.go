@@ -85,6 +85,13 @@ func changeQueueCommand(g *cli.Globals) *cobra.Command {
 const brokeredHelp = "offer the queue to jobs that are submitted with --max-cost; --brokered=false never offers it (default for a new queue: only while it has a forwarder)"
 
 var (
+	queueFlagTypes = argtype.Flags{
+		"count-cores":  argtype.Resource,
+		"count-gpus":   argtype.Resource,
+		"count-jobs":   argtype.Resource,
+		"count-memory": argtype.Resource,
+		"resource":     argtype.Resource,
+	}
 	createQueue = cli.Verb{
 		Method:   pb.Job_CreateQueue_FullMethodName,
 		Use:      "create-queue PATH",
@@ -108,14 +115,8 @@ the size that they request.` + countingHelp,
 			"brokered":      brokeredHelp,
 		}),
 
-		ArgTypes: argtype.Args{argtype.Queue},
-		FlagTypes: argtype.Flags{
-			"count-cores":  argtype.Resource,
-			"count-gpus":   argtype.Resource,
-			"count-jobs":   argtype.Resource,
-			"count-memory": argtype.Resource,
-			"resource":     argtype.Resource,
-		},
+		ArgTypes:  argtype.Args{argtype.Queue},
+		FlagTypes: queueFlagTypes,
 	}
 	changeQueue = cli.Verb{
 		Method:   pb.Job_ChangeQueue_FullMethodName,
@@ -133,14 +134,8 @@ the size that they request.` + countingHelp,
 		}),
 		Hint: cli.HintVisible,
 
-		ArgTypes: argtype.Args{argtype.Queue},
-		FlagTypes: argtype.Flags{
-			"count-cores":  argtype.Resource,
-			"count-gpus":   argtype.Resource,
-			"count-jobs":   argtype.Resource,
-			"count-memory": argtype.Resource,
-			"resource":     argtype.Resource,
-		},
+		ArgTypes:  argtype.Args{argtype.Queue},
+		FlagTypes: queueFlagTypes,
 	}
 	requeueVerb = cli.Verb{
 		Method:  pb.Job_Requeue_FullMethodName,
