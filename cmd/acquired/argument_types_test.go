@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/argtype"
 )
 
@@ -21,7 +22,7 @@ func listTypes(root *cobra.Command) string {
 			words = append(words, string(t))
 		}
 		cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
-			if t := argtype.OfFlag(flag); t != argtype.Text {
+			if t := argtype.OfFlag(cmd, flag); t != argtype.Text {
 				words = append(words, fmt.Sprintf("--%s=%s", flag.Name, t))
 			}
 		})
@@ -38,19 +39,37 @@ func TestTypesAreAsRecorded(t *testing.T) {
 }
 
 func TestTypesDoNotDependOnHelp(t *testing.T) {
-	root := commandTree()
+	root := cli.Noun("acquired", "", nouns(cli.DefaultGlobals())...)
 	want := listTypes(root)
-	for _, cmd := range commandsFrom(root) {
-		cmd.Use = cmd.Name()
-		cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
-			reworded := *flag
-			reworded.Name, reworded.Usage = "other", ""
-			if argtype.OfFlag(&reworded) != argtype.OfFlag(flag) {
-				t.Errorf("%s --%s has no declared type", cmd.CommandPath(), flag.Name)
-			}
-		})
+	for _, cmd := range commandsFrom(root)[1:] {
+		cmd.Use = cmd.Name() + " PROJECT AMOUNT"
+		cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) { flag.Usage = "the last month" })
 	}
 	if diff := cmp.Diff(want, listTypes(root)); diff != "" {
-		t.Errorf("these commands do not declare the types of their arguments:\n%s", diff)
+		t.Errorf("rewording the help changed these types:\n%s", diff)
+	}
+}
+
+// Another program can include our nouns, and there a name such as --project implies a type. This test also
+// finds a declaration that was forgotten.
+func TestTypesAreTheSameInOtherPrograms(t *testing.T) {
+	isSame := func(here, there argtype.Type) bool {
+		return here == there || there == argtype.Path || there == argtype.Asset // these only affect completion
+	}
+	for _, build := range nounBuilders() {
+		ours := commandsFrom(cli.Noun("acquired", "", argtype.DeclaredOnly(build(cli.DefaultGlobals()))))
+		for i, cmd := range commandsFrom(cli.Noun("acquired", "", build(cli.DefaultGlobals()))) {
+			here, there := argtype.OfArgs(ours[i]), argtype.OfArgs(cmd)
+			for at := range there {
+				if !isSame(here.At(at), there.At(at)) {
+					t.Errorf("%s: declare the type of argument %d, as %s or text", cmd.CommandPath(), at+1, there.At(at))
+				}
+			}
+			cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
+				if there := argtype.OfFlag(cmd, flag); !isSame(argtype.OfFlag(ours[i], flag), there) {
+					t.Errorf("%s: declare the type of --%s, as %s or text", cmd.CommandPath(), flag.Name, there)
+				}
+			})
+		}
 	}
 }

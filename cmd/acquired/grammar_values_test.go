@@ -110,12 +110,12 @@ func TestGrammarDates(t *testing.T) {
 		if flag.Name == "month" {
 			checkFlagReads(t, cmd, flag, "January 2027", "2027-01")
 		}
-		sentences, isTime := dateSentences[argtype.OfFlag(flag)]
+		sentences, isTime := dateSentences[argtype.OfFlag(cmd, flag)]
 		if !isTime && (flag.Value.Type() != "string" || !mentionsDate.MatchString(flag.Usage)) {
 			return
 		}
 		if !slices.ContainsFunc(sentences, func(s string) bool { return strings.Contains(flag.Usage, s) }) {
-			t.Errorf("%s --%s has the type %s: declare a time, and add its sentence of datehelp", cmd.CommandPath(), flag.Name, argtype.OfFlag(flag))
+			t.Errorf("%s --%s has the type %s: declare a time, and add its sentence of datehelp", cmd.CommandPath(), flag.Name, argtype.OfFlag(cmd, flag))
 		}
 		for typed, want := range map[string]string{
 			"2027-01-31": "2027-01-31", "31 Jan 2027": "2027-01-31", "1 March 2027": "2027-03-01", "+7d": "+7d",

@@ -15,6 +15,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster"
 	"acquired/cmd/acquired/drive"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/permission"
 	"acquired/cmd/acquired/internal/service"
 	"acquired/cmd/acquired/internal/userlimit"
@@ -85,7 +86,7 @@ func ledgerNoun(g *cli.Globals) *cobra.Command {
 func nouns(g *cli.Globals) (all []*cobra.Command) {
 	builders := nounBuilders()
 	for _, name := range slices.Sorted(maps.Keys(builders)) {
-		all = append(all, builders[name](g))
+		all = append(all, argtype.DeclaredOnly(builders[name](g)))
 	}
 	return all
 }
@@ -98,7 +99,7 @@ func nounsFor(g *cli.Globals, args []string) []*cobra.Command {
 	if len(args) == 0 || args[0] == "request" || builders[args[0]] == nil {
 		return nouns(g)
 	}
-	noun := builders[args[0]](g)
+	noun := argtype.DeclaredOnly(builders[args[0]](g))
 	verb := noun
 	for _, word := range args[1:] {
 		next := slices.IndexFunc(verb.Commands(), func(c *cobra.Command) bool { return c.Name() == word })

@@ -23,17 +23,20 @@ func (g *Globals) completeNames(cmd *cobra.Command) {
 	other := cmd.ValidArgsFunction
 	if types := argtype.OfArgs(cmd); len(types) > 0 {
 		cmd.ValidArgsFunction = func(cmd *cobra.Command, given []string, begun string) ([]string, cobra.ShellCompDirective) {
-			if complete := g.completerOf(types.At(len(given))); complete != nil && !omitsQueue(cmd) {
-				return complete(cmd, given, begun)
-			}
+			var offered []string
+			directive := cobra.ShellCompDirectiveDefault
 			if other != nil {
-				return other(cmd, given, begun)
+				offered, directive = other(cmd, given, begun)
 			}
-			return nil, cobra.ShellCompDirectiveDefault
+			complete := g.completerOf(types.At(len(given)))
+			if len(offered) > 0 || complete == nil || omitsQueue(cmd) {
+				return offered, directive
+			}
+			return complete(cmd, given, begun)
 		}
 	}
 	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
-		if complete := g.completerOf(argtype.OfFlag(flag)); complete != nil {
+		if complete := g.completerOf(argtype.OfFlag(cmd, flag)); complete != nil {
 			_ = cmd.RegisterFlagCompletionFunc(flag.Name, complete) // a flag keeps a function that it has
 		}
 	})
@@ -48,7 +51,7 @@ func (g *Globals) completerOf(t argtype.Type) cobra.CompletionFunc {
 	switch {
 	case t == argtype.Asset:
 		return g.completeAsset
-	case t == argtype.Path, t == argtype.Principal, isName && kind.syntax != afterKey:
+	case t == argtype.Path, t == argtype.Principal, t == argtype.UnresolvedPrincipal, isName && kind.syntax != afterKey:
 		return g.completePath
 	}
 	return nil

@@ -36,7 +36,7 @@ func ownKind(cmd *cobra.Command) (kind nameKind, flag string) {
 	switch kind = nameKinds[first]; {
 	case first == argtype.Text && cmd.Name() == "records":
 		return projectName, "--project="
-	case first == argtype.Principal:
+	case first == argtype.Principal, first == argtype.UnresolvedPrincipal:
 		return personName, ""
 	case kind.lookup == byLevels:
 		return projectName, ""

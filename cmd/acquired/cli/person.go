@@ -71,7 +71,7 @@ func (g *Globals) findPeopleFirst(cmd *cobra.Command) {
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		for i := range args {
-			if argumentType(cmd, args, i) != argtype.Principal {
+			if argtype.OfArgs(cmd).At(i) != argtype.Principal {
 				continue
 			}
 			if args[i], err = g.FindPerson(cmd.Context(), args[i]); err != nil {
@@ -87,7 +87,7 @@ func (g *Globals) findPeopleFirst(cmd *cobra.Command) {
 
 func (g *Globals) findPeopleInFlags(cmd *cobra.Command) (err error) {
 	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
-		if err != nil || argtype.OfFlag(flag) != argtype.Principal || flag.Value.Type() != "string" {
+		if err != nil || argtype.OfFlag(cmd, flag) != argtype.Principal || flag.Value.Type() != "string" {
 			return
 		}
 		var found string

@@ -129,6 +129,6 @@ func ArgumentDirectory(cmd *cobra.Command, args []string, i int) string {
 }
 
 // FlagDirectory is ArgumentDirectory for a flag.
-func FlagDirectory(_ *cobra.Command, flag *pflag.Flag) string {
-	return nameKinds[argtype.OfFlag(flag)].directory
+func FlagDirectory(cmd *cobra.Command, flag *pflag.Flag) string {
+	return nameKinds[argtype.OfFlag(cmd, flag)].directory
 }

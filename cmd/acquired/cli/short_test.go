@@ -49,20 +49,6 @@ func TestExpandShortNames(t *testing.T) {
 	}
 }
 
-func TestCommandsOfOtherProgramsKeepShortNames(t *testing.T) {
-	cmd := &cobra.Command{Use: "launch NAME PROJECT QUEUE... [-- COMMAND...]"}
-	resource := cmd.Flags().String("resource", "", "")
-	got := expanded(t, cmd, "fit physics a b --resource cpu -- true") + " " + *resource
-	if want := "fit /project/physics /queue/a /queue/b true /resource/cpu"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-	for usage, want := range map[string]string{"book RESOURCE[=AMOUNT]...": "/resource/a", "show [project]": "a", "show NAME": "a"} {
-		if got := expanded(t, &cobra.Command{Use: usage}, "a"); got != want {
-			t.Errorf("%s: got %q, want %q", usage, got, want)
-		}
-	}
-}
-
 func TestPathsInDrives(t *testing.T) {
 	drives := []*pb.DriveInfo{{Path: "/drive/lab/data"}, {Path: "/drive/lab/sky"}, {Path: "/drive/sky/data"}, {Path: "/drive/lab/sub/raw"}}
 	for name, want := range map[string]string{

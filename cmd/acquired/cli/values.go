@@ -24,7 +24,7 @@ func (g *Globals) acceptPrintedValues(cmd *cobra.Command) {
 	if run == nil {
 		return
 	}
-	cmd.Flags().VisitAll(addRewriting)
+	cmd.Flags().VisitAll(func(flag *pflag.Flag) { addRewriting(cmd, flag) })
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		rewriteAmounts(cmd, args, plainAmount)
 		if check == nil {
@@ -58,40 +58,37 @@ type rewrittenList struct {
 	pflag.SliceValue
 }
 
-func addRewriting(flag *pflag.Flag) {
-	kind, declared := flag.Value.Type(), argtype.OfFlag(flag)
+func addRewriting(cmd *cobra.Command, flag *pflag.Flag) {
+	kind := flag.Value.Type()
 	list, isList := flag.Value.(pflag.SliceValue)
 	switch {
-	case isList && (declared == argtype.KeyedAmount || declared == argtype.AccountShare):
+	case isList && argtype.HasKeyedAmounts(cmd, flag):
 		flag.Value = rewrittenList{rewrittenValue{flag.Value, inPair(plainAmount)}, list}
 	case isList:
-	case isAmountFlag(flag):
+	case isAmountFlag(cmd, flag):
 		flag.Value = rewrittenValue{flag.Value, plainAmount}
 	case strings.HasPrefix(kind, "int"), strings.HasPrefix(kind, "uint"):
 		flag.Value = rewrittenValue{flag.Value, plainInteger}
-	case takesDate(flag):
+	case takesDate(cmd, flag):
 		flag.Value = rewrittenValue{flag.Value, plainDate}
-	case declared == argtype.Month:
+	case argtype.OfFlag(cmd, flag) == argtype.Month:
 		flag.Value = rewrittenValue{flag.Value, plainMonth}
 	}
 }
 
-func isAmountFlag(flag *pflag.Flag) bool {
-	return flag.Value.Type() == "string" && (argtype.OfFlag(flag) == argtype.Amount || isPriceFlag(flag))
+func isAmountFlag(cmd *cobra.Command, flag *pflag.Flag) bool {
+	return flag.Value.Type() == "string" && (argtype.OfFlag(cmd, flag) == argtype.Amount || isPriceFlag(cmd, flag))
 }
 
 // amountPosition returns which argument is an amount, or -1.
 func amountPosition(cmd *cobra.Command, args []string) int {
-	types := argtype.OfArgs(cmd)
-	at := slices.Index(types, argtype.Amount)
+	at := slices.IndexFunc(argtype.OfArgs(cmd), func(t argtype.Type) bool {
+		return t == argtype.Amount || t == argtype.Repeated(argtype.Amount)
+	})
 	if at < len(args) {
 		return at
 	}
-	if at == 0 || at > len(args) {
-		return -1
-	}
-	sharesReplaceAccount := types[at-1] == argtype.Account && cmd.Flags().Changed("share")
-	if sharesReplaceAccount || types[at-1] == argtype.AccountOrAmount {
+	if at == len(args) && argtype.HasOptionalBeforeAmount(cmd) {
 		return at - 1 // the optional argument before it may have been left out
 	}
 	return -1
@@ -115,10 +112,10 @@ func reformatTime(text, plain string, printed ...string) string {
 }
 
 // dateMeaning describes the instant that a day stands for in a flag. It returns "" if the flag takes no date.
-func dateMeaning(flag *pflag.Flag, day time.Time) string {
+func dateMeaning(cmd *cobra.Command, flag *pflag.Flag, day time.Time) string {
 	start := day.Format(time.RFC3339)
 	end := day.AddDate(0, 0, 1).Format(time.RFC3339)
-	switch argtype.OfFlag(flag) {
+	switch argtype.OfFlag(cmd, flag) {
 	case argtype.Time:
 		return start + ", the start of that day"
 	case argtype.ExclusiveEnd:
@@ -131,7 +128,9 @@ func dateMeaning(flag *pflag.Flag, day time.Time) string {
 	return ""
 }
 
-func takesDate(flag *pflag.Flag) bool { return dateMeaning(flag, time.Time{}) != "" }
+func takesDate(cmd *cobra.Command, flag *pflag.Flag) bool {
+	return dateMeaning(cmd, flag, time.Time{}) != ""
+}
 
 const notedAnnotation = "acquired-date-noted"
 
@@ -143,9 +142,9 @@ func noteDates(cmd *cobra.Command) {
 	for _, flag := range flags {
 		day, err := time.Parse(time.DateOnly, flag.Value.String())
 		_, isNoted := flag.Annotations[notedAnnotation]
-		if err == nil && !isNoted && takesDate(flag) {
+		if err == nil && !isNoted && takesDate(cmd, flag) {
 			_ = cmd.Flags().SetAnnotation(flag.Name, notedAnnotation, nil) // the flag exists
-			fmt.Fprintf(cmd.ErrOrStderr(), "note: --%s %s means %s\n", flag.Name, flag.Value, dateMeaning(flag, day))
+			fmt.Fprintf(cmd.ErrOrStderr(), "note: --%s %s means %s\n", flag.Name, flag.Value, dateMeaning(cmd, flag, day))
 		}
 	}
 }

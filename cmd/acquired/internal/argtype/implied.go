@@ -1,48 +1,35 @@
 package argtype
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"acquired/cmd/acquired/internal/datehelp"
 )
 
-// Other programs build commands with package cli, and cannot import this one. Earlier releases gave a type
-// to their arguments and flags with the names below, so they keep it. None of acquired's own commands
-// depends on this: see TestTypesDoNotDependOnHelp.
-var (
-	impliedByWord = map[string]Type{
-		"PROJECT": Project, "RESOURCE": Resource, "QUEUE": Queue, "ROLE": Role, "ACCOUNT": Account, "PRINCIPAL": Principal,
-		"AMOUNT": Amount, "CEILING": Amount, "HOLD": HoldID, "INVOICE": TransferID, "OF": TransferID, "PATH": Path,
-	}
-	impliedByFlag = map[string]Type{
-		"project": Project, "queue": Queue, "role": Role, "principal": Principal, "delegate": Person, "month": Month,
-		"resource": Resource, "count-cores": Resource, "count-memory": Resource, "count-gpus": Resource, "count-jobs": Resource,
-		"account": Account, "payer": Account, "revenue": Account, "refund-to": Account, "pools": Account,
-		"add": Amount, "amount": Amount, "ceiling": Amount, "daily-limit": Amount, "max-cost": Amount, "most": Amount,
-		"overdraft": Amount, "reduce": Amount, "price": Price, "max-price": Price,
-	}
-)
+// Other programs build commands with package cli, and cannot import this package to declare types. For
+// compatibility, their commands have the types that release fbf0d770 derived from names and help.
+// Do not add rules: acquired's own commands do not use them, because of DeclaredOnly.
+
+// namedText is Text as the argument of a listing, which then has no default.
+const namedText Type = "named-text"
 
 var placeholder = regexp.MustCompile(`[A-Z]+`)
 
 // impliedArgs returns the types of a usage line's arguments, or nil if all are Text.
-func impliedArgs(usage string) Args {
-	verb, words, _ := strings.Cut(usage, " ")
-	findsPeople := verb != "login" && verb != "certificate" && !strings.Contains(words, "--")
+func impliedArgs(cmd *cobra.Command) Args {
+	_, words, _ := strings.Cut(cmd.Use, " ")
 	var types Args
 	for word := range strings.FieldsSeq(words) {
 		if strings.HasPrefix(word, "--") || word == "[--" {
 			break
 		}
-		t := cmp.Or(impliedByWord[placeholder.FindString(word)], Text)
-		isRepeated := strings.Contains(word, repeatedMark)
-		if t == Principal && (isRepeated || !findsPeople) {
-			t = Path
-		}
-		if isRepeated {
+		t := impliedArgument(cmd, word)
+		if strings.Contains(word, repeatedMark) {
 			t = Repeated(t)
 		}
 		types = append(types, t)
@@ -50,18 +37,59 @@ func impliedArgs(usage string) Args {
 	if !slices.ContainsFunc(types, func(t Type) bool { return t != Text && t != Repeated(Text) }) {
 		return nil
 	}
-	if strings.Contains(usage, "-- ") {
+	if strings.Contains(cmd.Use, "-- ") {
 		types = append(types, CommandLine)
 	}
 	return types
 }
 
-func impliedFlag(flag *pflag.Flag) Type {
-	t := cmp.Or(impliedByFlag[flag.Name], Text)
-	kind := flag.Value.Type()
-	isListOfNames := strings.HasPrefix(kind, "string") && t != Amount && t != Price
-	if kind != "string" && !isListOfNames {
-		return Text
+func impliedArgument(cmd *cobra.Command, word string) Type {
+	name := placeholder.FindString(word)
+	t := impliedByName(cmd, name)
+	isPlain := strings.Trim(word, "[]") == name && !strings.Contains(cmd.Use, "--")
+	switch {
+	case t == Principal && !isPlain:
+		return UnresolvedPrincipal
+	case t == Text && name != "" && cmd.Name() == "records":
+		return namedText
 	}
 	return t
+}
+
+func impliedFlag(cmd *cobra.Command, flag *pflag.Flag) Type {
+	byName := impliedByName(cmd, "--"+flag.Name)
+	byHelp := impliedByHelp(flag.Usage)
+	isMoney := byName == Amount || byName == Price
+	switch {
+	case isMoney && flag.Value.Type() == "string":
+		return byName
+	case isMoney, byHelp != Text, flag.Value.Type() == "bool":
+		return byHelp
+	}
+	return byName
+}
+
+func impliedByHelp(help string) Type {
+	switch {
+	case strings.Contains(help, datehelp.Start), strings.Contains(help, datehelp.Instant):
+		return Time
+	case strings.Contains(help, datehelp.End):
+		return ExclusiveEnd
+	case strings.Contains(help, datehelp.LastDay), strings.Contains(help, datehelp.EndOfDay):
+		return InclusiveEnd
+	case strings.Contains(help, datehelp.WholeDay):
+		return WholeDay
+	case strings.HasPrefix(help, "the last month"):
+		return Month
+	case help == "the principal that --key belongs to":
+		return Path
+	}
+	return Text
+}
+
+func impliesKeyedAmounts(flag *pflag.Flag) bool { return strings.Contains(flag.Usage, "=AMOUNT") }
+
+func impliesOptionalBeforeAmount(cmd *cobra.Command) bool {
+	sharesReplaceAccount := strings.Contains(cmd.Use, "TO AMOUNT") && cmd.Flags().Changed("share")
+	return sharesReplaceAccount || strings.Contains(cmd.Use, "] [AMOUNT]")
 }

@@ -6,7 +6,7 @@ package argtype
 type Type string
 
 // Text reaches the verb as it was typed. It needs no declaration, except before another argument, or
-// under one of the names in implied.go.
+// under one of the names in implied_names.go.
 const Text Type = "text"
 
 // Names in one directory: physics is /project/physics, without asking the cluster.
@@ -54,6 +54,8 @@ const (
 	Path Type = "path"
 	// UnresolvedNode is a Node.
 	UnresolvedNode Type = "unresolved-node"
+	// UnresolvedPrincipal is a Principal.
+	UnresolvedPrincipal Type = "unresolved-principal"
 	// Pool is an account that funds allocations.
 	Pool Type = "pool"
 	// Asset is a code such as EUR.
