@@ -247,10 +247,13 @@ func fatalStatus(err error) int {
 }
 
 // filesFolder returns the absolute path of files.folder, or else of the folder that cluster init created
-// for the nodes of one host. It returns "" if there is neither.
+// for the nodes of one host. It returns "" if there is neither, or if the node already keeps files in its data directory.
 func (c AgentConfig) filesFolder() string {
 	if c.Files.Folder != "" {
 		return filepath.Clean(c.Path(c.Files.Folder))
+	}
+	if _, err := os.Lstat(filepath.Join(c.Path(c.Data), "files")); err == nil {
+		return ""
 	}
 	shared := filepath.Clean(c.Path(filepath.Join("..", sharedFilesFolder)))
 	if _, err := os.Stat(shared); err != nil {
