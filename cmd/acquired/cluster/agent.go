@@ -246,8 +246,8 @@ func fatalStatus(err error) int {
 	return cli.StatusFatal
 }
 
-// filesFolder returns the absolute path of files.folder, or else of the folder that cluster init created
-// for the nodes of one host. It returns "" if there is neither, or if the node already keeps files in its data directory.
+// filesFolder returns the absolute path of files.folder. Without that setting, a node that has no files in its
+// data directory uses the folder that cluster init created for one host. Otherwise it returns "", for the default.
 func (c AgentConfig) filesFolder() string {
 	if c.Files.Folder != "" {
 		return filepath.Clean(c.Path(c.Files.Folder))
