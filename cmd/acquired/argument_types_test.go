@@ -53,20 +53,17 @@ func TestTypesDoNotDependOnHelp(t *testing.T) {
 // Another program can include our nouns, and there a name such as --project implies a type. This test also
 // finds a declaration that was forgotten.
 func TestTypesAreTheSameInOtherPrograms(t *testing.T) {
-	isSame := func(here, there argtype.Type) bool {
-		return here == there || there == argtype.Path || there == argtype.Asset // these only affect completion
-	}
 	for _, build := range nounBuilders() {
 		ours := commandsFrom(cli.Noun("acquired", "", argtype.DeclaredOnly(build(cli.DefaultGlobals()))))
 		for i, cmd := range commandsFrom(cli.Noun("acquired", "", build(cli.DefaultGlobals()))) {
 			here, there := argtype.OfArgs(ours[i]), argtype.OfArgs(cmd)
 			for at := range there {
-				if !isSame(here.At(at), there.At(at)) {
+				if here.At(at) != there.At(at) {
 					t.Errorf("%s: declare the type of argument %d, as %s or text", cmd.CommandPath(), at+1, there.At(at))
 				}
 			}
 			cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
-				if there := argtype.OfFlag(cmd, flag); !isSame(argtype.OfFlag(ours[i], flag), there) {
+				if there := argtype.OfFlag(cmd, flag); argtype.OfFlag(ours[i], flag) != there {
 					t.Errorf("%s: declare the type of --%s, as %s or text", cmd.CommandPath(), flag.Name, there)
 				}
 			})

@@ -21,22 +21,21 @@ const completeTimeout = 2 * time.Second
 // cluster where they take one.
 func (g *Globals) completeNames(cmd *cobra.Command) {
 	other := cmd.ValidArgsFunction
-	if types := argtype.OfArgs(cmd); len(types) > 0 {
+	if types := argtype.ArgsToComplete(cmd); len(types) > 0 {
 		cmd.ValidArgsFunction = func(cmd *cobra.Command, given []string, begun string) ([]string, cobra.ShellCompDirective) {
-			var offered []string
-			directive := cobra.ShellCompDirectiveDefault
+			t := types.At(len(given))
+			isOmitted := t == argtype.Queue && omitsQueue(cmd)
+			if complete := g.completerOf(t); complete != nil && !isOmitted {
+				return complete(cmd, given, begun)
+			}
 			if other != nil {
-				offered, directive = other(cmd, given, begun)
+				return other(cmd, given, begun)
 			}
-			complete := g.completerOf(types.At(len(given)))
-			if len(offered) > 0 || complete == nil || omitsQueue(cmd) {
-				return offered, directive
-			}
-			return complete(cmd, given, begun)
+			return nil, cobra.ShellCompDirectiveDefault
 		}
 	}
 	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
-		if complete := g.completerOf(argtype.OfFlag(cmd, flag)); complete != nil {
+		if complete := g.completerOf(argtype.FlagToComplete(cmd, flag)); complete != nil {
 			_ = cmd.RegisterFlagCompletionFunc(flag.Name, complete) // a flag keeps a function that it has
 		}
 	})

@@ -102,7 +102,7 @@ func (g *Globals) findPeopleInFlags(cmd *cobra.Command) (err error) {
 func hintOptional(cmd *cobra.Command, argsBefore []string, err error) error {
 	own, _ := ownKind(cmd)
 	isLast := len(argsBefore) == len(argtype.OfArgs(cmd))-1
-	isOptional := own == personName || isLast && cmd.ValidateArgs(argsBefore) == nil
+	isOptional := own == personName || isLast && cmd.Args != nil && cmd.ValidateArgs(argsBefore) == nil
 	if !isOptional || !errors.Is(err, fault.NotFound) {
 		return err
 	}

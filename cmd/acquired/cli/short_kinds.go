@@ -109,7 +109,7 @@ func argumentType(cmd *cobra.Command, args []string, i int) argtype.Type {
 		return argtype.Text
 	}
 	isLast := i > 0 && i == len(args)-1
-	if isLast && slices.Contains(types, argtype.Amount) && !strings.ContainsFunc(args[i], unicode.IsLetter) {
+	if isLast && argtype.MayEndInAmount(cmd) && !strings.ContainsFunc(args[i], unicode.IsLetter) {
 		return argtype.Amount // the account before it may be left out
 	}
 	repeated := slices.IndexFunc(types, argtype.Type.IsRepeated)

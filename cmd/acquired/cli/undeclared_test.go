@@ -17,6 +17,7 @@ import (
 // runUndeclared runs a command below a noun, and returns its output.
 func runUndeclared(t *testing.T, noun string, cmd *cobra.Command, words ...string) string {
 	t.Helper()
+	t.Setenv("ACQUIRED_HOME", t.TempDir())
 	t.Setenv("ACQUIRED_CONTEXT", t.TempDir()+"/missing.yaml")
 	nouns := func(*cli.Globals) []*cobra.Command { return []*cobra.Command{cli.Noun(noun, "", cmd)} }
 	var out, errOut bytes.Buffer
@@ -47,6 +48,8 @@ func TestUndeclaredArguments(t *testing.T) {
 		{"site", "pay NAME AMOUNT", "1,000.50 1,000.50", "1,000.50 1000.50"},
 		{"site", "pay NAME [REASON] [AMOUNT]", "a 1,000.50", "a 1000.50"},
 		{"site", "pay FROM TO AMOUNT", "a 1,000.50 --share b", "a 1000.50"},
+		{"site", "pay PROJECT [QUEUE] AMOUNT...", "a 5", "/project/a 5"},
+		{"site", "cap CEILING PROJECT", "5 2031", "5 /project/2031"},
 		{"site", "login PRINCIPAL", "ada", "ada"},
 	} {
 		cmd := &cobra.Command{Use: c.use, RunE: printArguments}
@@ -73,6 +76,7 @@ func TestUndeclaredFlags(t *testing.T) {
 		{"site", "split", "NAME=AMOUNT", true, "a=1,000.50", "[a=1000.50]"},
 		{"site", "resource", "RESOURCE=AMOUNT", true, "cpu=1,000.50", "[/resource/cpu=1000.50]"},
 		{"site", "to", "the last month to print", false, "March 2031", "2031-03"},
+		{"site", "project", "the last month's project", false, "physics", "/project/physics"},
 		{"site", "since", "the start. A date includes that day (UTC)", false, "4 Mar 2031", "2031-03-04"},
 		{"site", "since", "the start", false, "4 Mar 2031", "4 Mar 2031"},
 	} {
@@ -103,9 +107,12 @@ func TestUndeclaredListingsDefaultToYourOwn(t *testing.T) {
 }
 
 func TestUndeclaredCommandKeepsItsCompletion(t *testing.T) {
-	cmd := &cobra.Command{Use: "drain QUEUE", RunE: printArguments}
-	cmd.ValidArgsFunction = cobra.FixedCompletions([]string{"night"}, cobra.ShellCompDirectiveNoFileComp)
-	if got := runUndeclared(t, "site", cmd, cobra.ShellCompRequestCmd, "site", "drain", ""); !strings.HasPrefix(got, "night\n") {
-		t.Errorf("got the completions %q, want night", got)
+	for use, want := range map[string]bool{"drain QUEUE": true, "drain PATH QUEUE": false} {
+		cmd := &cobra.Command{Use: use, RunE: printArguments}
+		cmd.ValidArgsFunction = cobra.FixedCompletions([]string{"night"}, cobra.ShellCompDirectiveNoFileComp)
+		offered := runUndeclared(t, "site", cmd, cobra.ShellCompRequestCmd, "site", "drain", "")
+		if got := strings.HasPrefix(offered, "night\n"); got != want {
+			t.Errorf("%s used its own completion: got %t, want %t", use, got, want)
+		}
 	}
 }

@@ -1,7 +1,6 @@
 package argtype
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -67,66 +66,4 @@ func DeclaredOnly(cmd *cobra.Command) *cobra.Command {
 
 func isDeclaredOnly(cmd *cobra.Command) bool {
 	return cmd != nil && (cmd.Annotations[declaredOnlyAnnotation] != "" || isDeclaredOnly(cmd.Parent()))
-}
-
-func areArgsImplied(cmd *cobra.Command) bool {
-	_, isDeclared := cmd.Annotations[annotation]
-	return !isDeclared && !isDeclaredOnly(cmd)
-}
-
-func isFlagImplied(cmd *cobra.Command, flag *pflag.Flag) bool {
-	_, isDeclared := flag.Annotations[annotation]
-	return !isDeclared && !isDeclaredOnly(cmd)
-}
-
-// OfArgs returns the types of a command's arguments.
-func OfArgs(cmd *cobra.Command) Args {
-	if areArgsImplied(cmd) {
-		return impliedArgs(cmd)
-	}
-	return DeclaredArgs(cmd)
-}
-
-// DeclaredArgs is OfArgs for one of acquired's own commands, even while it has no noun yet.
-func DeclaredArgs(cmd *cobra.Command) Args {
-	var types Args
-	for name := range strings.FieldsSeq(cmd.Annotations[annotation]) {
-		types = append(types, Type(name))
-	}
-	return types
-}
-
-// OfFlag returns the type of one of a command's flags.
-func OfFlag(cmd *cobra.Command, flag *pflag.Flag) Type {
-	if isFlagImplied(cmd, flag) {
-		return impliedFlag(cmd, flag)
-	}
-	if declared, ok := flag.Annotations[annotation]; ok {
-		return Type(declared[0])
-	}
-	return Text
-}
-
-// HasKeyedAmounts reports whether the values of a flag may end in =AMOUNT.
-func HasKeyedAmounts(cmd *cobra.Command, flag *pflag.Flag) bool {
-	if isFlagImplied(cmd, flag) {
-		return impliesKeyedAmounts(flag)
-	}
-	t := OfFlag(cmd, flag)
-	return t == KeyedAmount || t == AccountShare
-}
-
-// HasOptionalBeforeAmount reports whether the argument before a command's amount may be left out.
-// Call it after the flags are parsed.
-func HasOptionalBeforeAmount(cmd *cobra.Command) bool {
-	if areArgsImplied(cmd) {
-		return impliesOptionalBeforeAmount(cmd)
-	}
-	types := DeclaredArgs(cmd)
-	at := slices.Index(types, Amount)
-	if at < 1 {
-		return false
-	}
-	sharesReplaceAccount := types[at-1] == Account && cmd.Flags().Changed("share")
-	return sharesReplaceAccount || types[at-1] == AccountOrAmount
 }

@@ -15,19 +15,30 @@ import (
 // compatibility, their commands have the types that release fbf0d770 derived from names and help.
 // Do not add rules: acquired's own commands do not use them, because of DeclaredOnly.
 
-// namedText is Text as the argument of a listing, which then has no default.
+// namedText marks a plain argument of the verb "records", which then does not default to --project.
 const namedText Type = "named-text"
 
 var placeholder = regexp.MustCompile(`[A-Z]+`)
 
-// impliedArgs returns the types of a usage line's arguments, or nil if all are Text.
-func impliedArgs(cmd *cobra.Command) Args {
-	_, words, _ := strings.Cut(cmd.Use, " ")
-	var types Args
-	for word := range strings.FieldsSeq(words) {
+// serviceLoginHelp marks a --principal that is needed before there is a connection, so it is not looked up.
+const serviceLoginHelp = "the principal that --key belongs to"
+
+// argumentWords returns the words of a usage line between the verb and its flags.
+func argumentWords(cmd *cobra.Command) (words []string) {
+	_, rest, _ := strings.Cut(cmd.Use, " ")
+	for word := range strings.FieldsSeq(rest) {
 		if strings.HasPrefix(word, "--") || word == "[--" {
 			break
 		}
+		words = append(words, word)
+	}
+	return words
+}
+
+// impliedArgs returns the types of a usage line's arguments, or nil if all are Text.
+func impliedArgs(cmd *cobra.Command) Args {
+	var types Args
+	for _, word := range argumentWords(cmd) {
 		t := impliedArgument(cmd, word)
 		if strings.Contains(word, repeatedMark) {
 			t = Repeated(t)
@@ -58,13 +69,19 @@ func impliedArgument(cmd *cobra.Command, word string) Type {
 
 func impliedFlag(cmd *cobra.Command, flag *pflag.Flag) Type {
 	byName := impliedByName(cmd, "--"+flag.Name)
-	byHelp := impliedByHelp(flag.Usage)
-	isMoney := byName == Amount || byName == Price
-	switch {
-	case isMoney && flag.Value.Type() == "string":
-		return byName
-	case isMoney, byHelp != Text, flag.Value.Type() == "bool":
-		return byHelp
+	switch byName {
+	case Text, Month:
+		if byHelp := impliedByHelp(flag.Usage); byHelp != Text {
+			return byHelp
+		}
+	case Amount, Price:
+		if flag.Value.Type() != "string" {
+			return Text
+		}
+	case Principal:
+		if flag.Usage == serviceLoginHelp {
+			return Text
+		}
 	}
 	return byName
 }
@@ -81,8 +98,6 @@ func impliedByHelp(help string) Type {
 		return WholeDay
 	case strings.HasPrefix(help, "the last month"):
 		return Month
-	case help == "the principal that --key belongs to":
-		return Path
 	}
 	return Text
 }

@@ -26,7 +26,7 @@ var nameRules = []nameRule{
 	{"allocation project", "grant create import", "--from", Pool},
 	{"slurm", "import", "--from", Account},
 	{"slurm", "", "--to --into", Project},
-	{"slurm identity", "", "ACCOUNT --account", Path}, // of Slurm, or of an identity source
+	{"slurm identity", "", "ACCOUNT --account", Text}, // of Slurm, or of an identity source
 	{"slurm", "", "--allocations", Resource},
 	{"usage", "", "--category", Resource},
 	{"usage", "import", "--account", Project},
@@ -44,7 +44,7 @@ var nameRules = []nameRule{
 	{"claim resource", "", "PATH --part --under", Resource},
 	{"project", "levels set-levels", "PATH", NodeWithLevels},
 	{"project", "", "PATH", Project},
-	{"project", "", "ROLE --role", Path}, // a project's role is a name, not a path
+	{"project", "", "ROLE --role", Text}, // a project's role is a name, not a path
 	{"project", "", "--claim", Resource},
 
 	{"acl", "review", "PATH", Project},
@@ -68,7 +68,7 @@ var nameRules = []nameRule{
 	{"", "", "ROLE --role", Role},
 	{"", "", "ACCOUNT --account --payer --revenue --refund-to --pools", Account},
 	{"", "", "--delegate", Person},
-	{"", "login certificate", "PRINCIPAL --principal", Path},
+	{"", "login certificate", "PRINCIPAL --principal", Text},
 	{"", "", "PRINCIPAL --principal", Principal},
 
 	{"", "", "AMOUNT CEILING --add --amount --ceiling --daily-limit --max-cost --most --overdraft --reduce", Amount},
@@ -77,9 +77,6 @@ var nameRules = []nameRule{
 	{"", "", "HOLD", HoldID},
 	{"", "", "INVOICE OF", TransferID},
 	{"allocation", "", "ID", AllocationID},
-	{"", "", "CODE ASSET --asset", Asset},
-	{"", "", "PATH FROM TO RECIPIENT RECEIVABLE REVENUE PREFIX", Path},
-	{"", "", "--as --from --to --under --total --path --principals-under --paths-under --owner", Path},
 }
 
 // impliedByName returns the type of a word in a command's usage line, or of one of its flags.
@@ -98,4 +95,21 @@ func impliedByName(cmd *cobra.Command, word string) Type {
 
 func matches(list, word string) bool {
 	return list == "" || slices.Contains(strings.Fields(list), word)
+}
+
+const (
+	assetNames = "CODE ASSET --asset"
+	pathNames  = `PATH PRINCIPAL ACCOUNT FROM TO OF ROLE RECIPIENT RECEIVABLE REVENUE PREFIX --as --principal --role
+		--from --to --account --under --total --path --principals-under --paths-under --owner --refund-to`
+)
+
+// impliedCompletion returns what the shell offers for a word of a usage line, or for a flag.
+func impliedCompletion(word string) Type {
+	switch {
+	case matches(pathNames, word):
+		return Path
+	case matches(assetNames, word):
+		return Asset
+	}
+	return Text
 }
