@@ -24,3 +24,19 @@ func TestFilesFolder(t *testing.T) {
 		}
 	}
 }
+
+func TestSharedFilesMoveWithTheClusterDirectory(t *testing.T) {
+	f := testFolder{t, t.TempDir()}
+	_, err := clusterPlan{nodes: 3, hosts: []string{"127.0.0.1"}, basePort: defaultBasePort}.write(f.dir)
+	f.check(err)
+	cluster, err := ReadClusterFolder(f.dir)
+	f.check(err)
+	_, err = cluster.addNode(filepath.Join(f.dir, "node4"), addressesOf("node4", "127.0.0.1", 8400), false, f.reports(threeNodes...))
+	f.check(err)
+
+	moved := testFolder{t, filepath.Join(t.TempDir(), "moved")}
+	f.check(os.Rename(f.dir, moved.dir))
+	for _, id := range []string{"node1", "node4"} {
+		f.wantEqual("the folder of "+id, moved.config(id).filesFolder(), filepath.Join(moved.dir, sharedFilesFolder))
+	}
+}

@@ -115,6 +115,10 @@ func (f *clusterFolder) addNode(folder string, at nodeAddresses, standby bool, m
 	if err != nil {
 		return joinedNode{}, err
 	}
+	if node.config.folder, err = filepath.Abs(folder); err != nil {
+		return joinedNode{}, err
+	}
+	node.keepSharedFilesRelative()
 	err = cli.MakeFolder(folder, func(folder string) error { return writeNode(folder, node.config, f.Authority, node.files) })
 	if errors.Is(err, fault.Exists) {
 		return joinedNode{}, notEmptyError(folder)

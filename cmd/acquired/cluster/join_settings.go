@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"sync"
 
@@ -115,6 +116,14 @@ func (c AgentConfig) storedProfile() profile {
 	values := c.sharedSettings()
 	values[certificateSetting] = c.webCertificateID()
 	return profile{node: c.Node, standby: c.Standby, values: values}
+}
+
+// keepSharedFilesRelative lets you move or copy the directory of a cluster that runs on loopback.
+func (n *newNode) keepSharedFilesRelative() {
+	relative := filepath.Join("..", sharedFilesFolder)
+	if pki.IsLoopback(n.config.advertisedHost()) && n.config.Files.Folder == n.config.Path(relative) {
+		n.config.Files.Folder = relative
+	}
 }
 
 func (n *newNode) inheritSettings(models []profile) {
