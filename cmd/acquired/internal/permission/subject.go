@@ -22,7 +22,7 @@ func FindSubjects(ctx context.Context, c *client.Client, flag string, values []s
 }
 
 // findSubject returns the subject that a value of a flag names. A name without a directory must be that of
-// either a role or a user, because a wrong guess would give access to somebody else.
+// exactly one role, user or project, because a wrong guess would give access to somebody else.
 func findSubject(ctx context.Context, c *client.Client, flag, name string) (string, error) {
 	if name == everyone {
 		return everyone, nil
@@ -31,10 +31,10 @@ func findSubject(ctx context.Context, c *client.Client, flag, name string) (stri
 		return cli.ParsePath(name)
 	}
 	var found []string
-	for _, directory := range []string{"/role/", "/user/"} {
+	for _, directory := range []string{"/role/", "/user/", "/project/"} {
 		candidate, err := cli.ParsePath(directory + name)
 		if err != nil || name == "" {
-			return "", cli.Usage("--%s %q is not a path, the name of a role or a user, or %q", flag, name, everyone)
+			return "", cli.Usage("--%s %q is not a path, the name of a role, user or project, or %q", flag, name, everyone)
 		}
 		_, err = c.Acl.Describe(ctx, &pb.DescribeRequest{Path: candidate})
 		if err == nil {
@@ -53,8 +53,8 @@ func findSubject(ctx context.Context, c *client.Client, flag, name string) (stri
 	}
 	switch len(found) {
 	case 0:
-		refusal := fault.NotFound.New("no role or user that you can see is named %q", name)
-		return "", cli.WithHint(refusal, "use the full path, such as /project/%s or /workload/%[1]s", name)
+		refusal := fault.NotFound.New("no role, user or project that you can see is named %q", name)
+		return "", cli.WithHint(refusal, "use the full path, such as /workload/%s", name)
 	case 1:
 		return found[0], nil
 	}
