@@ -123,7 +123,7 @@ var mutants = []mutant{
 	{"unknown-reported-as-definite", []edit{{store + "propose.go",
 		`call.LeaderChange(fault.Unknown, "%v", err)`,
 		`call.LeaderChange(fault.Definite, "%v", err)`,
-	}}, repeatedly("one-way")},
+	}}, test{"server", "TestOutcomeThatTheLeaderDoesNotKnow", ""}},
 	{"forwarded-callers-mixed-up", []edit{{store + "forward.go",
 		"Commands: entry.Commands}",
 		"Commands: func() []*statev1.Command { for _, c := range entry.Commands { c.Caller = entry.Commands[0].Caller }; return entry.Commands }()}",
