@@ -28,7 +28,7 @@ const (
 
 // knownFormat is the newest cluster format whose terms this client knows. A newer cluster answers
 // in those terms.
-const knownFormat = "7"
+const knownFormat = "8"
 
 // maxRequestID is the length of the longest request id, in bytes.
 const maxRequestID = 64

@@ -24,6 +24,7 @@ func TestFormatOf(t *testing.T) {
 		"usage.reserve":                      5,
 		"acquired.state.v1.Entry.entropy":    5,
 		"batch.transact":                     6,
+		"permission.grant":                   7,
 		"acquired.v1.Issuer.never_released":  system.Format,
 	} {
 		if got := system.FormatOf(name); got != want {

@@ -669,7 +669,9 @@ class BatchService(Service):
         "command" name the step. Requires format 6. From format 7, if a permanent id, such as that of a
         transfer, shows that a step was done before, no step without a new id may change anything. If one
         would, the call fails as "conflict". This and any other refusal of such a transaction has the detail
-        "repeated_step", unless it has a new id, or a refused step has an id that may be new.
+        "repeated_step", unless it has a new id, or a refused step has an id that may be new. The detail
+        names the step whose id was used before. It means "already done" only if that id belongs to this
+        order alone.
 
         steps: The request messages of 1 to 100 calls, 1 MiB in all. In JSON, a step is the call's request
         with its type: {"@type": "acquired.v1.OpenAccountRequest", "path": "/account/a", "asset": "EUR"}.

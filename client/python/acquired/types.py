@@ -189,6 +189,10 @@ class CheckResponse:
     """The principal may View the path and perform the operation."""
     visible: bool = False
     """The path exists and the principal may View it."""
+    reason: str = ""
+    """"key_limit" if the answer is no because the question is outside the limits of the caller's access
+    key. The principal may still have the permission. Otherwise empty.
+    """
 
 
 @dc.dataclass
@@ -205,6 +209,10 @@ class CheckManyResponse:
     allowed: t.List[int] = dc.field(default_factory=builtins.list)
     """For each path, in order: bit i is set if operation i is allowed."""
     visible: t.List[bool] = dc.field(default_factory=builtins.list)
+    reasons: t.List[str] = dc.field(default_factory=builtins.list)
+    """For each path, in order: the reason of CheckResponse, if one of the operations has it. The list is
+    empty if no path has a reason.
+    """
 
 
 @dc.dataclass

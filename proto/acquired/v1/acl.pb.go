@@ -1068,7 +1068,10 @@ type CheckResponse struct {
 	// The principal may View the path and perform the operation.
 	Allowed bool `protobuf:"varint,1,opt,name=allowed,proto3" json:"allowed,omitempty"`
 	// The path exists and the principal may View it.
-	Visible       bool `protobuf:"varint,2,opt,name=visible,proto3" json:"visible,omitempty"`
+	Visible bool `protobuf:"varint,2,opt,name=visible,proto3" json:"visible,omitempty"`
+	// "key_limit" if the answer is no because the question is outside the limits of the caller's access key.
+	// The principal may still have the permission. Otherwise empty.
+	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1115,6 +1118,13 @@ func (x *CheckResponse) GetVisible() bool {
 		return x.Visible
 	}
 	return false
+}
+
+func (x *CheckResponse) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
 }
 
 type CheckManyRequest struct {
@@ -1182,8 +1192,11 @@ func (x *CheckManyRequest) GetOperations() []string {
 type CheckManyResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// For each path, in order: bit i is set if operation i is allowed.
-	Allowed       []uint32 `protobuf:"varint,1,rep,packed,name=allowed,proto3" json:"allowed,omitempty"`
-	Visible       []bool   `protobuf:"varint,2,rep,packed,name=visible,proto3" json:"visible,omitempty"`
+	Allowed []uint32 `protobuf:"varint,1,rep,packed,name=allowed,proto3" json:"allowed,omitempty"`
+	Visible []bool   `protobuf:"varint,2,rep,packed,name=visible,proto3" json:"visible,omitempty"`
+	// For each path, in order: the reason of CheckResponse, if one of the operations has it. The list is empty if
+	// no path has a reason.
+	Reasons       []string `protobuf:"bytes,3,rep,name=reasons,proto3" json:"reasons,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1228,6 +1241,13 @@ func (x *CheckManyResponse) GetAllowed() []uint32 {
 func (x *CheckManyResponse) GetVisible() []bool {
 	if x != nil {
 		return x.Visible
+	}
+	return nil
+}
+
+func (x *CheckManyResponse) GetReasons() []string {
+	if x != nil {
+		return x.Reasons
 	}
 	return nil
 }
@@ -3101,19 +3121,21 @@ const file_acquired_v1_acl_proto_rawDesc = "" +
 	"\fCheckRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1c\n" +
 	"\toperation\x18\x02 \x01(\tR\toperation\x12\x12\n" +
-	"\x04path\x18\x03 \x01(\tR\x04path\"C\n" +
+	"\x04path\x18\x03 \x01(\tR\x04path\"a\n" +
 	"\rCheckResponse\x12\x18\n" +
 	"\aallowed\x18\x01 \x01(\bR\aallowed\x12\x18\n" +
-	"\avisible\x18\x02 \x01(\bR\avisible\"f\n" +
+	"\avisible\x18\x02 \x01(\bR\avisible\x12\x1c\n" +
+	"\x06reason\x18\x03 \x01(\tB\x04\x80\xa6&\x01R\x06reason\"f\n" +
 	"\x10CheckManyRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05paths\x18\x02 \x03(\tR\x05paths\x12\x1e\n" +
 	"\n" +
 	"operations\x18\x03 \x03(\tR\n" +
-	"operations\"G\n" +
+	"operations\"g\n" +
 	"\x11CheckManyResponse\x12\x18\n" +
 	"\aallowed\x18\x01 \x03(\rR\aallowed\x12\x18\n" +
-	"\avisible\x18\x02 \x03(\bR\avisible\"`\n" +
+	"\avisible\x18\x02 \x03(\bR\avisible\x12\x1e\n" +
+	"\areasons\x18\x03 \x03(\tB\x04\x80\xa6&\x01R\areasons\"`\n" +
 	"\x0eExplainRequest\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1c\n" +
 	"\toperation\x18\x02 \x01(\tR\toperation\x12\x12\n" +

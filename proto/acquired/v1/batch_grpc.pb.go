@@ -45,7 +45,8 @@ type BatchClient interface {
 	// From format 7, if a permanent id, such as that of a transfer, shows that a step was done before, no
 	// step without a new id may change anything. If one would, the call fails as "conflict". This and any other
 	// refusal of such a transaction has the detail "repeated_step", unless it has a new id, or a refused step
-	// has an id that may be new.
+	// has an id that may be new. The detail names the step whose id was used before. It means "already done"
+	// only if that id belongs to this order alone.
 	Transact(ctx context.Context, in *TransactRequest, opts ...grpc.CallOption) (*TransactResponse, error)
 }
 
@@ -108,7 +109,8 @@ type BatchServer interface {
 	// From format 7, if a permanent id, such as that of a transfer, shows that a step was done before, no
 	// step without a new id may change anything. If one would, the call fails as "conflict". This and any other
 	// refusal of such a transaction has the detail "repeated_step", unless it has a new id, or a refused step
-	// has an id that may be new.
+	// has an id that may be new. The detail names the step whose id was used before. It means "already done"
+	// only if that id belongs to this order alone.
 	Transact(context.Context, *TransactRequest) (*TransactResponse, error)
 	mustEmbedUnimplementedBatchServer()
 }
