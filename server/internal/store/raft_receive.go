@@ -86,7 +86,13 @@ func (r *receiver) run() {
 
 // commitBeforeAppending lets the node apply earlier entries while it syncs new ones. The library looks
 // at a request's commit index only after the sync.
+//
+// An entry of an earlier term is left to the library, which stores the leader's term first. Otherwise
+// stopIfContradicted could judge a deposed leader by an entry that was committed after its term.
 func (r *receiver) commitBeforeAppending(request *raft.AppendEntriesRequest) {
+	if request.PrevLogTerm != request.Term {
+		return
+	}
 	if len(request.Entries) > 0 && request.PrevLogEntry <= request.LeaderCommitIndex {
 		r.announceCommit(entryID{request.PrevLogEntry, request.PrevLogTerm})
 	}

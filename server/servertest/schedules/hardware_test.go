@@ -48,6 +48,12 @@ func (h *hardware) setSyncTime(d time.Duration) { h.locked(func() { h.syncTime =
 
 func (h *hardware) stall() { h.locked(func() { h.stalled = make(chan struct{}) }) }
 
+func (h *hardware) isSyncing() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.unsyncedFile != ""
+}
+
 func (h *hardware) resume() {
 	h.locked(func() {
 		if h.stalled != nil {

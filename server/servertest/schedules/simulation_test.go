@@ -134,7 +134,7 @@ func (s *simulation) transfer(ctx context.Context, leader, to string) error {
 	return err
 }
 
-// roles returns the leader and the followers of a cluster of three.
+// roles returns the leader and two followers.
 func (s *simulation) roles() (leader, first, second string) {
 	leader, _ = s.invariants.latest()
 	var followers []string
