@@ -20,7 +20,7 @@
 # A mistake in these variables must not create a second cluster, or a second node on one machine.
 - name: Refuse a machine whose node is not in the cluster directory
   ansible.builtin.shell: |
-    for config in /var/lib/acquired/*/agent.yaml; do
+    for config in {{ acquired_node_dir | dirname }}/*/agent.yaml; do
       test -e "$config" || continue
       test "$config" = {{ acquired_node_dir }}/agent.yaml && {{ (acquired_source_dir is directory) | lower }} && continue
       echo "This machine has $config, which is not from the cluster directory. Check acquired_cluster_dir and acquired_node." >&2
@@ -30,10 +30,12 @@
   check_mode: false
 
 # An outdated cluster directory would undo a rotation. With another sealing key, a node could not decrypt its data.
+# The script reads all its input first, because Ansible fails a task whose input it cannot write.
 - name: Refuse to replace a key that this role has not copied, or any sealing key
   ansible.builtin.shell: |
+    sums=$(cat)
     cd {{ acquired_node_dir }} 2>/dev/null || exit 0
-    while read -r wanted name; do
+    printf '%s\n' "$sums" | while read -r wanted name; do
       test -f "$name" || continue
       found=$(sha256sum "$name")
       test "$found" = "$wanted  $name" && continue

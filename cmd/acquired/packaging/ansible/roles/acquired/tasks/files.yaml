@@ -26,4 +26,4 @@
     {{ acquired_cli }} cluster join {{ acquired_member.node }} --files {{ acquired_cluster_dir | quote }} --if-not-exists
     --host {{ acquired_member.address }} {{ '--standby' if acquired_member.standby else '' }}
   register: acquired_join
-  changed_when: acquired_join.rc == 0 and (acquired_join.stdout | from_json).changed
+  changed_when: acquired_join.rc == 0 and (acquired_join.stdout | from_json).changed | bool
