@@ -163,8 +163,8 @@ INSTALLED = ./jepsen/installed -args -package $(CURDIR)/dist/installed/current/*
 test-debian-package: packages-to-install ## boot a Debian, and run, upgrade and crash the package under systemd; needs root, debootstrap and systemd-container
 	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v -run '^TestPackage$$' $(INSTALLED)
 
-test-ansible: packages-to-install ## form and upgrade a cluster of such machines with the Ansible role; also needs ansible-core
-	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 60m -v -run '^TestAnsible$$' $(INSTALLED)
+test-ansible: packages-to-install ## form and upgrade a cluster of such machines with the Ansible role; also needs make programs: ANSIBLE=debian or newest selects one
+	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -timeout 90m -v -run '^TestAnsible$$/$(ANSIBLE)' $(INSTALLED)
 
 test-restore-points: ## restore to random points of all histories that the last release recorded
 	go test -count 1 -timeout 60m -v -run '^TestRestorePoints$$' ./server/internal/store -args -histories 1000

@@ -15,7 +15,7 @@ import (
 )
 
 // playbook runs the role as the package ships it.
-const playbook = "ansible-playbook -i inventory.yaml current/usr/share/doc/acquired/ansible/site.yaml "
+const playbook = "./ansible-playbook -i inventory.yaml current/usr/share/doc/acquired/ansible/site.yaml "
 
 // ansibleSite has three machines for voters, and one for a standby.
 type ansibleSite struct{ *network }
@@ -27,8 +27,16 @@ func TestAnsible(t *testing.T) {
 	if *currentPackage == "" || *releasedPackage == "" {
 		t.Skip("it boots four Debians: run make test-ansible")
 	}
-	estate.Need(t, "debootstrap", "systemd-nspawn", "nsenter", "pgrep", "ip", "ssh", "ansible-playbook")
-	s := ansibleSite{newNetwork(t, voters+1)}
+	estate.Need(t, "debootstrap", "systemd-nspawn", "nsenter", "pgrep", "ip", "ssh")
+	debian := debianWith(t, serverPackages)
+	withEachAnsible(t, func(t *testing.T, ansible string) {
+		s := ansibleSite{newNetwork(t, debian, voters+1)}
+		onHost(t, "ln", "-s", ansible, filepath.Join(s.dir, "ansible-playbook"))
+		s.playAll(t)
+	})
+}
+
+func (s ansibleSite) playAll(t *testing.T) {
 	if err := os.CopyFS(s.dir, os.DirFS("testdata/ansible")); err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +63,7 @@ func (s ansibleSite) form(t *testing.T) {
 	s.wantHarmlessFailure(t, "--limit ada", "has no cluster yet")
 	s.converge(t, "")
 	s.wantInStatus(t, `"suffrage": "voter"`, voters)
-	s.must(t, playbook+"--check --diff")
+	wantNoDeprecation(t, s.must(t, playbook+"--check --diff"))
 }
 
 func (s ansibleSite) mistakes(t *testing.T) {
@@ -149,7 +157,7 @@ func (s ansibleSite) installLastRelease(t *testing.T) {
 // converge runs the role twice, and requires that the second run changes nothing.
 func (s ansibleSite) converge(t *testing.T, arguments string) {
 	t.Helper()
-	s.must(t, playbook+arguments)
+	wantNoDeprecation(t, s.must(t, playbook+arguments))
 	before := s.agents(t)
 	output := s.must(t, playbook+arguments)
 	recaps := strings.Count(output, " changed=")

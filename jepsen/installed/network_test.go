@@ -18,7 +18,7 @@ type network struct {
 
 func addressOf(machine int) string { return fmt.Sprintf("10.96.0.%d", machine+1) }
 
-func newNetwork(t *testing.T, machines int) *network {
+func newNetwork(t *testing.T, debian string, machines int) *network {
 	n := &network{name: fmt.Sprint("acquired-installed-", os.Getpid()), dir: t.TempDir()}
 	onHost(t, "ip", "netns", "add", n.name)
 	t.Cleanup(func() {
@@ -32,7 +32,6 @@ func newNetwork(t *testing.T, machines int) *network {
 	ip("address", "add", "10.96.0.254/24", "dev", "bridge0")
 	onHost(t, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", filepath.Join(n.dir, "key"))
 
-	debian := debianWith(t, serverPackages)
 	for i := range machines {
 		m := newMachine(t, debian)
 		m.copyIn(t, filepath.Join(n.dir, "key.pub"), "key.pub")
