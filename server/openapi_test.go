@@ -58,6 +58,69 @@ func TestOpenAPI(t *testing.T) {
 	}
 }
 
+// Releases add fields to answers, and a client that validates them must go on working.
+func TestOpenAPIAllowsFurtherFieldsInAnswers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := servertest.Start(t, servertest.Options{Nodes: 1, Configure: withHTTPS})
+		described := loadOpenAPI(t, overHTTPS(t, cluster, "node1", nil))
+		inAnswers := make(map[*openapi3.Schema]string)
+		for path, item := range described.Paths.Map() {
+			for _, operation := range item.Operations() {
+				for status, response := range operation.Responses.Map() {
+					for _, content := range response.Value.Content {
+						collectSchemas(inAnswers, content.Schema, path+" "+status)
+					}
+				}
+			}
+		}
+		for schema, where := range inAnswers {
+			further := schema.AdditionalProperties
+			isOpen := further.Schema != nil || further.Has != nil && *further.Has
+			if schema.Type.Is("object") && !isOpen {
+				t.Errorf("%s does not say that it allows further fields", where)
+			}
+		}
+		for _, name := range []string{"Problem", "WatchResponse", "Annotation"} { // an error, a stream, and a part of requests too
+			if inAnswers[described.Components.Schemas[name].Value] == "" {
+				t.Errorf("%s was not checked", name)
+			}
+		}
+		for name, schema := range described.Components.Schemas {
+			allowsFurther := schema.Value.AdditionalProperties.Has
+			if inAnswers[schema.Value] == "" && (allowsFurther == nil || *allowsFurther) {
+				t.Errorf("%s is only in requests, and allows fields that the node refuses", name)
+			}
+		}
+	})
+}
+
+func loadOpenAPI(t *testing.T, node *rester) *openapi3.T {
+	t.Helper()
+	described, err := openapi3.NewLoader().LoadFromData(node.ask("GET", "/v1/openapi.json", nil).body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return described
+}
+
+// collectSchemas adds a schema and all those within it, each with a place where it occurs.
+func collectSchemas(found map[*openapi3.Schema]string, ref *openapi3.SchemaRef, where string) {
+	if ref == nil || found[ref.Value] != "" {
+		return
+	}
+	schema := ref.Value
+	found[schema] = where
+	for name, property := range schema.Properties {
+		collectSchemas(found, property, where+"."+name)
+	}
+	for _, part := range schema.AllOf {
+		collectSchemas(found, part, where)
+	}
+	collectSchemas(found, schema.Items, where)
+	collectSchemas(found, schema.AdditionalProperties.Schema, where)
+}
+
 func TestAllowedOrigins(t *testing.T) {
 	t.Parallel()
 	const portal = "https://portal.example.org"

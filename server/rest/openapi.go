@@ -23,11 +23,13 @@ type object = map[string]any
 type describer struct {
 	says    map[string]string // comments, by the name of what they are about
 	schemas object
+	// opened has the messages whose schemas allow further fields.
+	opened map[protoreflect.FullName]bool
 }
 
 // describe gives the OpenAPI document of the calls.
 func (h *Handler) describe() []byte {
-	d := describer{says: comments(sources.Files), schemas: object{}}
+	d := describer{says: comments(sources.Files), schemas: object{}, opened: make(map[protoreflect.FullName]bool)}
 	paths, services := object{}, make(map[string]bool)
 	for _, path := range slices.Sorted(maps.Keys(h.calls)) {
 		paths[path], services[string(h.calls[path].method.Parent().Name())] = d.path(h.calls[path]), true
@@ -37,7 +39,7 @@ func (h *Handler) describe() []byte {
 		tags = append(tags, object{"name": name, "description": cmp.Or(d.says[name], name)})
 	}
 	d.schemas["Problem"] = object{
-		"type": "object", "description": "A refusal, as in RFC 9457.",
+		"type": "object", "description": "A refusal, as in RFC 9457.", "additionalProperties": true,
 		"required": []string{"type", "title", "status", "detail"},
 		"properties": object{
 			"type":    object{"type": "string", "description": "urn:acquired:fault: and the kind."},
@@ -104,9 +106,9 @@ func (d *describer) operation(c *call, verb string) object {
 	kind, schema := "application/octet-stream", object{"type": "string", "format": "binary"}
 	switch {
 	case !c.method.IsStreamingServer():
-		kind, schema = "application/json", d.message(c.method.Output())
+		kind, schema = "application/json", d.answer(c.method.Output())
 	case !raw(c.method.Output()):
-		kind, schema = "application/x-ndjson", d.message(c.method.Output())
+		kind, schema = "application/x-ndjson", d.answer(c.method.Output())
 	}
 	operation := object{
 		"operationId": strings.ToLower(verb) + service + string(c.method.Name()), "tags": []string{service},
@@ -184,6 +186,31 @@ func (d *describer) message(m protoreflect.MessageDescriptor) object {
 		properties[string(f.Name())] = property
 	}
 	return reference("schemas", name)
+}
+
+// answer is message for the response of a call.
+func (d *describer) answer(m protoreflect.MessageDescriptor) object {
+	schema := d.message(m)
+	d.allowFurtherFields(m)
+	return schema
+}
+
+// allowFurtherFields opens the schemas of an answer and of the messages in it, because releases add fields.
+// It says so explicitly: some generators take a schema for closed unless it does. Schemas that only requests
+// use stay closed, as a node refuses unknown fields.
+func (d *describer) allowFurtherFields(m protoreflect.MessageDescriptor) {
+	if d.opened[m.FullName()] {
+		return
+	}
+	d.opened[m.FullName()] = true
+	if schema, ok := d.schemas[nested(m)].(object); ok { // map entries and Any have none
+		schema["additionalProperties"] = true
+	}
+	for i := range m.Fields().Len() {
+		if inner := m.Fields().Get(i).Message(); inner != nil {
+			d.allowFurtherFields(inner)
+		}
+	}
 }
 
 func (d *describer) field(f protoreflect.FieldDescriptor) object {
