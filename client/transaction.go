@@ -91,6 +91,9 @@ func NewTransaction(conn grpc.ClientConnInterface) *Transaction {
 // id can take effect. If there are none, Commit either succeeds and sets [Transaction.Repeated], or fails with
 // the detail "repeated_step". The refusal of a step with an id lacks that detail, because the id may be new.
 // This requires format 7.
+//
+// The detail names a step whose id was used before. It means "already done" only if that id belongs to this
+// order alone, so make a call that several orders share, such as a named job, outside the transaction.
 func (tx *Transaction) Commit(ctx context.Context, options ...grpc.CallOption) error {
 	return tx.send(ctx, &pb.TransactRequest{Steps: tx.steps}, options)
 }

@@ -110,7 +110,8 @@ func (r *repeatTracker) explain(refusal error, steps []*anypb.Any) error {
 	}
 	explained := &fault.Fault{Kind: f.Kind, Details: f.Details}
 	explained.Message = fmt.Sprintf("%s; step %d was done before (%s)", f.Message, repeated.position, repeated.id)
-	// Programs take the detail to mean that nothing is left to do.
+	// The detail only names a step whose id was used before. A program whose order alone has that id takes it
+	// to mean that nothing is left to do, so it is left out if another id is or may be new.
 	if r.hasNewID {
 		explained.Message += ", but the transaction also has a new id: send the new work without the old"
 		return explained
