@@ -28,7 +28,8 @@ import (
 // their errors, because those two return the first one.
 //
 // All steps have the token and the request id of the context of Commit. It refuses a step whose own context
-// has another [WithToken] or [WithRequestID].
+// has another [WithToken] or [WithRequestID]. Once the cluster has refused a step, you can call Commit again
+// with any new request id. If that commit succeeds, or its outcome is unknown, the steps keep its id.
 //
 // It is a grpc.ClientConnInterface, for the services that have no field. It is not safe for concurrent use.
 type Transaction struct {
@@ -53,9 +54,10 @@ type Transaction struct {
 
 	batch      pb.BatchClient
 	steps      []*anypb.Any
-	identities []callIdentity
+	identities []stepIdentity
 	responses  []proto.Message
 	repeated   bool
+	committed  bool // some Commit has succeeded
 	err        error
 }
 
@@ -115,10 +117,14 @@ func (tx *Transaction) send(ctx context.Context, req *pb.TransactRequest, option
 	if tx.err != nil {
 		return tx.err
 	}
-	if err := checkStepIdentities(ctx, tx.identities, req.DryRun); err != nil {
+	identity := identityOf(ctx)
+	if err := checkStepIdentities(identity, tx.identities, req.DryRun); err != nil {
 		return err
 	}
 	res, err := tx.batch.Transact(ctx, req, options...)
+	if !req.DryRun {
+		tx.recordCommit(identity, err)
+	}
 	if err != nil {
 		return err
 	}
@@ -159,7 +165,7 @@ func (tx *Transaction) Invoke(ctx context.Context, name string, request, respons
 		return tx.refuse("request of %s: %v", m.Command, err)
 	}
 	tx.steps = append(tx.steps, step)
-	tx.identities = append(tx.identities, identityOf(ctx))
+	tx.identities = append(tx.identities, stepIdentity{callIdentity: identityOf(ctx)})
 	tx.responses = append(tx.responses, res)
 	return nil
 }

@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"crypto/rand"
+	"errors"
 	"slices"
 	"strconv"
 
@@ -28,22 +30,65 @@ func identityOf(ctx context.Context) callIdentity {
 	return identity
 }
 
+// A stepIdentity is what a step requires of the context of Commit.
+type stepIdentity struct {
+	callIdentity
+	// allowsNewID is set once the cluster has refused a step, until a later commit may have been applied.
+	allowsNewID bool
+}
+
 // checkStepIdentities refuses a step whose token or request id would be dropped, because the transaction is
-// sent with those of ctx. A dry run stores nothing under its request id, so it may have any.
-func checkStepIdentities(ctx context.Context, steps []callIdentity, dryRun bool) error {
-	commit := identityOf(ctx)
+// sent with those of commit. A dry run stores nothing under its request id, so it may have any.
+func checkStepIdentities(commit callIdentity, steps []stepIdentity, dryRun bool) error {
 	for i, step := range steps {
-		var what string
+		var what, exception string
 		switch {
 		case len(step.tokens) > 0 && !slices.Equal(step.tokens, commit.tokens):
 			what = "token"
-		case len(step.requestIDs) > 0 && !slices.Equal(step.requestIDs, commit.requestIDs) && !dryRun:
-			what = "request id"
+		case len(step.requestIDs) > 0 && !slices.Equal(step.requestIDs, commit.requestIDs) && !dryRun && !step.allowsNewID:
+			what, exception = "request id", ", and only a commit that was refused at a step can be repeated with a new id"
 		default:
 			continue
 		}
-		refusal := fault.Invalid.New("step %d: its %s differs from the transaction's: all steps share that of the context of Commit or DryRun", i, what)
+		refusal := fault.Invalid.New("step %d: its %s differs from the transaction's: all steps share that of the context of Commit or DryRun%s", i, what, exception)
 		return refusal.With("step", strconv.Itoa(i))
 	}
 	return nil
+}
+
+// recordCommit decides from the result of a commit which request id the next one may have. The cluster
+// stores a refusal under its id, so another attempt needs a new one. After a commit that may have been
+// applied, a new id could apply the steps twice.
+func (tx *Transaction) recordCommit(commit callIdentity, err error) {
+	err = fault.FromGRPC(err) // the connection need not be a Client
+	if err == nil {
+		tx.committed = true
+	}
+	switch {
+	case err == nil || fault.OutcomeOf(err) == fault.Unknown:
+		tx.requireRequestID(commit.requestIDs)
+	case isStepRefusal(err) && !tx.committed:
+		for i := range tx.identities {
+			tx.identities[i].allowsNewID = len(tx.identities[i].requestIDs) > 0
+		}
+	}
+}
+
+// requireRequestID gives the id of a commit to the steps that allowed a new one.
+func (tx *Transaction) requireRequestID(ids []string) {
+	if len(ids) == 0 {
+		ids = []string{rand.Text()} // like the id that was generated for the commit, no later one has it
+	}
+	for i := range tx.identities {
+		if step := &tx.identities[i]; step.allowsNewID {
+			step.requestIDs, step.allowsNewID = ids, false
+		}
+	}
+}
+
+// isStepRefusal reports whether the cluster refused a step. An unavailable step is not refused: it can be
+// retried with the same request id, and says nothing about earlier attempts.
+func isStepRefusal(err error) bool {
+	f, ok := errors.AsType[*fault.Fault](err)
+	return ok && f.Kind != fault.Unavailable && f.Details["step"] != ""
 }
