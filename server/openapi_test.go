@@ -3,6 +3,7 @@
 package server_test
 
 import (
+	"encoding/json"
 	"net/http"
 	"os"
 	"os/exec"
@@ -119,6 +120,34 @@ func collectSchemas(found map[*openapi3.Schema]string, ref *openapi3.SchemaRef, 
 	}
 	collectSchemas(found, schema.Items, where)
 	collectSchemas(found, schema.AdditionalProperties.Schema, where)
+}
+
+// Clients that were generated at format 7 refuse a check's answer if it has a further field.
+func TestRESTOmitsAnEmptyReason(t *testing.T) {
+	testKeySite(t, func(t *testing.T, s *keySite) {
+		described, key := loadOpenAPI(t, s.rest), s.keyUnder(s.lab.dataset)
+		for _, test := range []struct{ call, query, want string }{
+			{"check", "operation=Read&path=/data/lab", `{"allowed":true,"visible":true}`},
+			{"check", "operation=Read&path=/data/lab/none", `{"allowed":false,"visible":false}`},
+			{"check", "operation=Read&path=/data/zeta", `{"allowed":false,"reason":"key_limit","visible":false}`},
+			{"check-many", "operations=Read", `{"allowed":[],"visible":[]}`},
+			{"check-many", "operations=Read&paths=/data/lab", `{"allowed":[1],"visible":[true]}`},
+			{"check-many", "operations=Read&paths=/data/lab&paths=/data/zeta", `{"allowed":[1,0],"reasons":["","key_limit"],"visible":[true,false]}`},
+		} {
+			path := "/v1/acl/" + test.call
+			var answer any
+			if err := json.Unmarshal(s.askHTTP(key, "GET", path+"?"+test.query).body, &answer); err != nil {
+				t.Fatal(err)
+			}
+			if got, _ := json.Marshal(answer); string(got) != test.want {
+				t.Errorf("%s?%s: got %s, want %s", path, test.query, got, test.want)
+			}
+			schema := described.Paths.Value(path).Get.Responses.Status(http.StatusOK).Value.Content.Get("application/json").Schema
+			if err := schema.Value.VisitJSON(answer); err != nil {
+				t.Errorf("%s?%s contradicts the description: %v", path, test.query, err)
+			}
+		}
+	})
 }
 
 func TestAllowedOrigins(t *testing.T) {

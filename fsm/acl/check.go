@@ -1,6 +1,8 @@
 package acl
 
 import (
+	"slices"
+
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/internal/keylimit"
@@ -89,6 +91,12 @@ func (q *question) exceedsReadOnlyKey(o command.Operation) bool {
 	return q.about.limits.IsReadOnly() && o != command.View && o != command.Read && o != command.Audit
 }
 
+// exceedsKey reports whether the limits of the asker's key make the answer no. It looks neither at the node nor
+// at anybody's permissions, so it does not reveal whether the path exists.
+func (q *question) exceedsKey(o command.Operation, p path.Path) bool {
+	return !q.limits.Covers(q.about.r, p) || q.exceedsReadOnlyKey(o)
+}
+
 func answerCheck(v *command.Reading, req *pb.CheckRequest) (*pb.CheckResponse, error) {
 	q, err := ask(v, req.Principal)
 	if err != nil {
@@ -102,8 +110,12 @@ func answerCheck(v *command.Reading, req *pb.CheckRequest) (*pb.CheckResponse, e
 	if err != nil {
 		return nil, err
 	}
-	allowed, visible := q.check(o, p)
-	return &pb.CheckResponse{Allowed: allowed, Visible: visible}, nil
+	res := &pb.CheckResponse{}
+	res.Allowed, res.Visible = q.check(o, p)
+	if q.exceedsKey(o, p) {
+		res.Reason = keylimit.Reason
+	}
+	return res, nil
 }
 
 func answerCheckMany(v *command.Reading, req *pb.CheckManyRequest) (*pb.CheckManyResponse, error) {
@@ -121,10 +133,17 @@ func answerCheckMany(v *command.Reading, req *pb.CheckManyRequest) (*pb.CheckMan
 		operations = append(operations, o)
 	}
 	res := &pb.CheckManyResponse{Allowed: make([]uint32, len(req.Paths)), Visible: make([]bool, len(req.Paths))}
+	exceedsReadOnlyKey := slices.ContainsFunc(operations, q.exceedsReadOnlyKey)
 	for i, name := range req.Paths {
 		p, err := path.Parse(name)
 		if err != nil {
 			return nil, err
+		}
+		if exceedsReadOnlyKey || q.exceedsKey(command.View, p) {
+			if res.Reasons == nil {
+				res.Reasons = make([]string, len(req.Paths))
+			}
+			res.Reasons[i] = keylimit.Reason
 		}
 		for j, o := range operations {
 			allowed, visible := q.check(o, p)
@@ -151,6 +170,10 @@ func answerCapabilities(v *command.Reading, req *pb.CapabilitiesRequest) (*pb.Ca
 	p, err := path.Parse(req.Path)
 	if err != nil {
 		return nil, err
+	}
+	if q.exceedsKey(command.View, p) {
+		outside := fault.NotFound.New("nothing at %s within the limits of the access key", p)
+		return nil, outside.With("path", string(p)).With("reason", keylimit.Reason)
 	}
 	if _, visible := q.check(command.View, p); !visible {
 		return nil, command.NotFound(p)

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"encoding/json"
 	"net/url"
 	"slices"
 	"strconv"
@@ -17,10 +18,28 @@ import (
 // maxDepth is how deep a request is nested.
 const maxDepth = 100
 
-// toJSON gives the message with all its fields, under the names of the .proto files, which
-// the command line has too.
+// omittedIfEmpty names, by response, a field that is only sent if it has a value. Up to format 7, the
+// OpenAPI document forbade further fields, so a client that was generated from it would refuse every check.
+var omittedIfEmpty = map[protoreflect.Name]protoreflect.Name{"CheckResponse": "reason", "CheckManyResponse": "reasons"}
+
+// toJSON gives the message with all its fields but those of omittedIfEmpty, under the names of the .proto
+// files, which the command line has too.
 func toJSON(m proto.Message) ([]byte, error) {
-	return protojson.MarshalOptions{EmitDefaultValues: true, UseProtoNames: true}.Marshal(m)
+	b, err := protojson.MarshalOptions{EmitDefaultValues: true, UseProtoNames: true}.Marshal(m)
+	if err != nil {
+		return nil, err
+	}
+	message := m.ProtoReflect()
+	name, ok := omittedIfEmpty[message.Descriptor().Name()]
+	if !ok || message.Has(message.Descriptor().Fields().ByName(name)) {
+		return b, nil
+	}
+	var fields map[protoreflect.Name]json.RawMessage
+	if err := json.Unmarshal(b, &fields); err != nil {
+		return nil, err
+	}
+	delete(fields, name)
+	return json.Marshal(fields)
 }
 
 func fromJSON(b []byte, into proto.Message, maxElements int, memory reserver) error {

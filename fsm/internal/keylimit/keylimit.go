@@ -17,6 +17,9 @@ import (
 // MaxPaths is the number of paths to which a key can be limited.
 const MaxPaths = 64
 
+// Reason marks a refusal, or the answer to a check, that is due to the limits of a key.
+const Reason = "key_limit"
+
 // Limits are those of one key. All methods accept nil, which limits nothing.
 type Limits struct {
 	ReadOnly bool
@@ -141,5 +144,5 @@ func (l *Limits) Paths(r kv.Reader) (paths []string) {
 func errReadOnly() error { return refusal("the access key is read-only") }
 
 func refusal(format string, args ...any) error {
-	return fault.Denied.New(format, args...).With("reason", "key_limit")
+	return fault.Denied.New(format, args...).With("reason", Reason)
 }

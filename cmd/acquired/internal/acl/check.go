@@ -26,17 +26,27 @@ type checked struct {
 	Allowed   bool   `json:"allowed"`
 	// Visible: the path exists and the principal may View it.
 	Visible bool `json:"visible"`
+	// Reason is "key_limit" if the question is outside the limits of the caller's access key. In CSV, it
+	// would move the columns that a check of the past adds.
+	Reason string `json:"reason,omitempty" csv:"-"`
 }
 
 func (c checked) Table(w io.Writer) {
 	cli.Row(w, "allowed", cli.YesNo(c.Allowed))
 	cli.Row(w, "visible", cli.YesNo(c.Visible))
+	if c.Reason != "" {
+		cli.Row(w, "reason", c.Reason)
+	}
 }
 
 // verify refuses what is not allowed.
 func (c checked) verify() error {
 	if c.Allowed {
 		return nil
+	}
+	if c.Reason == "key_limit" {
+		refusal := fault.Denied.New("%s on %s is outside the limits of the access key, so the answer is no", c.Operation, c.Path)
+		return cli.WithHint(refusal.With("reason", c.Reason), "use your own login, or a key with other limits")
 	}
 	who := c.Principal
 	if who == "" {
@@ -64,7 +74,8 @@ func aclCheckCommand(g *cli.Globals) *cobra.Command {
 		Short:       "Check whether an operation on a path is allowed",
 		Annotations: help.Everyday(),
 		Long: `check exits with status 1 if the operation is denied, or if the path does not exist or is hidden
-from the principal.
+from the principal. If the question is outside the limits of your access key, the answer is no,
+with the reason "key_limit".
 
 With --batch, it reads JSON lines such as {"principal":"/user/a","operation":"Read","path":"/data/b"}
 and prints them in order, with "allowed" and "visible" added. A line without "principal" is about
@@ -111,7 +122,7 @@ func checkOne(g *cli.Globals, cmd *cobra.Command, question checked) error {
 		if err != nil {
 			return nil, cli.HintRead(cli.HintVisible(err))
 		}
-		question.Allowed, question.Visible = answer.Allowed, answer.Visible
+		question.Allowed, question.Visible, question.Reason = answer.Allowed, answer.Visible, answer.Reason
 		return question, nil
 	})
 	if err != nil {
