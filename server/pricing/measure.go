@@ -3,6 +3,7 @@ package pricing
 import (
 	"math/big"
 	"slices"
+	"time"
 
 	pb "acquired/proto/acquired/v1"
 )
@@ -44,4 +45,68 @@ func CountsSeconds(plan *pb.UsagePlan, measure string) bool {
 		return m.Per >= 60 || slurmJobs.find(measure) != nil
 	}
 	return true
+}
+
+// TimeUnit returns how long a quantity of 1 of a measure is. It returns 0 unless the prices in the versions of a
+// plan say so, and agree.
+func TimeUnit(versions []*pb.UsagePlan, measure string) time.Duration {
+	var found *big.Rat
+	for _, version := range versions {
+		for _, m := range version.Metrics {
+			milliseconds := timeUnitIn(ownPart(m), measure)
+			if milliseconds == nil || !isCharged(m) {
+				continue
+			}
+			if found != nil && found.Cmp(milliseconds) != 0 {
+				return 0
+			}
+			found = milliseconds
+		}
+	}
+	if found == nil || !found.IsInt() {
+		return 0
+	}
+	return time.Duration(found.Num().Int64()) * time.Millisecond
+}
+
+// timeUnitIn is TimeUnit for one metric. It returns milliseconds, or nil.
+func timeUnitIn(m *pb.UsageMetric, measure string) *big.Rat {
+	names := mainMeasures(withoutCommonFactor(m))
+	if m.Function != "sum" || !slices.Contains(names, measure) {
+		return nil
+	}
+	named := parseMeasures([]string{measure})
+	if len(named.values(timePart)) == 1 && isOne(named.count) && scaleAgreesWith(m, named.time) {
+		return named.time
+	}
+	// A label such as "node-hour" says nothing, because its scale may include the size of a node.
+	priced := parseUnit(m.Unit)
+	isBareTime := priced.time != nil && priced.size == nil && len(priced.things) == 0 && priced.isInGrammar()
+	if !isBareTime || len(names) > 1 {
+		return nil
+	}
+	period := multiply(priced.time, priced.count)
+	measured := unit{time: new(big.Rat).Quo(period, scaleOf(m))}
+	// Any other result may include a weight, or the length of a working day.
+	isClockUnit := measured.hasTime(second) || measured.hasTime(minute) || measured.hasTime(hour)
+	isSlot := isOne(scaleOf(m)) && priced.time.Cmp(big.NewRat(day, 1)) < 0 && period.Cmp(big.NewRat(day, 1)) < 0
+	if isClockUnit || isSlot {
+		return measured.time
+	}
+	return nil
+}
+
+// scaleAgreesWith reports whether a metric's scale fits the time, in milliseconds, that its measure's name states.
+func scaleAgreesWith(m *pb.UsageMetric, named *big.Rat) bool {
+	priced, scale := parseUnit(m.Unit), scaleOf(m)
+	if c, err := ownService.convert(withoutCommonFactor(m)); err == nil && c.per.Cmp(scale) == 0 {
+		return true
+	}
+	period := multiply(scale, named)
+	if priced.time == nil { // such as a session of 90 minutes, but hardly one of 3600 hours
+		return period.Cmp(big.NewRat(day, 1)) <= 0
+	}
+	return slices.ContainsFunc(priced.values(timePart), func(part *big.Rat) bool {
+		return multiply(part, priced.count).Cmp(period) == 0
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"acquired/client"
 	"acquired/cmd/acquired/usage/accounting"
@@ -33,11 +34,14 @@ type levelRow struct {
 	id   string
 }
 
-// describeMeasures notes what a plan says about the measures of a table.
-func (im *importer) describeMeasures(ctx context.Context, c *client.Client, plan *pb.UsagePlan) {
+// describeMeasures notes what the versions of a plan say about the measures of a table.
+func (im *importer) describeMeasures(ctx context.Context, c *client.Client, versions []*pb.UsagePlan) {
+	plan := versions[len(versions)-1]
+	im.TimeUnits = make(map[string]time.Duration)
 	im.NotInSeconds = make(map[string]bool)
 	hasLevels := false
 	for name := range im.Measures {
+		im.TimeUnits[name] = pricing.TimeUnit(versions, name)
 		im.NotInSeconds[name] = !pricing.CountsSeconds(plan, name)
 		hasLevels = hasLevels || pricing.IsLevel(plan, name)
 	}

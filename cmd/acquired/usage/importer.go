@@ -77,7 +77,7 @@ func (im *importer) prepare(ctx context.Context, c *client.Client) error {
 	if err := im.checkUnits(plans.Plans[len(plans.Plans)-1]); err != nil {
 		return err
 	}
-	im.describeMeasures(ctx, c, plans.Plans[len(plans.Plans)-1])
+	im.describeMeasures(ctx, c, plans.Plans)
 	for _, plan := range plans.Plans {
 		im.Digits = max(im.Digits, int(plan.Digits))
 		for _, m := range plan.Metrics {

@@ -35,7 +35,9 @@ type Options struct {
 	// Decimal ("point" or "comma"), DateOrder ("dmy" or "mdy") and DurationUnit ("hours", "minutes" or "seconds")
 	// settle the ambiguous cells of the format "table".
 	Decimal, DateOrder, DurationUnit string
-	// NotInSeconds has the measures for which a duration is refused without DurationUnit.
+	// TimeUnits says how long a quantity of 1 is, for the measures of which the plan says so.
+	TimeUnits map[string]time.Duration
+	// NotInSeconds has the measures that are not in seconds, even if their unit is unknown.
 	NotInSeconds map[string]bool
 	// Digits is how many decimals the plan allows.
 	Digits int

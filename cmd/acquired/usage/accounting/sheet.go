@@ -87,38 +87,6 @@ func (s *sheetCells) number(cell string) (*big.Rat, error) {
 	return n, err
 }
 
-var (
-	secondsIn       = map[string]int64{"": 1, "seconds": 1, "minutes": 60, "hours": 3600}
-	hoursAndMinutes = lazyregexp.New(`^\d+:[0-5]\d$`)
-)
-
-// quantity reads a number or a duration.
-func (s *sheetCells) quantity(cell, measure string) (*big.Rat, error) {
-	if hoursAndMinutes().MatchString(cell) {
-		if s.DurationUnit != "hours" && !s.NotInSeconds[measure] {
-			return nil, fmt.Errorf("%q can be read in two ways: write it with hours and seconds, as 03:30:00", cell)
-		}
-		if s.DurationUnit != "hours" {
-			return nil, fmt.Errorf("%q can be read in two ways: write it with seconds, as 03:30:00, or give --duration-unit hours", cell)
-		}
-		cell += ":00"
-	}
-	if !duration().MatchString(cell) {
-		return s.number(cell)
-	}
-	if s.DurationUnit == "" && s.NotInSeconds[measure] && !s.hasSmallFactor(measure) {
-		return nil, fmt.Errorf("%q is a duration: say what the measure counts, with --duration-unit hours, minutes or seconds", cell)
-	}
-	if secondsIn[s.DurationUnit] > 1 && s.hasSmallFactor(measure) {
-		s.warnOnce("factor", "both --duration-unit and a factor in --measure reduce "+measure+": check that the seconds are not converted twice")
-	}
-	if secondsIn[s.DurationUnit] > 1 && !s.NotInSeconds[measure] {
-		s.warnOnce("seconds", "the plan seems to count "+measure+" in seconds: if so, --duration-unit "+s.DurationUnit+" charges too little")
-	}
-	seconds, err := sacct.Seconds(cell)
-	return big.NewRat(seconds, secondsIn[s.DurationUnit]), err
-}
-
 // minRoundedDigits keeps the error in a rounded hour below a second.
 const minRoundedDigits = 4
 
@@ -136,16 +104,6 @@ func (s *sheetCells) warnOnce(topic, text string) {
 		s.Warn(text)
 	}
 	s.warned[topic] = true
-}
-
-// hasSmallFactor reports whether a measure's formula can convert seconds to minutes or hours.
-func (s *sheetCells) hasSmallFactor(measure string) bool {
-	for factor := range strings.SplitSeq(s.Measures[measure], "*") {
-		if n, err := parseQuantity(factor); err == nil && n.Cmp(big.NewRat(1, 50)) < 0 { // such as 0.0167 for minutes
-			return true
-		}
-	}
-	return false
 }
 
 var (

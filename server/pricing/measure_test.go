@@ -1,0 +1,49 @@
+package pricing
+
+import (
+	"testing"
+	"time"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+func TestTheTimeUnitOfAMeasure(t *testing.T) {
+	const derived, unknown = 0, 0
+	for _, test := range []struct {
+		metric, unit string
+		per          uint64
+		want         time.Duration
+	}{
+		// The name, if the scale agrees.
+		{"minutes", "hour", derived, time.Minute}, {"hours", "15 minutes", derived, time.Hour}, {"seconds", "day", derived, time.Second},
+		{"node_minutes", "node-hour", derived, time.Minute}, {"gb_minutes", "TB-hour", derived, time.Minute},
+		{"gpu_hours", "GPU-hour", derived, time.Hour}, {"duration_ms", "minute", derived, time.Millisecond},
+		{"days", "8-hour day", derived, 24 * time.Hour}, {"minutes", "8-hour day", 480, time.Minute}, {"minutes", "session", 90, time.Minute},
+		// A price per bare time.
+		{"booked", "hour", derived, time.Hour}, {"booked", "hour", 60, time.Minute}, {"booked", "day", 86400, time.Second},
+		{"hours", "hour", 3600, time.Second}, {"minutes", "hour", 1, time.Hour}, {"slots", "30 minutes", derived, 30 * time.Minute},
+		// Labels, weights and working days.
+		{"usage", "node-hour", 60, unknown}, {"core_hours", "node-hour", 64, unknown}, {"billing", "hour", 360_000, unknown},
+		{"booked", "day", 8, unknown}, {"hours", "hour", 2, unknown}, {"sessions", "half day", derived, unknown},
+		{"hours", "SU", 3600, unknown}, {"millicore_seconds", "core-hour", derived, unknown}, {"samples", "sample", derived, unknown},
+	} {
+		m := sumOf(test.metric, test.unit, "1")
+		m.Per = test.per
+		plan := planOf(m)
+		if err := plan.Derive(nil); err != nil {
+			t.Fatal(err)
+		}
+		if got := TimeUnit([]*pb.UsagePlan{plan.UsagePlan}, test.metric); got != test.want {
+			t.Errorf("%s per %q with a per of %d: got %v, want %v", test.metric, test.unit, m.Per, got, test.want)
+		}
+	}
+}
+
+// A sheet's rows may belong to either version.
+func TestVersionsThatDisagreeHaveNoTimeUnit(t *testing.T) {
+	inMinutes := planOf(withScale(sumOf("booked", "hour", "1"), 60, 1)).UsagePlan
+	inHours := planOf(withScale(sumOf("booked", "hour", "1"), 1, 1)).UsagePlan
+	if got := TimeUnit([]*pb.UsagePlan{inMinutes, inHours}, "booked"); got != 0 {
+		t.Errorf("got %v, want 0", got)
+	}
+}
