@@ -73,6 +73,31 @@ var priceStories = map[string]func(*priceTrial){
 		p.put(sumOf("light", "1000 calls", "per: 1"))
 		p.want(p.put(sumOf("light", "1000 calls", "")), "light=1 costs", "keeps its per")
 	},
+	"a count with two meanings": func(p *priceTrial) {
+		const refusal = `\(--per 100\) if requests=100 costs the price, or of 1 \(--per 1\)`
+		const price = "2 USD per 100 downloads"
+		p.want(p.change(price, "--metric", "requests", "--revenue", mainRevenue), refusal, "exit status 2")
+		p.want(p.put(sumOf("requests", "100 downloads", "")), refusal, "exit status 2")
+		typed := url.Values{
+			"plan": {"basic"}, "metric": {"requests"}, "function": {"sum"}, "unit": {"100 downloads"}, "price": {"2"}, "asset": {"USD"}, "revenue": {mainRevenue},
+		}
+		p.want(p.refused("/do/add-price?resource="+p.resource, typed), refusal)
+		p.want(p.run("price list", p.resource), `^[^/]*$`)
+		typed.Set("per", "100")
+		p.want(p.submit("/do/add-price?resource="+p.resource, typed), "requests=100 costs 2 USD")
+		p.want(p.change(price, "--metric", "requests", "--revenue", mainRevenue), "requests=100 costs 2 USD")
+		p.want(p.put(sumOf("requests", "100 downloads", "")), "requests=100 costs 2 USD")
+		p.want(p.change("2 USD per 100 reactions", "--metric", "kits", "--per", "1"), "kits=1 costs 2 USD")
+		p.want(p.diagnose(), "^$")
+	},
+	"a hundredfold count of format 7": func(p *priceTrial) {
+		p.put(sumOf("requests", "100 downloads", "per: 1"))
+		p.report("requests", "100")
+		p.want(p.put(sumOf("requests", "100 downloads", "")), "basic +1 +-")
+		p.want(p.change("2 USD per 100 downloads", "--metric", "requests", "--per", "100"), "requests=100 costs 2 USD")
+		p.run("price correct --metric requests --version 1 --price 0.02 --apply --reason scale", p.resource, "basic")
+		p.want(p.run("usage report lab --resource", p.resource), ` 2\.00 `)
+	},
 	"a tier": func(p *priceTrial) {
 		const price = "0.10 USD per GiB-month"
 		p.run("drive store put --folder archive")

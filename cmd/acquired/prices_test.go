@@ -202,11 +202,29 @@ func (c priceCentre) page(res *http.Response, err error) string {
 }
 
 func (c priceCentre) submit(address string, typed url.Values) string {
+	return c.page(c.post(address, typed))
+}
+
+// refused is submit for a form that must not be accepted.
+func (c priceCentre) refused(address string, typed url.Values) string {
+	res, err := c.post(address, typed)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer res.Body.Close()
+	body, err := io.ReadAll(res.Body)
+	if err != nil || res.StatusCode == http.StatusOK {
+		c.t.Fatalf("%s: got %s (%v), want a refusal", address, res.Status, err)
+	}
+	return string(body)
+}
+
+func (c priceCentre) post(address string, typed url.Values) (*http.Response, error) {
 	form := c.page(c.browser.Get(c.console + address))
 	for _, hidden := range regexp.MustCompile(`type="hidden" name="([^"]+)" value="([^"]*)"`).FindAllStringSubmatch(form, -1) {
 		typed.Set(hidden[1], html.UnescapeString(hidden[2]))
 	}
-	return c.page(c.browser.PostForm(c.console+address, typed))
+	return c.browser.PostForm(c.console+address, typed)
 }
 
 // priceTrial sets one price on a resource of its own, before its queue or tier exists.

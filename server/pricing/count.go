@@ -27,6 +27,11 @@ func countsMeasure(unitName, name string) bool {
 	if leadingCount(unitName) == nil {
 		return false
 	}
+	return countNamesMeasure(unitName, name) || hasBulkCount(unitName) && parseMeasures([]string{name}).time == nil
+}
+
+// countNamesMeasure reports whether the words after a unit's count include the measure's size, time or name.
+func countNamesMeasure(unitName, name string) bool {
 	priced, measured := parseUnit(unitName), parseMeasures([]string{name})
 	hasMeasureInPlural := slices.ContainsFunc(splitWords(unitName), func(word string) bool {
 		parsed := parseUnit(word)
@@ -36,7 +41,7 @@ func countsMeasure(unitName, name string) bool {
 	size := slices.IndexFunc(priced.parts, func(p part) bool { return p.kind == sizePart })
 	countsSize := size >= 0 && measured.size != nil && priced.isCounted(size)
 	precedesName := !measured.hasDimension() && len(priced.things) > 0 && slices.Equal(measured.things, priced.things[:1])
-	return hasMeasureInPlural || precedesName || countsSize || hasBulkCount(unitName) && measured.time == nil
+	return hasMeasureInPlural || precedesName || countsSize
 }
 
 // hasSeveralCountsOf reports whether a unit counts the measured things in several numbers, as "2 x 96 samples" does.

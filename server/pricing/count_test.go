@@ -12,8 +12,8 @@ func TestACountConvertsUnlessTheNameHasAScale(t *testing.T) {
 		metric, unit string
 		wantPer      uint64
 	}{
-		{"light", "1000 calls", 1000}, {"light", "1,000 API calls", 1000}, {"gets", "10k requests", 10_000}, {"prints", "50 pages", 1},
-		{"prompt", "million input tokens", 1e6}, {"prompt", "1M tokens", 1e6}, {"prompt", "Mtok", 1e6}, {"messages", "100 SMS", 1},
+		{"light", "1000 calls", 1000}, {"light", "1,000 API calls", 1000}, {"gets", "10k requests", 10_000}, {"prints", "50 pages", refused},
+		{"prompt", "million input tokens", 1e6}, {"prompt", "1M tokens", 1e6}, {"prompt", "Mtok", 1e6}, {"messages", "100 SMS", refused},
 		{"keys", "thousand lookups", 1000}, {"http_200", "1000 calls", 1000}, {"n", "1000 calls", 1000},
 		{"thousand_light", "1000 calls", 1}, {"kcalls", "1000 calls", 1}, {"kops", "1000 calls", 1}, {"mtokens", "million tokens", 1},
 		{"m_in", "million tokens", 1}, {"light_1k", "1000 calls", 1}, {"kwh", "1000 Wh", 1}, {"megapixels", "million pixels", 1},
@@ -24,7 +24,7 @@ func TestACountConvertsUnlessTheNameHasAScale(t *testing.T) {
 	} {
 		m := &pb.UsageMetric{Name: test.metric, Unit: test.unit, Function: "sum", Prices: []*pb.UsagePrice{{Asset: "USD", Amount: "1"}}}
 		plan := Plan{UsagePlan: &pb.UsagePlan{Metrics: []*pb.UsageMetric{m}}}
-		if err := plan.Derive(nil); (err != nil) != (test.wantPer == refused) || m.Per != test.wantPer {
+		if err := plan.Derive(nil); (err != nil) != (test.wantPer == refused) || err == nil && m.Per != test.wantPer {
 			t.Errorf("%s per %s has a per of %d (%v), want %d", test.metric, test.unit, m.Per, err, test.wantPer)
 		}
 	}

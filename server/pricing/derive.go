@@ -129,7 +129,15 @@ func (p *Plan) deriveAfter(m, stored *pb.UsageMetric) error {
 		m.Terms = stored.Terms
 		return setPer(m, followedScale(m, stored))
 	}
-	return p.deriveFromUnit(m)
+	// The scale is set even if its count is ambiguous, because a metric without a price is not refused.
+	ambiguity := p.reporter().checkCount(m)
+	if err := p.deriveFromUnit(m); err != nil {
+		return err
+	}
+	if p.isNeverReported(m) || p.reporter().hasSettledCount(stored) {
+		return nil
+	}
+	return ambiguity
 }
 
 // followedScale returns a stored per, converted to a metric's new unit.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/big"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -111,6 +112,23 @@ func isProductWrong(m *pb.UsageMetric, measured unit) bool {
 	hasTwoBareCounts := !priced.hasDimension() && len(priced.values(countPart)) > 1 && !isWrittenAsProduct
 	return priced.repeatsDimension() || mixesMonthsAndYears || hasTwoBareCounts || numberPairPattern().MatchString(m.Unit) ||
 		isNumberOfName(priced.count, accrued) || isPack(m.Unit, accrued) || needsCoreCount(priced, accrued)
+}
+
+// isFormat6Count reports whether format 6 divided by the leading count of a unit in the grammar, whatever it counted.
+// It overlooked a count whose first word is 1, as in "1 billion reads".
+func isFormat6Count(unitName string) bool {
+	priced, firstWord := parseUnit(unitName), parseUnit(splitWords(unitName)[0])
+	if !priced.count.IsInt() || isOne(firstWord.count) {
+		return false
+	}
+	isPlural := strings.HasSuffix(unitName, "s")
+	return isPlural || !priced.hasDimension() && (len(priced.things) == 1 || isPowerOfTen(priced.count, "100"))
+}
+
+// isFormat6Label reports whether format 6 accepted a unit whose count it did not divide by.
+func isFormat6Label(priced, measured unit) bool {
+	priced.count = measured.count
+	return isOne(priced.dividedBy(measured))
 }
 
 // withoutCommonFactor returns a copy of a metric without the factor that setPer may have put into its terms.

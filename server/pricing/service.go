@@ -33,6 +33,9 @@ func setServicePer(m *pb.UsageMetric) error {
 	isPlainTime := priced.time != nil && priced.size == nil && isOne(priced.count) && priced.isInGrammar()
 	isConvertedCount := !isOne(c.per)
 	if c.isAssumed && !isPlainWord && !isPlainTime && !isConvertedCount {
+		if err := CheckCount(m); err != nil {
+			return err
+		}
 		return fault.Invalid.New("the price is per %s: say with --per how many %s that is", m.Unit, m.Name)
 	}
 	return setPer(m, c.per)

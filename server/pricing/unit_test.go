@@ -114,7 +114,7 @@ func TestUnitsOfPriceLists(t *testing.T) {
 		{"samples", "sample (1-24)", "sum", "1", 2, "2"},
 		{"gpu_days", "8-hour day", "sum", "1", 3, "3"},
 		{"tb_years", "TB for 5 years", "sum", "1", 5, refusal},
-		{"kits", "100 reactions", "sum", "1", 2, "2"},
+		{"kits", "100 reactions", "sum", "1", 2, refusal},
 		{"tokens", "1M tokens (128k context)", "sum", "1", 1e6, refusal},
 		{"core_hours", "1000 SU", "sum", "1", 1000, refusal},
 		{"samples", "2 x 96 samples", "sum", "1", 192, refusal},
@@ -237,6 +237,9 @@ func TestAPriceReplacesOnlyAMultipleOfItsUnit(t *testing.T) {
 	} {
 		for _, per := range []uint64{0, cmp.Or(test.wantPer, 64)} {
 			m := sumOf(test.metric, test.before, "1")
+			if CheckCount(m) != nil {
+				m.Per = 1
+			}
 			if err := planOf(m).Derive(nil); err != nil {
 				t.Fatal(err)
 			}

@@ -91,6 +91,13 @@ func (s *setup) inspectPlan(ctx context.Context) error {
 	return nil
 }
 
+func (s *setup) inspectCount(context.Context) error {
+	if s.hasPlan || s.ambiguousCount == nil {
+		return nil
+	}
+	return &cli.UsageError{Err: s.ambiguousCount}
+}
+
 func (s *setup) isWantedPlan(plan *pb.UsagePlan) bool {
 	if !slices.Equal(plan.Revenue, s.plan.Revenue) || len(plan.Metrics) != 1 || len(plan.Metrics[0].Prices) != 1 {
 		return false

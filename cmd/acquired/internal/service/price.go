@@ -18,6 +18,7 @@ func (d *definition) parsePlan() error {
 		return cli.Usage("--price %q is not a price such as '0.01 USD per token'", d.Price)
 	}
 	metric := &pb.UsageMetric{Name: d.Metric, Unit: unitName, Function: "sum", Per: d.Per, Prices: []*pb.UsagePrice{{Asset: asset, Amount: amount}}}
+	d.ambiguousCount = pricing.CheckCount(metric)
 	if d.example, err = pricing.DeriveForService(metric, asset); err != nil {
 		return &cli.UsageError{Err: err}
 	}

@@ -37,6 +37,8 @@ type definition struct {
 	otherRoles []string
 	// example says what a sale costs.
 	example string
+	// ambiguousCount refuses a new plan, but not a repeated command for a stored one.
+	ambiguousCount error
 	// plan is nil if only a further key is wanted.
 	plan *pb.UsagePlan
 }

@@ -37,7 +37,7 @@ type setup struct {
 
 func (s *setup) run(ctx context.Context) error {
 	steps := []func(context.Context) error{
-		s.inspectNames, s.inspectPlan, s.inspectRevenue, s.inspectFile,
+		s.inspectNames, s.inspectPlan, s.inspectCount, s.inspectRevenue, s.inspectFile,
 		s.createWorkload, s.createResource, s.allowMeter, s.checkMeter, s.createKey, s.putPlan,
 	}
 	for _, step := range steps {

@@ -1,0 +1,81 @@
+package pricing
+
+import (
+	"math/big"
+	"slices"
+	"strings"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// A count of something other than the measure has two meanings: "100 downloads" are 100 requests, but
+// "100 reactions" are one kit. Where formats 6 and 7 chose different ones, a script may have been written for either.
+
+// CheckCount refuses the unit of a paid service's new metric if its count has two meanings, and no per says which.
+func CheckCount(m *pb.UsageMetric) error {
+	if m.Per != 0 {
+		return nil
+	}
+	return ownService.checkCount(m)
+}
+
+func (r *reporter) checkCount(m *pb.UsageMetric) error {
+	divisor := r.ambiguousDivisor(m)
+	if divisor == nil {
+		return nil
+	}
+	name := strings.Join(mainMeasures(m), " * ")
+	if !divisor.IsInt() { // a per is a whole number
+		return cannotConvert(name, m.Unit)
+	}
+	return fault.Invalid.New("the unit %[1]q can be read in two ways: give a per of %[3]s (--per %[3]s) if %[2]s=%[3]s costs the price, or of 1 (--per 1) if %[2]s=1 does",
+		m.Unit, name, divisor.RatString())
+}
+
+// hasSettledCount reports whether a stored metric, which may be nil, has an ambiguous count and the scale that
+// is derived from it. An edit then keeps that meaning.
+func (r *reporter) hasSettledCount(stored *pb.UsageMetric) bool {
+	if stored == nil || r.ambiguousDivisor(stored) == nil {
+		return false
+	}
+	c, err := r.convert(stored)
+	return err == nil && c.per.Cmp(scaleOf(stored)) == 0
+}
+
+// ambiguousDivisor returns the scale that one of formats 6 and 7 gives to a count of something else, if the
+// other gives it a scale of 1. Otherwise it returns nil.
+func (r *reporter) ambiguousDivisor(m *pb.UsageMetric) *big.Rat {
+	if r.synonymOf(m) != nil { // it charges for a known measure, as "100 runs" do in a queue
+		return nil
+	}
+	c, err := r.convert(m)
+	if err != nil || !c.isAssumed || !countsSomethingElse(m) {
+		return nil
+	}
+	priced, measured := parseUnit(m.Unit), parseMeasures(mainMeasures(m))
+	divisor := priced.in(accrue(m, measured))
+	dividesAtFormat6, dividesAtFormat7 := isFormat6Count(m.Unit), !isOne(c.per)
+	if dividesAtFormat6 == dividesAtFormat7 || isOne(divisor) {
+		return nil
+	}
+	if dividesAtFormat7 && (priced.sharesThingWith(measured) || !isFormat6Label(priced, measured)) {
+		return nil
+	}
+	return divisor
+}
+
+// countsSomethingElse reports whether a unit is in the grammar, and starts with a count that the measure's name does not explain.
+func countsSomethingElse(m *pb.UsageMetric) bool {
+	names := mainMeasures(m)
+	name, priced, measured := strings.Join(names, " * "), parseUnit(m.Unit), parseMeasures(names)
+	if leadingCount(m.Unit) == nil || !priced.isInGrammar() || !priced.hasDimensionsOf(accrue(m, measured)) {
+		return false
+	}
+	nameHasScale := impliedScale(name, priced) != nil && isOne(measured.count)
+	return !nameHasScale && !isNumberOfName(priced.count, measured) && !countNamesMeasure(m.Unit, name)
+}
+
+func (u unit) sharesThingWith(other unit) bool {
+	return slices.ContainsFunc(u.things, func(thing string) bool { return slices.Contains(other.things, thing) })
+}
