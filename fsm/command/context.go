@@ -46,6 +46,9 @@ type Caller struct {
 	// that it may View. It is called for each operation other than View that the caller really lacks, or
 	// whose path the caller may not Read.
 	Supposing func(p path.Path, readable bool)
+	// FormerRoles count as if the principal still held them. They are not in the log: only the check of a
+	// run's output folder sets them, from RunShare.StartRoles.
+	FormerRoles []path.Path
 	// Issuer names the external issuer of the caller's token, and IssuerIndex the version of its
 	// settings that verified the token. Scopes are the token's scopes.
 	Issuer      string

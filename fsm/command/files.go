@@ -18,6 +18,10 @@ type RunShare struct {
 	Write bool
 	// Submitter is whose current permissions bound the access.
 	Submitter Caller
+	// StartRoles are the submitter's project roles when the run started. If she has lost the output folder with
+	// them, the run can still store files there, and do nothing else. A task then has only its TaskFolder.
+	StartRoles []path.Path
+	TaskFolder string
 }
 
 // FileUse is a file or folder that a new job is to use.

@@ -38,6 +38,8 @@ type place struct {
 	via *share
 	// given has the names as the caller spelled them, if they may differ from names.
 	given []string
+	// storesOnly is set in the output folder of a run whose submitter has left the project: see former_member.go.
+	storesOnly bool
 }
 
 // locate resolves a path, and requires permissions on it.
@@ -113,6 +115,9 @@ func (a *Access) allow(o command.Operation, p path.Path) error {
 
 func (a *Access) require(p *place, needs ...command.Operation) error {
 	for _, o := range needs {
+		if p.storesOnly && o != command.Write {
+			return errStoresOnly()
+		}
 		if p.via == nil {
 			if err := a.allow(o, p.drive.path); err != nil {
 				return err

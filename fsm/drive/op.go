@@ -134,13 +134,14 @@ func (e *edit) put(req *pb.PutFile) (command.ID, error) {
 		by: u.by, created: e.now, modified: u.modified, mode: u.mode,
 	}
 	useObject(e.tx, &v)
-	if cannotRead := e.require(&to, command.Read); cannotRead != nil {
-		if req.IfVersion != "" || len(to.names) == 0 {
-			return none, cannotRead
-		}
+	switch cannotRead := e.require(&to, command.Read); {
+	case cannotRead == nil:
+		e.repair(&to, &v)
+	case req.IfVersion != "" || len(to.names) == 0:
+		return none, cannotRead
+	case !to.storesOnly: // a job's result must get its own name, or an earlier file would pass for it
 		return v.id, e.putBeside(&to, v)
 	}
-	e.repair(&to, &v)
 	c, taken := to.findFile(e.tx)
 	switch {
 	case taken && req.New:
@@ -205,6 +206,9 @@ func (e *edit) makeFolders(p *place, names []string) chain {
 
 func (e *edit) mkdir(text string) error {
 	p, err := e.locate(text, command.Write)
+	if err == nil && p.storesOnly {
+		return errStoresOnly()
+	}
 	if err == nil {
 		err = cmp.Or(p.checkNotArchived(e.tx), p.checkFits(e.tx, extent{}))
 	}

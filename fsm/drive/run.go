@@ -47,6 +47,10 @@ func fileLevels(r kv.Reader, caller *command.Caller, now int64, file string) str
 // covers, and the submitter's permissions and the worker's certification are checked on every use.
 func (a *Access) enterRunShare(p *place, run command.RunShare) error {
 	at, err := (&Access{r: a.r, now: a.now, caller: &run.Submitter}).locateForJob(run.Path, run.Write)
+	if err != nil && len(run.StartRoles) > 0 {
+		at, err = a.locateAsFormerMember(run)
+		p.storesOnly = true
+	}
 	if err == nil {
 		p.base, err = at.find(a.r)
 	}
@@ -57,8 +61,10 @@ func (a *Access) enterRunShare(p *place, run command.RunShare) error {
 		return fault.Denied.New("the worker is not certified for the levels of the drive with %s", run.Path)
 	case !p.base.last().folder && (len(p.names) > 0 || p.folder):
 		return notFound(p.text)
+	case p.storesOnly && !p.isInTaskFolder(run.TaskFolder):
+		return errStoresOnly()
 	}
-	p.drive, p.via = at.drive, &share{id: p.share, item: p.base.last().id, read: true, write: run.Write, ofRun: true}
+	p.drive, p.via = at.drive, &share{id: p.share, item: p.base.last().id, read: !p.storesOnly, write: run.Write, ofRun: true}
 	return nil
 }
 

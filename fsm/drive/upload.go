@@ -172,7 +172,7 @@ func (e *edit) begin(asked *pb.NewUpload, key string) (*pb.BegunUpload, error) {
 		return nil, err
 	}
 	sum, _ := hex.DecodeString(asked.Sha256)
-	if asked.SkipUnchanged && e.require(&to, command.Read) == nil {
+	if asked.SkipUnchanged && (e.hasStoredResult(&to) || e.require(&to, command.Read) == nil) {
 		if c, ok := to.findFile(e.tx); ok && c.last().current.has(e.tx, asked.Size, sum) && c.last().current.mode.canBecome(modeOf(asked)) {
 			updateAttributes(e.tx, c.last(), asked)
 			return &pb.BegunUpload{}, nil

@@ -86,13 +86,22 @@ func HeldRoles(r kv.Reader, p path.Path, now int64) (held []path.Path) {
 }
 
 // CallerRoles gives the roles that a caller holds: those of its principal, and
-// those that the scopes of its token give. A role may occur again.
+// those of addedRoles. A role may occur again.
 func CallerRoles(r kv.Reader, caller *command.Caller, now int64) []path.Path {
 	held := HeldRoles(r, caller.Principal, now)
-	for _, name := range scopeRoles(r, caller) {
+	for _, name := range addedRoles(r, caller) {
 		held = append(held, path.Path(name))
 	}
 	return held
+}
+
+// addedRoles returns the roles that the scopes of a caller's token give, and its FormerRoles.
+func addedRoles(r kv.Reader, caller *command.Caller) []string {
+	names := scopeRoles(r, caller)
+	for _, role := range caller.FormerRoles {
+		names = append(names, string(role))
+	}
+	return names
 }
 
 // ClosureOf gives the closure of CallerRoles.
@@ -101,7 +110,7 @@ func ClosureOf(r kv.Reader, caller *command.Caller, now int64) *policy.Closure {
 	if n == nil {
 		return policy.NewClosure(nil)
 	}
-	given := scopeRoles(r, caller)
+	given := addedRoles(r, caller)
 	if len(given) == 0 {
 		return Held(r, n, now)
 	}

@@ -65,7 +65,7 @@ func parseFiles(spec *pb.JobSpec) (f files, err error) {
 }
 
 // checkFiles checks the submitter's access to the job's files, and adds their drives to what the job
-// uses. Its workers must then be certified for them.
+// uses, that of the output first. Its workers must then be certified for them.
 func (o *order) checkFiles(r kv.Reader, hooks []command.Hooks, caller *command.Caller, now int64) error {
 	var all []command.FileUse
 	if o.output != "" {
@@ -132,6 +132,7 @@ func runShare(r kv.Reader, caller *command.Caller, now int64, id command.ID) (s 
 	o := mustOrder(r, j.id)
 	task := o.task
 	if o.isTask() {
+		s.TaskFolder = strconv.FormatUint(task, 10)
 		o = mustOrder(r, o.array)
 	}
 	if o.limitedKey != "" && o.hasReplacedDrive(r) {
@@ -140,6 +141,9 @@ func runShare(r kv.Reader, caller *command.Caller, now int64, id command.ID) (s 
 	switch n := int(id.Counter - command.FirstRunShare); {
 	case n == outputShare:
 		s.Path, s.Write = o.output, true
+		if len(running.startRoles) > 0 && o.hasOutputDrive(r) {
+			s.StartRoles = running.startRoles
+		}
 	case n == imageShare:
 		s.Path = o.image
 	case n-firstInputShare < len(o.inputs):

@@ -347,7 +347,7 @@ func start(tx *command.Tx, q *queue, next *found, w *worker) (token uint64) {
 	jobs.Put(tx.Tx, j)
 	runs.Insert(tx.Tx, run{
 		job: j.id, queue: q.number, token: c.token, worker: w.number, seen: tx.Time,
-		ends: c.lease + w.lease, over: over,
+		ends: c.lease + w.lease, over: over, startRoles: o.startRoles(tx),
 	})
 	if j.isTask() {
 		advanceArray(tx, q, j.array)
