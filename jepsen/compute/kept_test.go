@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -149,6 +150,9 @@ func (s *site) checkDrawnJob(random *rand.Rand, number int) {
 	}
 	if (j.Outcome == "succeeded") == fails || strings.Contains(stored, "untouched") {
 		s.t.Errorf("job %s %s and stored %q in %q:\n%s%s", j.Id, j.Outcome, stored, spec.Output, script, j.Tail)
+	}
+	if !regexp.MustCompile(`renamed inputs were not stored.*: "renamed"\n`).MatchString(j.Tail) {
+		s.t.Errorf("job %s does not name its renamed input:\n%s%s", j.Id, script, j.Tail)
 	}
 	for _, i := range drawn {
 		got, want := strings.Count(stored, fmt.Sprintf("text%02d", i)), copies[writes[i].kind]

@@ -260,6 +260,7 @@ func submitCommand(g *cli.Globals) *cobra.Command {
 					"to run it again, choose another name or use: acquired job retry %s\n", spec.Name, id)
 			}
 			explainResults(spec, cmd.ErrOrStderr())
+			warnOfInputsInOutput(spec, cmd.ErrOrStderr())
 			warnOfInnerDrives(ctx, c, spec, cmd.ErrOrStderr())
 			if f.sizedByScript {
 				warnIfTooLarge(ctx, c, spec, id, cmd.ErrOrStderr())

@@ -47,6 +47,20 @@ func explainResults(spec *pb.JobSpec, notes io.Writer) {
 	}
 }
 
+// warnOfInputsInOutput names the inputs that the job's results can replace.
+func warnOfInputsInOutput(spec *pb.JobSpec, notes io.Writer) {
+	if spec.Output == "" {
+		return
+	}
+	folder := strings.TrimSuffix(spec.Output, "/") + "/"
+	for _, input := range spec.Inputs {
+		if strings.HasPrefix(input+"/", folder) {
+			fmt.Fprintf(notes, "warning: --out %s contains --in %s, so the job's results can replace that input, even if the job fails\n",
+				cli.Printable(spec.Output), cli.Printable(input))
+		}
+	}
+}
+
 // warnOfInnerDrives names the drives inside the job's inputs, which its worker can neither copy nor see.
 func warnOfInnerDrives(ctx context.Context, c *client.Client, spec *pb.JobSpec, notes io.Writer) {
 	const taskMark = "{task}"

@@ -24,3 +24,25 @@ func TestSubmitSaysWhenOutIsALink(t *testing.T) {
 		}
 	}
 }
+
+func TestSubmitWarnsOfInputsInTheOutputFolder(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		input, output string
+		want          bool
+	}{
+		{"/drive/lab/data/table.csv", "/drive/lab/data", true},
+		{"/drive/lab/data/raw/", "/drive/lab/data/", true},
+		{"/drive/lab/data", "/drive/lab/data/", true},
+		{"/drive/lab/data/{task}/state", "/drive/lab/data", true},
+		{"/drive/lab/data2/table.csv", "/drive/lab/data", false},
+		{"/drive/lab/data", "/drive/lab/data/results", false},
+		{"/drive/lab/data", "", false},
+	} {
+		var notes strings.Builder
+		warnOfInputsInOutput(&pb.JobSpec{Inputs: []string{test.input}, Output: test.output}, &notes)
+		if strings.Contains(notes.String(), "contains --in "+test.input) != test.want {
+			t.Errorf("%+v: got %q", test, notes.String())
+		}
+	}
+}

@@ -89,18 +89,35 @@ func (s *stager) removeEmptied(ctx context.Context, top string, trashed []string
 
 // undoStep brings back the version that the job replaced, or else moves the file to the trash.
 func (s *stager) undoStep(ctx context.Context, t *work.Task, path string) (*pb.FileStep, error) {
-	step := &pb.FileStep{Step: &pb.FileStep_Remove{Remove: path}}
+	original, err := s.versionBeforeJob(ctx, t, path)
+	if err != nil {
+		return nil, err
+	}
+	if original == nil {
+		return &pb.FileStep{Step: &pb.FileStep_Remove{Remove: path}}, nil
+	}
+	return &pb.FileStep{Step: &pb.FileStep_Revert{Revert: &pb.StatFileRequest{Path: path, Version: original.Version}}}, nil
+}
+
+// versionBeforeJob returns the newest version of a file that no earlier run of the job stored, or nil.
+func (s *stager) versionBeforeJob(ctx context.Context, t *work.Task, path string) (original *pb.DriveFile, err error) {
 	for page, err := range client.Pages(ctx, s.api.Versions, &pb.DrivePageRequest{Path: path, Limit: maxBatch}) {
 		if err != nil {
 			return nil, err
 		}
 		for _, version := range page.Files { // oldest first
 			if !inRanges(t.EarlierResults, version.Version) {
-				step.Step = &pb.FileStep_Revert{Revert: &pb.StatFileRequest{Path: path, Version: version.Version}}
+				original = version
 			}
 		}
 	}
-	return step, nil
+	return original, nil
+}
+
+// isStoreOnly reports whether the cluster refused because the run may only store, since its submitter has left the project.
+func isStoreOnly(err error) bool {
+	refusal, ok := errors.AsType[*fault.Fault](err)
+	return ok && refusal.Details["store_only"] != ""
 }
 
 // hasCollected reports whether the run has a result with this name.

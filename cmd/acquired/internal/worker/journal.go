@@ -35,6 +35,8 @@ type journal struct {
 	TimedOut bool
 	// Undoable has the only stored files of earlier runs that this run may undo, unless it is nil.
 	Undoable map[string]bool
+	// Replaceable are the run's inputs in its output folder.
+	Replaceable replaceableInputs
 
 	// Collected is set once the results have been moved out of the job's reach. There are then Files of them.
 	Collected bool

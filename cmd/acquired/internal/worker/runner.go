@@ -145,12 +145,22 @@ func (r *runner) runIn(ctx context.Context, t *work.Task, w *workspace) (j *jour
 	if err != nil {
 		return nil, notStarted(ctx, t, err)
 	}
-	staged, _ := survey(w.scratch()) // the worker has just written it
+	var staged stagedInputs
+	staged.files, _ = survey(w.scratch()) // the worker has just written it
+	if staged.replaceable, err = r.findReplaceableInputs(ctx, t); err != nil {
+		shared.notes = append(shared.notes, "cannot tell which inputs this run replaces: "+err.Error())
+	}
 	return r.runPrepared(ctx, t, w, a, &shared, staged)
 }
 
+// stagedInputs describes the inputs before the command starts, in the scratch directory and in the output folder.
+type stagedInputs struct {
+	files       fileSet
+	replaceable replaceableInputs
+}
+
 // runPrepared is the rest of runIn, from the start of the command.
-func (r *runner) runPrepared(ctx context.Context, t *work.Task, w *workspace, a account, shared *sharedDirectory, staged fileSet) (j *journal, result error) {
+func (r *runner) runPrepared(ctx context.Context, t *work.Task, w *workspace, a account, shared *sharedDirectory, staged stagedInputs) (j *journal, result error) {
 	undoable := shared.limitUndo(t)
 	e, err := r.execute(ctx, t, w, a)
 	if err != nil {
@@ -167,7 +177,7 @@ func (r *runner) runPrepared(ctx context.Context, t *work.Task, w *workspace, a 
 		e.unsaved = shared.harvest(w, t, room, func() { r.beginHarvest(t, w, a) })
 	}
 	if mustStore || t.Results == nil && r.mayLeaveResults(t, w) {
-		e.settleStrays(t, w, a, staged)
+		e.settleStrays(t, w, a, staged.files)
 	}
 	if isDiskFault(e.unsaved) && checkSpace(r.parent()) != nil { // the job can cause other errors
 		return nil, &work.WorkerError{Err: e.unsaved, Started: true}
@@ -185,7 +195,7 @@ func (r *runner) runPrepared(ctx context.Context, t *work.Task, w *workspace, a 
 	if j, err = r.newJournal(t, a, result); err != nil {
 		return nil, &work.WorkerError{Err: err, Started: true}
 	}
-	j.Undoable = undoable
+	j.Undoable, j.Replaceable = undoable, staged.replaceable
 	if !t.Audit {
 		j.Followed = cmp.Or(t.LogAddress, w.log())
 	}

@@ -155,15 +155,20 @@ func (r *runner) upload(ctx context.Context, api pb.DriveClient, t *work.Task, w
 	if err == nil {
 		err = r.undoEarlierRuns(ctx, t, w, j)
 	}
+	keepsEarlierFiles := isStoreOnly(err)
 	var refused []string
-	if err == nil {
-		refused, err = r.put(ctx, api, t, w, names)
+	if err == nil || keepsEarlierFiles {
+		refused, err = r.put(ctx, api, t, w, j, names)
 	}
 	if _, isLocal := errors.AsType[*fs.PathError](err); isLocal && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EIO)) {
 		return fmt.Errorf("%w: %w", errDamaged, err)
 	}
 	if err == nil {
 		t.LogAddress = t.Results.Path + taskFolder(t) + j.Log
+		j.Tail = withNotes(j.Tail, r.describeReplacedInputs(ctx, t, w, j.Replaceable)...)
+	}
+	if err == nil && keepsEarlierFiles {
+		j.Tail = withNotes(j.Tail, "the submitter has left the project, so any files that earlier runs stored stay in the output folder, unless this run replaced them")
 	}
 	if err == nil && len(refused) > 0 {
 		j.Tail = withNotes(j.Tail, fmt.Sprintf("%d files were not stored, the first because of this: %s", len(refused), refused[0]))
@@ -173,20 +178,22 @@ func (r *runner) upload(ctx context.Context, api pb.DriveClient, t *work.Task, w
 }
 
 // put uploads the results. It goes on without those that the drive can never take, and says why.
-func (r *runner) put(ctx context.Context, api pb.DriveClient, t *work.Task, w *workspace, names []string) (refused []string, err error) {
+func (r *runner) put(ctx context.Context, api pb.DriveClient, t *work.Task, w *workspace, j *journal, names []string) (refused []string, err error) {
+	top := t.Results.Share + taskFolder(t)
 	options := r.options
-	options.Skip = func(_ drive.Upload, reason error) error {
+	options.Skip = func(upload drive.Upload, reason error) error {
 		if !errors.Is(reason, fault.Invalid) && !errors.Is(reason, fault.Exists) {
 			return reason
 		}
 		refused = append(refused, describeWait(t, reason))
+		delete(j.Replaceable, strings.TrimPrefix(upload.Path, top))
 		return nil
 	}
 	files := drive.New(api, options)
 	defer files.Close()
 	var uploads []drive.Upload
 	for _, name := range names {
-		uploads = append(uploads, drive.Upload{Source: filepath.Join(w.collected(), name), Path: t.Results.Share + taskFolder(t) + name})
+		uploads = append(uploads, drive.Upload{Source: filepath.Join(w.collected(), name), Path: top + name})
 	}
 	_, err = files.Put(ctx, drive.Each(uploads...))
 	return refused, err

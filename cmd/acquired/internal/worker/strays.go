@@ -44,7 +44,7 @@ func (w *workspace) settleStrays(t *work.Task, staged fileSet) (notes []string, 
 	}
 	results := s.takeResults(out)
 	hasResults := s.keepLinked(out, results) || len(results.take(mayHaveData)) > 0
-	s.dropRenamedInputs()
+	renamed := s.takeRenamedInputs()
 	var kept fileSet
 	switch barred := checkLevels(t); {
 	case hasResults:
@@ -60,6 +60,7 @@ func (w *workspace) settleStrays(t *work.Task, staged fileSet) (notes []string, 
 		notes,
 		kept.notes("stored, because the job left no file in out/", ""),
 		s.files.notes("deleted with the scratch directory (to keep them, move them to out/)", ""),
+		renamed.notes(renamedNote+" (to keep them, move them to out/)", ""),
 		empty.notes("empty directories were not stored", t.Results.Name),
 	), lost
 }
@@ -90,8 +91,11 @@ func (s *strays) reportDeleted() []string {
 		linksToScratch := stamp.kind == fs.ModeSymlink && s.resolve(name) != name
 		return !mayHaveData(name, stamp) && !linksToScratch
 	})
-	s.dropRenamedInputs()
-	return s.files.notes("deleted with the scratch directory, because the job has no --out", "")
+	renamed := s.takeRenamedInputs()
+	return slices.Concat(
+		s.files.notes("deleted with the scratch directory, because the job has no --out", ""),
+		renamed.notes(renamedNote, ""),
+	)
 }
 
 // takeResults returns the files in "out" by their names there, and fills names with the others.
@@ -121,13 +125,16 @@ func (s *strays) resolve(name string) string {
 	return name
 }
 
-// dropRenamedInputs forgets the inputs that only have a new name: other people may read the output folder.
-func (s *strays) dropRenamedInputs() {
+const renamedNote = "renamed inputs were not stored"
+
+// takeRenamedInputs returns the inputs that only have a new name. They are not results, because other people may
+// read the output folder.
+func (s *strays) takeRenamedInputs() fileSet {
 	inputs := make(map[uint64]fileStamp)
 	for _, stamp := range s.staged {
 		inputs[stamp.inode] = stamp
 	}
-	s.files.take(func(_ string, stamp fileStamp) bool {
+	return s.files.take(func(_ string, stamp fileStamp) bool {
 		return stamp.kind.IsRegular() && stamp.hasSameContent(inputs[stamp.inode])
 	})
 }

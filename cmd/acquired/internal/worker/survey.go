@@ -66,10 +66,13 @@ func (f fileSet) take(matches func(name string, stamp fileStamp) bool) fileSet {
 	return taken
 }
 
+// maxExamples is how many files a list in the job's log names.
+const maxExamples = 8
+
 // notes returns a note for the job's log, unless there are no files. Its examples are from different
 // subdirectories, so that a large one does not hide the others.
 func (f fileSet) notes(text, directory string) []string {
-	const maxExamples, maxLength = 8, 80
+	const maxLength = 80
 	if len(f) == 0 {
 		return nil
 	}

@@ -1,0 +1,114 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"al.essio.dev/pkg/shellescape"
+	"golang.org/x/text/unicode/norm"
+
+	"acquired/client/drive"
+	"acquired/client/work"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// maxReplacedBytes limits the notes on replaced inputs, after the first. A command cannot be shortened, and the job's
+// log has 2 KiB for all notes.
+const maxReplacedBytes = 1 << 10
+
+// replaceableInputs has the input files that are in a run's output folder, by the name of the result that would
+// replace them.
+type replaceableInputs map[string]inputVersion
+
+// inputVersion is an input file as it was before the job.
+type inputVersion struct {
+	// Path is below /drive.
+	Path, Version, SHA256 string
+	Size                  uint64
+}
+
+// findReplaceableInputs looks the versions up before the command starts, because the run may lose the permission to
+// read before it ends. With an error, it returns those that it has found.
+func (s *stager) findReplaceableInputs(ctx context.Context, t *work.Task) (replaceableInputs, error) {
+	if t.Results == nil {
+		return nil, nil
+	}
+	found := make(replaceableInputs)
+	for _, input := range t.Inputs {
+		if err := s.addReplaceable(ctx, t, input, found); err != nil {
+			return found, fmt.Errorf("%q: %w", input.Path, err)
+		}
+	}
+	return found, nil
+}
+
+func (s *stager) addReplaceable(ctx context.Context, t *work.Task, input *pb.JobFile, found replaceableInputs) error {
+	folder := norm.NFC.String(t.Results.Path + taskFolder(t))
+	top := norm.NFC.String(strings.TrimSuffix(input.Path, "/"))
+	overlap := input.Share
+	switch {
+	case strings.HasPrefix(top+"/", folder):
+	case strings.HasPrefix(folder, top+"/"):
+		overlap += strings.TrimPrefix(folder, top)
+	default:
+		return nil
+	}
+	for file, err := range drive.Below(ctx, s.api, overlap) {
+		if errors.Is(err, fault.NotFound) { // a task's folder need not exist yet
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if file.Folder {
+			continue
+		}
+		path := top + strings.TrimPrefix(file.Path, input.Share)
+		name := strings.TrimPrefix(norm.NFC.String(path), folder)
+		// Only the last run's log is kept, so it must lead back to the version that the first run replaced.
+		if inRanges(t.EarlierResults, file.Version) {
+			if file, err = s.versionBeforeJob(ctx, t, t.Results.Share+taskFolder(t)+name); err != nil {
+				return err
+			}
+		}
+		if file != nil {
+			found[name] = inputVersion{Path: path, Version: file.Version, SHA256: file.Sha256, Size: file.Size}
+		}
+	}
+	return nil
+}
+
+// describeReplacedInputs returns the notes on the inputs to which the stored results have given other content.
+func (s *stager) describeReplacedInputs(ctx context.Context, t *work.Task, w *workspace, inputs replaceableInputs) (notes []string) {
+	replaced := slices.DeleteFunc(slices.Sorted(maps.Keys(inputs)), func(name string) bool {
+		before := &pb.DriveFile{Size: inputs[name].Size, Sha256: inputs[name].SHA256}
+		return !w.hasCollected(name) || hasContent(filepath.Join(w.collected(), name), before)
+	})
+	length := 0
+	for _, name := range replaced[:min(len(replaced), maxExamples)] {
+		note := s.describeReplaced(ctx, t.Results.Share+taskFolder(t)+name, inputs[name])
+		if length += len(note); length > maxReplacedBytes && len(notes) > 0 {
+			break
+		}
+		notes = append(notes, note)
+	}
+	if more := len(replaced) - len(notes); more > 0 {
+		notes = append(notes, fmt.Sprintf("replaced %d more of the inputs; to find their earlier versions, use acquired drive versions", more))
+	}
+	return notes
+}
+
+// describeReplaced returns the note on one input. inShare is its path in the run's share of the output folder.
+func (s *stager) describeReplaced(ctx context.Context, inShare string, input inputVersion) string {
+	_, err := s.api.Stat(ctx, &pb.StatFileRequest{Path: inShare, Version: input.Version})
+	if refusal, ok := errors.AsType[*fault.Fault](err); ok && refusal.Details["version"] == input.Version {
+		return fmt.Sprintf("replaced the input %q, and its drive has not kept the earlier version", input.Path)
+	}
+	return "replaced an input; to restore it: " + shellescape.QuoteCommand([]string{"acquired", "drive", "restore", input.Path, "--version", input.Version})
+}
