@@ -72,11 +72,18 @@ func (j *job) costWithin(amount int64) int64 {
 
 func (j *job) pending() bool { return j.state == "PENDING" }
 
-// eligible reports whether the job is pending and not held. Whatever it waits for, it needs money to keep its turn.
-func (j *job) eligible() bool {
-	// Examples are JobHeldUser, JobHoldMaxRequeue and "launch failed requeued held".
-	isHeld := strings.HasPrefix(j.reason, "JobHeld") || strings.HasPrefix(j.reason, "JobHold") || strings.Contains(j.reason, " held")
-	return j.pending() && !isHeld && j.reason != "DependencyNeverSatisfied"
+// eligible reports whether a pending job gets money, which it needs to keep its turn. With any other reason, it
+// may not start for weeks, or ever, and would keep the money from jobs that can.
+func (j *job) eligible() bool { return j.pending() && (j.couldStart() || j.waitsForCluster()) }
+
+// waitsForCluster reports whether a pending job waits for nodes, a partition or licences to become available.
+func (j *job) waitsForCluster() bool {
+	reason, _, _ := strings.Cut(j.reason, ",") // such as "ReqNodeNotAvail, Reserved for maintenance"
+	switch reason {
+	case "Licenses", "ReqNodeNotAvail", "NodeDown", "PartitionDown", "PartitionInactive", "Nodes required for job are DOWN":
+		return true
+	}
+	return false
 }
 
 // couldStart reports whether a pending job waits only for money or for its turn.

@@ -175,10 +175,30 @@ func TestAJobWithSeveralQOSGetsTheBestThatItsFundsAllow(t *testing.T) {
 
 func TestJobsThatCouldStartAreFundedFirst(t *testing.T) {
 	g := &gate{}
-	later := &pendingJob{job: &job{reason: "BeginTime", cost: 600}, gate: g, wanted: 2}
+	later := &pendingJob{job: &job{reason: "Licenses", cost: 600}, gate: g, wanted: 2}
 	next := &pendingJob{job: &job{reason: "Priority", cost: 600}, gate: g, wanted: 1}
 	newSizing("", &demand{gates: []*gate{g}, pending: []*pendingJob{later, next}}, &pb.AllowanceState{Funds: 1200}, 0)
 	if next.funded != 1 || later.funded != 1 {
 		t.Errorf("%d and %d tasks are funded, want 1 of each job", next.funded, later.funded)
+	}
+}
+
+func TestWhichPendingJobsGetMoney(t *testing.T) {
+	for want, reasons := range map[bool][]string{
+		true: {
+			"None", "Priority", "Resources", limitReason, "Licenses", "NodeDown", "PartitionDown", "PartitionInactive",
+			"ReqNodeNotAvail", "ReqNodeNotAvail, UnavailableNodes:n[1,3]", "ReqNodeNotAvail, Reserved for maintenance",
+			"Nodes required for job are DOWN, DRAINED or reserved for jobs in higher priority partitions",
+		},
+		false: {
+			"PartitionTimeLimit", "PartitionNodeLimit", "PartitionConfig", "Reservation", "BeginTime", "Dependency", "JobHeldUser",
+			"AssocMaxWallDurationPerJobLimit", "QOSMaxJobsPerUserLimit", "launch failed requeued held",
+		},
+	} {
+		for _, reason := range reasons {
+			if got := (&job{state: "PENDING", reason: reason}).eligible(); got != want {
+				t.Errorf("%s: got %v, want %v", reason, got, want)
+			}
+		}
 	}
 }
