@@ -73,6 +73,8 @@ type importedAccount struct {
 	Granted string `json:"granted,omitempty"`
 	// Difference is the change that gives existing allocations the balance. Only --update makes it.
 	Difference string `json:"difference,omitempty"`
+	// KeptOff has the members whom this import confines to another cluster, because the account lacks them.
+	KeptOff []string `json:"kept_off,omitempty" csv:"-"`
 
 	// addedUsers has the Unix names of the added members.
 	addedUsers []string
@@ -327,7 +329,7 @@ func (im *importer) importAccount(ctx context.Context, result *importedAccount, 
 		return err
 	}
 	members.associations = imported.ParseLists(members.annotations, imported.AssociationsTag)
-	if err := im.confineNewMembers(ctx, result, a.Users, members); err != nil {
+	if err := im.confineMembers(ctx, result, a.Users, members); err != nil {
 		return err
 	}
 	failures := im.importUsers(ctx, result, a, members)
@@ -363,7 +365,7 @@ func (im *importer) createProject(ctx context.Context, project string, coordinat
 	if err != nil {
 		return err
 	}
-	if err := im.confine(ctx, project, nil, imported.All); err != nil {
+	if err := im.confineProject(ctx, project); err != nil {
 		return err
 	}
 	im.recordAccess(manager, project)

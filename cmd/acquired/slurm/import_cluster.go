@@ -9,34 +9,67 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/imported"
-	pb "acquired/proto/acquired/v1"
+	"acquired/cmd/acquired/internal/portal"
 )
 
 // An import gives access to its own cluster only: see imported.OnlyTag.
 
-// isOnAnotherCluster reports whether a project has an account there.
-func (im *importer) isOnAnotherCluster(project string) bool {
-	return slices.ContainsFunc(im.allAccounts.Accounts, func(a *pb.SchedulerAccount) bool {
-		return a.Project == project && !strings.EqualFold(a.Cluster, im.cluster)
-	})
+// otherCluster returns the first other cluster on which a project has an account, or "".
+func (im *importer) otherCluster(project string) string {
+	for _, a := range im.allAccounts.Accounts {
+		if a.Project == project && !strings.EqualFold(a.Cluster, im.cluster) {
+			return a.Cluster
+		}
+	}
+	return ""
 }
 
-// confine keeps the connectors of other clusters from adding principals, or imported.All, to a project.
-func (im *importer) confine(ctx context.Context, project string, annotations []*pb.Annotation, principals ...string) error {
+// confineProject keeps the connectors of other clusters from adding an account for a new project.
+func (im *importer) confineProject(ctx context.Context, project string) error {
 	if im.DryRun {
 		return nil
 	}
-	lists := imported.ParseLists(annotations, imported.OnlyTag)
-	lists.Add(im.cluster, principals...)
+	lists := imported.Lists{}
+	lists.Add(im.cluster, imported.All)
 	return lists.Store(ctx, im.client, project, imported.OnlyTag)
 }
 
-// confineNewMembers must precede their memberships, on which a running connector acts.
-func (im *importer) confineNewMembers(ctx context.Context, result *importedAccount, users []string, r *roster) error {
-	if !im.isOnAnotherCluster(result.Project) {
+// confineMembers keeps new members on this cluster, and those whom its account lacks on the other. It must
+// precede the memberships and the binding, on which a running connector acts.
+func (im *importer) confineMembers(ctx context.Context, result *importedAccount, users []string, r *roster) error {
+	r.confined = imported.ParseLists(r.annotations, imported.OnlyTag)
+	other := im.otherCluster(result.Project)
+	if other == "" {
 		return nil
 	}
-	var joining []string
+	joining, err := im.joiningMembers(ctx, result, users, r)
+	if err != nil {
+		return err
+	}
+	var absent []string
+	if im.isFirstImport(result.Account, r) && !portal.DecidesMembers(r.annotations) {
+		absent = im.absentMembers(result.Project, users, r)
+	}
+	r.confined.Add(im.cluster, joining...)
+	r.confined.Add(other, absent...)
+	if !im.DryRun {
+		if err := r.confined.Store(ctx, im.client, result.Project, imported.OnlyTag); err != nil {
+			return err
+		}
+	}
+	im.confined += len(joining)
+	result.KeptOff = absent
+	return nil
+}
+
+// isFirstImport reports whether an account is new to its project. Later, a member whom the account lacks may
+// only be waiting for the connector.
+func (im *importer) isFirstImport(account string, r *roster) bool {
+	return im.bound[account] == "" && len(r.associations[strings.ToLower(im.cluster)]) == 0
+}
+
+// joiningMembers returns the principals that the import will add to a project.
+func (im *importer) joiningMembers(ctx context.Context, result *importedAccount, users []string, r *roster) (joining []string, err error) {
 	for _, user := range users {
 		principal, err := im.principalOf(user)
 		if err != nil || im.isMember(user, r) { // importUser reports the error
@@ -44,18 +77,53 @@ func (im *importer) confineNewMembers(ctx context.Context, result *importedAccou
 		}
 		reason, err := im.whyLeftOut(ctx, result, principal, r)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if reason == "" {
 			joining = append(joining, principal)
 		}
 	}
-	im.confined += len(joining)
-	return im.confine(ctx, result.Project, r.annotations, joining...)
+	return joining, nil
+}
+
+// absentMembers returns the people in a project who are not among an account's users. It leaves out those whom
+// an annotation restricts already: a second one would lock them out of both clusters, or outlast a portal's.
+func (im *importer) absentMembers(project string, users []string, r *roster) (absent []string) {
+	present := im.candidatesFor(users)
+	for _, principal := range r.members {
+		isRestricted := len(r.confined.ClustersNaming(principal)) > 0 || im.noJobs[project].Has(im.cluster, principal)
+		if strings.HasPrefix(principal, "/user/") && !present[principal] && !isRestricted {
+			absent = append(absent, principal)
+		}
+	}
+	return absent
+}
+
+// candidatesFor returns the principals that some Slurm users could be.
+func (im *importer) candidatesFor(users []string) map[string]bool {
+	principals := make(map[string]bool)
+	for _, user := range users {
+		for _, principal := range im.names.Candidates(user) {
+			principals[principal] = true
+		}
+	}
+	return principals
+}
+
+func (im *importer) isConfinedElsewhere(principal string, r *roster) bool {
+	return slices.ContainsFunc(r.confined.ClustersNaming(principal), func(cluster string) bool {
+		return cluster != imported.All && !strings.EqualFold(cluster, im.cluster)
+	})
 }
 
 func (im *importer) printConfined(w io.Writer) {
 	if im.confined > 0 {
 		fmt.Fprintf(w, "The annotation %s limits %s to the cluster %s\n", imported.OnlyTag, cli.Count(im.confined, "new member"), im.cluster)
+	}
+	for _, a := range im.Accounts {
+		if len(a.KeptOff) > 0 {
+			fmt.Fprintf(w, "The annotation %s keeps these members of %s off the cluster %s: %s\n",
+				imported.OnlyTag, cli.Printable(a.Project), im.cluster, cli.Printable(strings.Join(a.KeptOff, ", ")))
+		}
 	}
 }

@@ -4,10 +4,13 @@ package slurm
 
 import (
 	"path"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"acquired/cmd/acquired/internal/connector"
+	"acquired/cmd/acquired/internal/imported"
 	"acquired/cmd/acquired/internal/portal"
 	pb "acquired/proto/acquired/v1"
 )
@@ -38,6 +41,74 @@ func TestAnImportGivesAccessToItsOwnClusterOnly(t *testing.T) {
 		m.wantEqual(member+" is added to the first cluster", here[member].GetNotAddedBy() == "", member == "ada optics")
 		m.wantEqual("the restriction of "+member+" on the second", there[member].GetNotAddedBy(), "")
 	}
+}
+
+func (m accessMove) importCluster(cluster string, dryRun bool, users ...string) *importer {
+	m.Helper()
+	im := m.newImporter()
+	im.DryRun = dryRun
+	m.check(im.importAccounts(m.Context(), cluster, []connector.Account{opticsWith(users...)}))
+	m.wantEqual("the problem", im.Accounts[0].Problem, "")
+	return im
+}
+
+// addedTo returns the people of optics whom the connector of a cluster would add.
+func (m accessMove) addedTo(cluster string, people ...string) string {
+	details := m.rosterDetails(cluster)
+	added := slices.DeleteFunc(people, func(name string) bool { return details[name+" optics"].GetNotAddedBy() != "" })
+	return strings.Join(added, " ")
+}
+
+func TestAFurtherClusterAdmitsOnlyItsOwnUsers(t *testing.T) {
+	m := startAccessMove(t)
+	m.importSlurm(opticsWith("ada", "bo"))
+	for _, dryRun := range []bool{true, false} {
+		im := m.importCluster("annex", dryRun, "ada", "cy")
+		var output strings.Builder
+		im.Table(&output)
+		m.wantEqual("bo is named", strings.Contains(output.String(), "/project/optics off the cluster annex: /user/bo\n"), true)
+		m.wantEqual("changes of access", len(im.Access), 0)
+	}
+	m.centre.Make("/user/di")
+	_, err := m.centre.Operator().Project.AddMember(m.Context(), &pb.AddMemberRequest{Project: "/project/optics", Principal: "/user/di"})
+	m.check(err)
+	for cluster, users := range map[string][]string{"test": {"ada", "bo"}, "annex": {"ada", "cy"}} {
+		im := m.importCluster(cluster, false, users...)
+		m.wantEqual("changes of access to "+cluster, im.Access, []imported.AccessChange{{User: "di", Gains: []string{"/project/optics"}}})
+	}
+	m.wantEqual("the first cluster", m.addedTo("test", "ada", "bo", "cy", "di"), "ada bo di")
+	m.wantEqual("the second cluster", m.addedTo("annex", "ada", "bo", "cy", "di"), "ada cy di")
+
+	m.wantEqual("newly kept off a third cluster", m.importCluster("third", false, "ada").Accounts[0].KeptOff, []string{"/user/di"})
+	m.wantEqual("the third cluster", m.addedTo("third", "ada", "bo", "cy", "di"), "ada")
+	m.wantEqual("the first cluster's own user", m.addedTo("test", "bo", "cy"), "bo")
+	m.wantEqual("the second cluster's own user", m.addedTo("annex", "bo", "cy"), "cy")
+
+	node, err := m.centre.Operator().Acl.Describe(m.Context(), &pb.DescribeRequest{Path: "/project/optics"})
+	m.check(err)
+	isProjectWide := func(a *pb.Annotation) bool { return a.Tag == imported.OnlyTag && a.GetText() == "test *" }
+	m.wantEqual("the first import's annotation is unchanged", slices.ContainsFunc(node.Annotations, isProjectWide), true)
+}
+
+func TestAFurtherClusterLeavesAPortalsMembersAlone(t *testing.T) {
+	m := startAccessMove(t)
+	m.importSlurm(opticsWith("ada", "bo"))
+	members := portal.File{Name: "members", Text: "project,user\noptics,ada\noptics,bo\n"}
+	plan, err := portal.NewPlan(m.Context(), m.centre.Operator(), portal.Config{Members: members, Update: true})
+	m.check(err)
+	m.check(plan.Apply(m.Context()))
+	m.importCluster("annex", false, "ada")
+	m.wantEqual("the second cluster", m.addedTo("annex", "ada", "bo"), "ada bo")
+}
+
+func TestAPortalCanStillAdmitAMemberWhomItKeptOff(t *testing.T) {
+	m := startAccessMove(t)
+	m.importSlurm(opticsWith("ada", "bo"))
+	noJobs := imported.Lists{"annex": {"/user/bo"}}
+	m.check(noJobs.Store(m.Context(), m.centre.Operator(), "/project/optics", imported.NoJobsTag))
+	m.importCluster("annex", false, "ada")
+	m.check(imported.Lists{}.Store(m.Context(), m.centre.Operator(), "/project/optics", imported.NoJobsTag))
+	m.wantEqual("the second cluster", m.addedTo("annex", "ada", "bo"), "ada bo")
 }
 
 func TestAnAwardWithoutAnAmountKeepsItsEnd(t *testing.T) {

@@ -23,6 +23,8 @@ type roster struct {
 	annotations []*pb.Annotation
 	// associations has those that were imported before.
 	associations imported.Lists
+	// confined has the members who are confined to a cluster, including by this import.
+	confined imported.Lists
 	// removed has the Unix names of the former members. It is nil until readRemoved.
 	removed map[string]bool
 }
@@ -85,8 +87,11 @@ func (im *importer) isMember(user string, r *roster) bool {
 // importUsers returns an error, or nil, for each user.
 func (im *importer) importUsers(ctx context.Context, result *importedAccount, a connector.Account, r *roster) (failures []error) {
 	if !r.isArchived() {
+		present := im.candidatesFor(a.Users)
 		for _, principal := range r.members {
-			im.recordAccess(principal, result.Project)
+			if present[principal] || !im.isConfinedElsewhere(principal, r) {
+				im.recordAccess(principal, result.Project)
+			}
 		}
 	}
 	for _, user := range a.Users {

@@ -58,6 +58,12 @@ func (l Lists) Has(cluster, item string) bool {
 	return false
 }
 
+// ClustersNaming returns the clusters whose lists have an item by name, in order.
+func (l Lists) ClustersNaming(item string) []string {
+	clusters := slices.Sorted(maps.Keys(l))
+	return slices.DeleteFunc(clusters, func(cluster string) bool { return !slices.Contains(l[cluster], item) })
+}
+
 // Equal reports whether both have the same items.
 func (l Lists) Equal(other Lists) bool { return maps.EqualFunc(l, other, slices.Equal) }
 
@@ -89,7 +95,8 @@ func (l Lists) texts() (texts []string) {
 	for _, cluster := range slices.Sorted(maps.Keys(l)) {
 		text := cluster
 		for _, item := range l[cluster] {
-			if len(text)+1+len(item) > tree.MaxText {
+			// All stands alone, so that adding names does not replace its annotation.
+			if len(text)+1+len(item) > tree.MaxText || text == cluster+" "+All {
 				texts = append(texts, text)
 				text = cluster
 			}
