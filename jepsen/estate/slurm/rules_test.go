@@ -17,8 +17,8 @@ func siteRules(t *testing.T, _ *estate.Server) {
 	b.sacctmgr("modify account root set QOS+=short")
 	b.sacctmgr("add account rules,closed")
 	b.sacctmgr("add user games,man account=rules partition=main Fairshare=parent Priority=5 QOS=+long,-short DefaultQOS=normal " +
-		"GrpTRES=cpu=64,mem=150G GrpTRESMins=billing=900000,cpu=8000 GrpTRESRunMins=cpu=7000 GrpWall=9-00:00:00 GrpJobsAccrue=3 GrpJobs=9 " +
-		"MaxTRES=node=1 MaxTRESPerNode=mem=100001M MaxTRESMins=cpu=6000 MaxWall=01:30:00 MaxJobsAccrue=2 MaxJobs=7")
+		"GrpTRES=cpu=64,mem=1536G GrpTRESMins=billing=900000,cpu=8000 GrpTRESRunMins=cpu=7000 GrpWall=9-00:00:00 GrpJobsAccrue=3 GrpJobs=9 " +
+		"MaxTRES=mem=2560M,node=1 MaxTRESPerNode=mem=100001M MaxTRESMins=cpu=6000 MaxWall=01:30:00 MaxJobsAccrue=2 MaxJobs=7")
 	b.sacctmgr("add user mail account=closed MaxJobs=0")
 	b.sacctmgr("add coordinator account=rules names=games")
 	b.do("slurm import")
@@ -27,6 +27,7 @@ func siteRules(t *testing.T, _ *estate.Server) {
 	b.setUp("")
 
 	b.wantNoFreerMembers()
+	b.wantNoExceptionToSpread()
 	b.wantMoneyReservedDuringMaintenance()
 	b.wantEndDatesToNeedNoConfirmation()
 	b.wantCoordinatorToFollowManager()
@@ -46,12 +47,34 @@ func (b *bank) wantNoFreerMembers() {
 	testutil.WantContains(b.t, b.do("slurm plan "+resource), "/user/lp, with ", "Fairshare=parent")
 	b.setUp("")
 	wantEqual(b.t, "an existing member", b.settingsOf("games", "rules"), want)
-	wantEqual(b.t, "a new member", b.settingsOf("lp", "rules"), want)
+	ordinary := strings.Replace(want, "|5|long,normal|", "||normal|", 1)
+	wantEqual(b.t, "a new member", b.settingsOf("lp", "rules"), ordinary)
 	wantEqual(b.t, "a subproject's member", b.settingsOf("man", "rules.thesis"), want)
-	wantEqual(b.t, "a banned member", b.settingsOf("mail", "rules"), strings.TrimSuffix(want, "7")+"0")
+	wantEqual(b.t, "a banned member", b.settingsOf("mail", "rules"), strings.TrimSuffix(ordinary, "7")+"0")
+}
+
+func (b *bank) wantNoExceptionToSpread() {
+	b.sacctmgr("add account head MaxWall=02:00:00")
+	b.sacctmgr("add user games,man account=head MaxWall=14-00:00:00 Priority=100 QOS=long,short DefaultQOS=long")
+	b.do("slurm import")
+	b.do("slurm enforce /project/head --members-only")
+	b.do("identity create /user/list")
+	b.do("project member add /project/head /user/list")
+	b.do("project member add /project/head /user/lp")
+	b.sacctmgr("add user list account=head MaxWall=14-00:00:00 Priority=100 QOS=long,short DefaultQOS=long") // as format 7 did
+	b.setUp("")
+	wantEqual(b.t, "the student", b.sacctmgr("show associations user=lp account=head format=MaxWall,Priority,QOS,DefaultQOS"), "02:00:00||short|short")
+	b.run("scancel", b.submitAs("lp", "head", 1, "true", "--hold"))
+
+	plan := b.do("slurm plan " + resource)
+	testutil.WantContains(b.t, plan, "list in head has Priority=100 and the QOS long, which an earlier connector may have copied")
+	wantEqual(b.t, "members whom the plan names", strings.Count(plan, "may have copied"), 1)
 }
 
 func (b *bank) wantMoneyReservedDuringMaintenance() {
+	tooLong := b.submit(b.name, 61, forever)
+	b.awaitState("PENDING PartitionTimeLimit", tooLong)
+	later := b.submit(b.name, 10, forever, "--begin=now+30days")
 	b.run("scontrol", "update", "nodename=localhost", "state=drain", "reason=repair")
 	job := b.submit(b.name, 60, forever)
 	held := b.submit(b.name, 30, forever, "--hold")
@@ -62,7 +85,7 @@ func (b *bank) wantMoneyReservedDuringMaintenance() {
 		b.once("--ahead 0")
 		return differs("the reserved money", b.held(), 3600)
 	})
-	b.run("scancel", job, held)
+	b.run("scancel", job, held, tooLong, later)
 }
 
 func (b *bank) wantEndDatesToNeedNoConfirmation() {

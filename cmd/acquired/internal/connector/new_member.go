@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// A new association is no freer than its neighbours: it gets the partitions and limits that they share.
+// A new association is no freer than its neighbours: it gets the partitions and limits that they share,
+// but not their privileges.
 
 // addMissingUsers adds the members that Slurm lacks to the accounts, as planned associations.
 func (r *round) addMissingUsers(ctx context.Context) error {
@@ -69,12 +70,16 @@ func (s *site) patternFor(name, user string, stopped map[string]limits) map[stri
 			continue
 		}
 		overridden["DefaultQOS"] += overridden["QOS"] // Slurm refuses a default that is not in the list
-		if own := a.users[user]; len(own) > 0 {       // or a manager could raise them by creating a subproject
+		own := a.users[user]
+		if len(own) > 0 { // or a manager could raise them by creating a subproject
 			a = &account{association: a.association, users: map[string][]*association{user: own}}
 		}
 		pattern := s.sharedByUsers(a, stopped)
 		for _, shared := range pattern {
 			maps.DeleteFunc(shared, func(setting, _ string) bool { return overridden[setting] != "" && isInherited(setting) })
+			if len(own) == 0 {
+				shared.dropPrivileges(s.accounts.defaultsFor(name))
+			}
 		}
 		return pattern
 	}

@@ -11,10 +11,12 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// TestANewUserIsAsFreeAsTheFreestNeighbour gives users random limits, and blocks some as the connector does.
+// TestANewUserIsAsFreeAsTheFreestNeighbour gives users and the accounts above random limits, and blocks some users
+// as the connector does.
 func TestANewUserIsAsFreeAsTheFreestNeighbour(t *testing.T) {
 	rising := map[string][]string{
-		"MaxJobs": {"0", "9", "10", ""}, "GrpTRES.mem": {"900M", "1.50G", "20G", "1T", ""}, "MaxWall": {"23:00:00", "1-00:00:00", "10-00:00:00", ""},
+		"MaxJobs": {"0", "9", "10", ""}, "GrpTRES.mem": {"900", "1536", "20480", "1048576", ""}, "MaxWall": {"23:00:00", "1-00:00:00", "10-00:00:00", ""},
+		"MaxTRES.cpu": {"8", "64", "100", ""},
 	}
 	for seed := range uint64(300) {
 		random, s := rand.New(rand.NewPCG(seed, 0)), siteOf("lab<top:ada,bo,cy", "thesis<lab")
@@ -34,6 +36,21 @@ func TestANewUserIsAsFreeAsTheFreestNeighbour(t *testing.T) {
 			user.setLimits(own)
 			if i < leavers {
 				block(s, user)
+			}
+		}
+		inherited := make(map[string]int)
+		for _, account := range []string{"root", "top", "lab"} {
+			own := limits{}
+			for _, name := range slices.Sorted(maps.Keys(rising)) {
+				if rank := random.IntN(3); random.IntN(3) == 0 {
+					own[name], inherited[name] = rising[name][rank], rank
+				}
+			}
+			s.accounts[account].setLimits(own)
+		}
+		for name, rank := range inherited {
+			if name != "GrpTRES.mem" && freest[name] > rank {
+				freest[name] = slices.Index(rising[name], "")
 			}
 		}
 		for _, account := range []string{"lab", "thesis"} {
@@ -96,7 +113,8 @@ func TestWithheldMembers(t *testing.T) {
 
 func TestANewUserGetsTheQOSThatAllHave(t *testing.T) {
 	for lists, want := range map[[2]string]string{
-		{"+long", "+long"}: "+long", {"+long", ""}: "", {"+long,-normal", "long,normal"}: "long", {"+long", "+gpu"}: "normal", {"low", "debug"}: "low",
+		{"+long", "+long"}: "", {"+long", ""}: "", {"+long,-normal", "long,normal"}: "long", {"+long", "+gpu"}: "normal", {"low", "debug"}: "low",
+		{"long,normal", "+long"}: "normal", {"low", "low"}: "low", {"+low,-normal", "+low,-normal"}: "+low,-normal",
 	} {
 		s := siteOf("lab<top:ada,bo")
 		s.accounts["root"].setLimits(limits{"QOS": "normal"})
@@ -111,8 +129,41 @@ func TestANewUserGetsTheQOSThatAllHave(t *testing.T) {
 
 func TestAUserKeepsTheirOwnLimitsInANewSubaccount(t *testing.T) {
 	s := siteOf("lab<top:ada,bo", "thesis<lab")
-	s.accounts["lab"].users["ada"][0].setLimits(limits{"MaxJobs": "3"})
-	if got := s.patternFor("thesis", "ada", nil)[""]; got["MaxJobs"] != "3" {
-		t.Errorf("got %v", got)
+	s.accounts["lab"].users["ada"][0].setLimits(limits{"MaxJobs": "3", "Priority": "5", "QOS": "+long"})
+	s.accounts["lab"].setLimits(limits{"MaxJobs": "1", "QOS": "normal"})
+	if got := fmt.Sprint(s.patternFor("thesis", "ada", nil)[""].arguments()); got != "[MaxJobs=3 Priority=5 QOS=+long]" {
+		t.Errorf("got %s", got)
+	}
+}
+
+// parseLimits reads settings as sacctmgr prints them, such as "QOS=long GrpTRES=cpu=4".
+func parseLimits(text string) limits {
+	parsed := limits{}
+	for setting := range strings.FieldsSeq(text) {
+		field, value, _ := strings.Cut(setting, "=")
+		parsed.add(field, value)
+	}
+	return parsed
+}
+
+func TestWhatANewUserGetsFromTheOnlyOther(t *testing.T) {
+	for _, test := range []struct{ account, user, want string }{
+		{"", "GrpTRES=bb/lua=2.50G,cpu=1536,mem=1.50T", "GrpTRES=bb/lua=2560,cpu=1536,mem=1572864"},
+		{"", "GrpTRESMins=mem=2? MaxTRES=mem=100001M MaxTRESMins=mem=1P", "GrpTRESMins=mem=2199023255552 MaxTRES=mem=100001 MaxTRESMins=mem=1073741824"},
+		{"MaxTRES=cpu=4,mem=1600G", "MaxTRES=cpu=8,mem=1.50T", "MaxTRES=mem=1572864"},
+		{"MaxWall=02:00:00", "Fairshare=parent MaxWall=14-00:00:00 Priority=100", "Fairshare=parent"},
+		{"GrpTRESMins=billing=10", "GrpTRESMins=billing=900", "GrpTRESMins=billing=900"},
+		{"QOS=normal,short", "DefaultQOS=long QOS=+long,-short", "QOS=-short"},
+		{"QOS=normal,short", "DefaultQOS=short QOS=+long", "DefaultQOS=short"},
+		{"QOS=debug,normal,short", "DefaultQOS=long QOS=debug,long,short", "DefaultQOS=debug QOS=debug,short"},
+		{"DefaultQOS=short QOS=normal,short", "DefaultQOS=long QOS=long,normal", "DefaultQOS=normal QOS=normal"},
+		{"QOS=normal", "DefaultQOS=student QOS=student", "DefaultQOS=student QOS=student"},
+	} {
+		s := siteOf("lab<top:ada")
+		s.accounts["lab"].setLimits(parseLimits(test.account))
+		s.accounts["lab"].users["ada"][0].setLimits(parseLimits(test.user))
+		if got := strings.Join(s.patternFor("lab", "new", nil)[""].arguments(), " "); got != test.want {
+			t.Errorf("got %q, want %+v", got, test)
+		}
 	}
 }

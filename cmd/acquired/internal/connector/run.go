@@ -70,6 +70,10 @@ func MakePlan(ctx context.Context, cluster *client.Client, config Config) (*Plan
 	}
 	plan := &Plan{Cluster: r.cluster, Changes: []*Change{}}
 	if !r.layout.observing {
+		// First, because planning marks the accounts that are about to be managed.
+		if err := r.reportCopiedPrivileges(ctx); err != nil {
+			return nil, err
+		}
 		r.recent = time.Unix(0, r.position.UntilUnixNanos) // jobs that ended earlier are charged
 		changes, err := r.plan(ctx)
 		if err != nil {

@@ -28,11 +28,24 @@ func (l limits) add(field, value string) {
 	case strings.Contains(field, "TRES"):
 		for item := range strings.SplitSeq(value, ",") {
 			resource, amount, _ := strings.Cut(item, "=")
-			l[field+"."+resource] = amount
+			l[field+"."+resource] = wholeAmount(amount)
 		}
 	default:
 		l[field] = value
 	}
+}
+
+// wholeAmount converts a size to MiB without a unit, and leaves a count as it is. sacctmgr prints 1536G as
+// 1.50T, but would read that as 1 MiB.
+func wholeAmount(amount string) string {
+	const units = "MGTP?" // sacctmgr has no letter for 1024P
+	digits := strings.TrimRight(amount, units)
+	n, err := strconv.ParseFloat(digits, 64)
+	if err != nil || digits == amount {
+		return amount
+	}
+	power := strings.IndexByte(units, amount[len(digits)])
+	return strconv.FormatFloat(math.Ldexp(n, 10*power), 'f', 0, 64)
 }
 
 // number returns a limit, or unset.
@@ -97,18 +110,30 @@ func (all accounts) resolveDifferentQOS(account string, a, b limits) {
 	if a["QOS"] == b["QOS"] || a["QOS"] == "" || b["QOS"] == "" {
 		return
 	}
-	inherited := ""
-	for _, name := range slices.Backward(all.lineage(account)) {
-		inherited = resolveQOS(inherited, all[name].others["QOS"])
-	}
+	inherited := all.defaultsFor(account)["QOS"]
 	a["QOS"] = resolveQOS(inherited, a["QOS"])
 	b["QOS"] = resolveQOS(inherited, b["QOS"])
 }
 
+// defaultsFor returns what a user of an account inherits from it, and from the accounts above.
+func (all accounts) defaultsFor(account string) limits {
+	defaults := limits{}
+	for _, name := range slices.Backward(all.lineage(account)) {
+		own := all[name].limits()
+		own["QOS"] = resolveQOS(defaults["QOS"], own["QOS"])
+		maps.Copy(defaults, own)
+	}
+	maps.DeleteFunc(defaults, func(setting, _ string) bool { return !isInherited(setting) })
+	return defaults
+}
+
+func splitQOS(list string) []string {
+	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' })
+}
+
 func resolveQOS(inherited, own string) string {
-	isComma := func(r rune) bool { return r == ',' }
-	names := strings.FieldsFunc(inherited, isComma)
-	for item := range strings.FieldsFuncSeq(own, isComma) {
+	names := splitQOS(inherited)
+	for _, item := range splitQOS(own) {
 		if item[0] != '+' && item[0] != '-' {
 			return own
 		}
@@ -120,16 +145,14 @@ func resolveQOS(inherited, own string) string {
 	return strings.Join(names, ",")
 }
 
-// magnitude reads a limit such as 4, 1.50G or 1-12:00:00.
+// magnitude reads a limit such as 4 or 1-12:00:00.
 func magnitude(limit string) float64 {
 	if strings.Contains(limit, ":") {
 		seconds, _ := sacct.Seconds(limit)
 		return float64(seconds)
 	}
-	const suffixes = "KMGTP"
-	power := 1 + strings.IndexByte(suffixes, limit[len(limit)-1])
-	n, _ := strconv.ParseFloat(strings.TrimRight(limit, suffixes), 64)
-	return n * math.Pow(1024, float64(power))
+	n, _ := strconv.ParseFloat(limit, 64)
+	return n
 }
 
 // limits returns all settings of an association, as Slurm has them now.

@@ -1,0 +1,54 @@
+package connector
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// A privilege is a setting of a user that goes beyond the account's. It may be a personal exception even if all
+// users have it, because an account can have a single user.
+
+// dropPrivileges removes the Priority, and the limits and QOS that exceed an account's defaults. Grp limits stay:
+// those of the account apply as well, so a user's can only restrict.
+func (l limits) dropPrivileges(defaults limits) {
+	delete(l, "Priority")
+	maps.DeleteFunc(l, func(name, value string) bool {
+		return strings.HasPrefix(name, "Max") && defaults[name] != "" && magnitude(value) > magnitude(defaults[name])
+	})
+	l.dropExtraQOS(defaults)
+}
+
+// extraQOS returns the QOS that a user has and the account lacks. If the user has none of the account's, the
+// list confines the user, and nothing in it is extra.
+func (l limits) extraQOS(defaults limits) []string {
+	ofUser := splitQOS(resolveQOS(defaults["QOS"], l["QOS"]))
+	extra := without(ofUser, splitQOS(defaults["QOS"]))
+	if len(extra) == len(ofUser) {
+		return nil
+	}
+	return extra
+}
+
+func (l limits) dropExtraQOS(defaults limits) {
+	extra := l.extraQOS(defaults)
+	items := slices.DeleteFunc(splitQOS(l["QOS"]), func(item string) bool { return slices.Contains(extra, strings.TrimPrefix(item, "+")) })
+	l["QOS"] = strings.Join(items, ",")
+	if len(items) == 0 {
+		delete(l, "QOS")
+	}
+	if !slices.Contains(extra, l["DefaultQOS"]) {
+		return
+	}
+	delete(l, "DefaultQOS")
+	// Without a default in the list, Slurm refuses the user, or every job that names no QOS.
+	remaining := splitQOS(resolveQOS(defaults["QOS"], l["QOS"]))
+	if !slices.Contains(remaining, cmp.Or(defaults["DefaultQOS"], "normal")) {
+		l["DefaultQOS"] = remaining[0]
+	}
+}
+
+func without(items, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(items), func(item string) bool { return slices.Contains(others, item) })
+}
