@@ -141,8 +141,8 @@ func runShare(r kv.Reader, caller *command.Caller, now int64, id command.ID) (s 
 	switch n := int(id.Counter - command.FirstRunShare); {
 	case n == outputShare:
 		s.Path, s.Write = o.output, true
-		if len(running.startRoles) > 0 && o.hasOutputDrive(r) {
-			s.StartRoles = running.startRoles
+		if len(j.startRoles) > 0 && o.hasOutputDrive(r) {
+			s.StartRoles = j.startRoles
 		}
 	case n == imageShare:
 		s.Path = o.image

@@ -36,6 +36,9 @@ func (j *record) become(tx *command.Tx, q *queue, to state) {
 			}
 		})
 	}
+	if to == ended {
+		j.startRoles = nil
+	}
 	j.state = to
 }
 

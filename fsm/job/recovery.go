@@ -71,7 +71,6 @@ func reclaim(tx *command.Tx, req *pb.ReclaimJobRequest) (*pb.ReclaimJobResponse,
 	queues.Put(tx.Tx, q)
 	over := c.lease + uint64(left)
 	r := run{job: j.id, queue: q.number, token: j.token, worker: w.number, seen: tx.Time, ends: min(c.lease+w.lease, over), over: over}
-	r.startRoles = o.startRoles(tx)
 	if req.Storing != nil {
 		err = r.noteStoring(tx, &j, req.Storing)
 	} else {

@@ -10,18 +10,18 @@ import (
 	"acquired/fsm/tree"
 )
 
-// A run remembers the memberships with which it started, so that it can store its results after they have ended.
-// They go with the run's record, so no later run inherits them.
+// A job remembers the project roles with which its newest run started, so that the run can store its results after
+// they have ended. They outlast a lost run, because its worker may reclaim it.
 
 const (
 	// startRolesFormat is the first format in which a former member's run stores its results.
 	startRolesFormat = 8
-	// maxStartRoles allows two roles at each level of two paths.
-	maxStartRoles = 4 * path.MaxDepth
+	// maxStartRoles limits the size of a job's record.
+	maxStartRoles = 32
 )
 
-// startRoles returns the submitter's roles as a member or manager of the job's project, of the project of its
-// output folder, and of the projects above them.
+// startRoles returns the submitter's roles in the top-level projects of the output folder and of the job, and in
+// their subprojects. Those in the projects that contain the folder or the job come first.
 func (o *order) startRoles(tx *command.Tx) (roles []path.Path) {
 	drive := o.outputDrive()
 	if tx.Format < startRolesFormat || drive == "" {
@@ -31,28 +31,32 @@ func (o *order) startRoles(tx *command.Tx) (roles []path.Path) {
 	if submitter == nil {
 		return nil
 	}
-	held := identity.Held(tx, submitter, tx.Time).Roles()
-	candidates := projectRolesAlong(drive[len(tree.Drives):])
+	directories := roleDirectoriesAlong(drive[len(tree.Drives):])
 	if o.project != "" {
-		candidates = append(candidates, projectRolesAlong(o.project[len(tree.Projects):])...)
+		directories = append(directories, roleDirectoriesAlong(o.project[len(tree.Projects):])...)
 	}
-	for _, role := range candidates {
-		if _, isHeld := slices.BinarySearch(held, string(role)); isHeld && !slices.Contains(roles, role) {
+	var others []path.Path
+	for _, name := range identity.Held(tx, submitter, tx.Time).Roles() {
+		role := path.Path(name)
+		switch {
+		case slices.Contains(directories, role.Parent()):
 			roles = append(roles, role)
+		case slices.ContainsFunc(directories, func(directory path.Path) bool { return directory.Covers(role) }):
+			others = append(others, role)
 		}
 	}
-	return roles
+	roles = append(roles, others...)
+	return roles[:min(len(roles), maxStartRoles)]
 }
 
-// projectRolesAlong returns the roles of members and managers at each level of a path below /project or /drive.
-func projectRolesAlong(below path.Path) (roles []path.Path) {
+// roleDirectoriesAlong returns the directories of the project roles at each level of a path below /project or /drive.
+func roleDirectoriesAlong(below path.Path) (directories []path.Path) {
 	for at := range below.Ancestors() {
 		if at != path.Root {
-			directory := tree.ProjectRoles + at
-			roles = append(roles, directory+"/"+tree.MemberRole, directory+"/"+tree.ManagerRole)
+			directories = append(directories, tree.ProjectRoles+at)
 		}
 	}
-	return roles
+	return directories
 }
 
 // outputDrive returns the drive of the output folder, or "". The order of a task does not say whether its array has

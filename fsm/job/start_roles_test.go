@@ -119,6 +119,36 @@ func TestADemotedDeputysRunStoresInAManagersDrive(t *testing.T) {
 	expectRefusal(t, refusalOf(fsmtest.Ask(r.worker, drive.List, &pb.ListFilesRequest{Path: r.output})), fault.Denied, "can only store")
 }
 
+func TestAFormerMembersRunStoresWithARoleOfASubproject(t *testing.T) {
+	t.Parallel()
+	const analysts = institute + "/analysts"
+	d := newDeparture(t, false)
+	fsmtest.Must(d.Operator, project.Create, &pb.CreateProjectRequest{Path: analysts, Manager: director, Members: []string{leaver}})
+	d.Clause("/drive", command.Write, "/role/in/inst/analysts/+member")
+	r := startLeaversRun(t, d, instituteJob(short, ""))
+	fsmtest.Must(d.Operator, project.RemoveMember, &pb.RemoveMemberRequest{Project: analysts, Principal: leaver})
+	if _, err := r.store("answer", "42"); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAFormerMembersReclaimedRunStores(t *testing.T) {
+	t.Parallel()
+	spec := instituteJob(free, "")
+	spec.Project = ""
+	r := startLeaversRun(t, newDeparture(t, false), spec)
+	r.remove(r.people[director])
+	r.silence(minute, r.two.beat())
+	r.expect(r.run.Id, "ready")
+	r.one = r.join(r.one.Client, 8)
+	if err := r.one.reclaim(r.run); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := r.store("answer", "42"); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestAFormerMembersRunOnlyStores(t *testing.T) {
 	t.Parallel()
 	r := startLeaversRun(t, newDeparture(t, false), instituteJob(short, ""))

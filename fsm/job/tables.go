@@ -196,6 +196,8 @@ type record struct {
 	doubtful bool
 	// host is where the job last ran. Since format 7.
 	host string
+	// startRoles let the newest run store its results after its submitter has left a project: see start_roles.go.
+	startRoles []path.Path
 }
 
 func (j *record) fields(f kv.Fields) kv.Fields {
@@ -204,7 +206,8 @@ func (j *record) fields(f kv.Fields) kv.Fields {
 	f = f.Amount(&j.most, &j.cost).Bool(&j.unfunded).Uint32(&j.failures, &j.again, &j.losses, &j.runs)
 	f = f.Uint(&j.token).Bytes(&j.completed).With(j.worker.fields).Int32(&j.exit).Uint(&j.used).Bool(&j.capped)
 	f = f.Int(&j.submitted, &j.started, &j.ended, &j.startBy).Bytes(&j.result).Text(&j.log, &j.tail)
-	endsAtDoubtful := j.price.corrections.IsZero() && j.host == ""
+	endsAtCorrections := j.host == "" && len(j.startRoles) == 0
+	endsAtDoubtful := j.price.corrections.IsZero() && endsAtCorrections
 	endsAtClass := j.partner == "" && !j.parked && !j.doubtful && endsAtDoubtful
 	plain := j.array == command.ID{} && !j.forwarded && j.price.class == "" && endsAtClass
 	if f.End(j.output == "" && plain) {
@@ -228,10 +231,14 @@ func (j *record) fields(f kv.Fields) kv.Fields {
 		return f
 	}
 	f = f.With(j.price.corrections.Fields)
-	if f.End(j.host == "") {
+	if f.End(endsAtCorrections) {
 		return f
 	}
-	return f.Text(&j.host)
+	f = f.Text(&j.host)
+	if f.End(len(j.startRoles) == 0) {
+		return f
+	}
+	return f.Paths(&j.startRoles, maxStartRoles)
 }
 
 // due is when something happens to a job, a tab or a sweep.

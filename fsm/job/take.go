@@ -337,6 +337,7 @@ func start(tx *command.Tx, q *queue, next *found, w *worker) (token uint64) {
 	if tx.Format >= hostFormat {
 		j.host = w.host
 	}
+	j.startRoles = o.startRoles(tx)
 	over := c.lease + o.limit*1e6 + patience
 	if j.forwarded = w.forwards; j.forwarded {
 		over = c.lease + unlimited
@@ -347,7 +348,7 @@ func start(tx *command.Tx, q *queue, next *found, w *worker) (token uint64) {
 	jobs.Put(tx.Tx, j)
 	runs.Insert(tx.Tx, run{
 		job: j.id, queue: q.number, token: c.token, worker: w.number, seen: tx.Time,
-		ends: c.lease + w.lease, over: over, startRoles: o.startRoles(tx),
+		ends: c.lease + w.lease, over: over,
 	})
 	if j.isTask() {
 		advanceArray(tx, q, j.array)

@@ -69,23 +69,17 @@ type run struct {
 	// storing is set once the run has finished, after took milliseconds, and only its results are left to store.
 	storing bool
 	took    uint64
-	// startRoles let the run store its results after its submitter has left a project: see start_roles.go.
-	startRoles []path.Path
 }
 
 func (r *run) fields(f kv.Fields) kv.Fields {
 	f = f.With(r.job.Fields).Uint(&r.queue, &r.token, &r.worker, &r.ends, &r.over).Int(&r.seen).Bool(&r.stopping)
-	endsAtFollowed := !r.storing && len(r.startRoles) == 0
-	if f.End(!r.followed && endsAtFollowed) {
+	if f.End(!r.followed && !r.storing) {
 		return f
 	}
-	if f = f.Bool(&r.followed); f.End(endsAtFollowed) {
+	if f = f.Bool(&r.followed); f.End(!r.storing) {
 		return f
 	}
-	if f = f.Bool(&r.storing).Uint(&r.took); f.End(len(r.startRoles) == 0) {
-		return f
-	}
-	return f.Paths(&r.startRoles, maxStartRoles)
+	return f.Bool(&r.storing).Uint(&r.took)
 }
 
 var (
