@@ -16,6 +16,9 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
+// taskMark stands for the number of a task in the path of an input.
+const taskMark = "{task}"
+
 // warnOfSlurmFeatures names what a script expects of Slurm and does not get.
 func warnOfSlurmFeatures(script []byte, isArray bool, notes io.Writer) {
 	if missing := sbatch.MissingVariables(script, isArray); len(missing) > 0 {
@@ -54,16 +57,23 @@ func warnOfInputsInOutput(spec *pb.JobSpec, notes io.Writer) {
 	}
 	folder := strings.TrimSuffix(spec.Output, "/") + "/"
 	for _, input := range spec.Inputs {
-		if strings.HasPrefix(input+"/", folder) {
+		below, isInFolder := strings.CutPrefix(input+"/", folder)
+		if isInFolder && (spec.Array == "" || reachesTaskFolder(below)) {
 			fmt.Fprintf(notes, "warning: --out %s contains --in %s, so the job's results can replace that input, even if the job fails\n",
 				cli.Printable(spec.Output), cli.Printable(input))
 		}
 	}
 }
 
+// reachesTaskFolder reports whether a path in an array's output folder can overlap with a task's subfolder.
+func reachesTaskFolder(below string) bool {
+	first, _, _ := strings.Cut(below, "/")
+	first = strings.ReplaceAll(first, taskMark, "")
+	return strings.Trim(first, "0123456789") == ""
+}
+
 // warnOfInnerDrives names the drives inside the job's inputs, which its worker can neither copy nor see.
 func warnOfInnerDrives(ctx context.Context, c *client.Client, spec *pb.JobSpec, notes io.Writer) {
-	const taskMark = "{task}"
 	for _, input := range spec.Inputs {
 		folder, _, isPerTask := strings.Cut(input, taskMark)
 		if isPerTask {

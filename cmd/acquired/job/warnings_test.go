@@ -25,6 +25,17 @@ func TestSubmitSaysWhenOutIsALink(t *testing.T) {
 	}
 }
 
+func TestAnArrayIsWarnedOnlyOfInputsInItsTasksFolders(t *testing.T) {
+	t.Parallel()
+	for below, want := range map[string]bool{"": true, "/7/state": true, "/{task}/state": true, "/factor.txt": false, "/raw/7": false} {
+		var notes strings.Builder
+		warnOfInputsInOutput(&pb.JobSpec{Inputs: []string{"/drive/lab/sweep" + below}, Output: "/drive/lab/sweep", Array: "1-9"}, &notes)
+		if got := notes.Len() > 0; got != want {
+			t.Errorf("the input %q: got %q, want a warning: %t", below, notes.String(), want)
+		}
+	}
+}
+
 func TestSubmitWarnsOfInputsInTheOutputFolder(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

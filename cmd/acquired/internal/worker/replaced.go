@@ -22,13 +22,16 @@ import (
 // log has 2 KiB for all notes.
 const maxReplacedBytes = 1 << 10
 
+// maxLookups limits how many inputs a retry traces back to their version before the job, at one call each.
+const maxLookups = 100
+
 // replaceableInputs has the input files that are in a run's output folder, by the name of the result that would
 // replace them.
 type replaceableInputs map[string]inputVersion
 
 // inputVersion is an input file as it was before the job.
 type inputVersion struct {
-	// Path is below /drive.
+	// Path is below /drive. Version is empty if it was not looked up.
 	Path, Version, SHA256 string
 	Size                  uint64
 }
@@ -59,6 +62,7 @@ func (s *stager) addReplaceable(ctx context.Context, t *work.Task, input *pb.Job
 	default:
 		return nil
 	}
+	lookups := 0
 	for file, err := range drive.Below(ctx, s.api, overlap) {
 		if errors.Is(err, fault.NotFound) { // a task's folder need not exist yet
 			return nil
@@ -73,6 +77,10 @@ func (s *stager) addReplaceable(ctx context.Context, t *work.Task, input *pb.Job
 		name := strings.TrimPrefix(norm.NFC.String(path), folder)
 		// Only the last run's log is kept, so it must lead back to the version that the first run replaced.
 		if inRanges(t.EarlierResults, file.Version) {
+			if lookups++; lookups > maxLookups {
+				found[name] = inputVersion{Path: path}
+				continue
+			}
 			if file, err = s.versionBeforeJob(ctx, t, t.Results.Share+taskFolder(t)+name); err != nil {
 				return err
 			}
@@ -84,6 +92,11 @@ func (s *stager) addReplaceable(ctx context.Context, t *work.Task, input *pb.Job
 	return nil
 }
 
+// mayBeReplaced reports whether a result has the name of one of the inputs.
+func (inputs replaceableInputs) mayBeReplaced(w *workspace) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(inputs)), w.hasCollected)
+}
+
 // describeReplacedInputs returns the notes on the inputs to which the stored results have given other content.
 func (s *stager) describeReplacedInputs(ctx context.Context, t *work.Task, w *workspace, inputs replaceableInputs) (notes []string) {
 	replaced := slices.DeleteFunc(slices.Sorted(maps.Keys(inputs)), func(name string) bool {
@@ -91,7 +104,8 @@ func (s *stager) describeReplacedInputs(ctx context.Context, t *work.Task, w *wo
 		return !w.hasCollected(name) || hasContent(filepath.Join(w.collected(), name), before)
 	})
 	length := 0
-	for _, name := range replaced[:min(len(replaced), maxExamples)] {
+	known := slices.DeleteFunc(slices.Clone(replaced), func(name string) bool { return inputs[name].Version == "" })
+	for _, name := range known[:min(len(known), maxExamples)] {
 		note := s.describeReplaced(ctx, t.Results.Share+taskFolder(t)+name, inputs[name])
 		if length += len(note); length > maxReplacedBytes && len(notes) > 0 {
 			break
@@ -99,7 +113,7 @@ func (s *stager) describeReplacedInputs(ctx context.Context, t *work.Task, w *wo
 		notes = append(notes, note)
 	}
 	if more := len(replaced) - len(notes); more > 0 {
-		notes = append(notes, fmt.Sprintf("replaced %d more of the inputs; to find their earlier versions, use acquired drive versions", more))
+		notes = append(notes, fmt.Sprintf("replaced %d more of the inputs in %q; to find their earlier versions, use acquired drive versions", more, t.Results.Path))
 	}
 	return notes
 }

@@ -70,9 +70,9 @@ func (r *runner) store(t *work.Task, w *workspace, j *journal) error {
 		case errors.Is(err, errDamaged):
 			return &work.WorkerError{Err: err, Started: true}
 		case errors.Is(err, fault.Invalid) || time.Since(j.Ended) > giveUpAfter:
-			return giveUp(t, j, err)
+			return giveUp(t, w, j, err)
 		case cause == work.ErrCancelled && isLastAttempt && !(wasCancelledWhileRunning && errors.Is(err, fault.Unavailable) && ctx.Err() == nil):
-			return giveUp(t, j, err)
+			return giveUp(t, w, j, err)
 		}
 		if err := w.sync(j); err != nil {
 			r.log.WarnContext(ctx, "cannot sync the results of a run to the disk", "job", t.Id, "error", err)
@@ -123,8 +123,11 @@ func (r *runner) releaseStored(ctx context.Context, t *work.Task, w *workspace, 
 	w.forgetRuns(t.Id)
 }
 
-func giveUp(t *work.Task, j *journal, err error) error {
+func giveUp(t *work.Task, w *workspace, j *journal, err error) error {
 	t.Tail = withNotes(t.Tail, "the results were not stored: "+describeWait(t, err))
+	if j.Replaceable.mayBeReplaced(w) {
+		t.Tail = withNotes(t.Tail, "some results may have replaced inputs before that: check them with acquired drive versions")
+	}
 	j.failForGood()
 	return j.result()
 }

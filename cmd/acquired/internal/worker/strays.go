@@ -32,19 +32,20 @@ func (w *workspace) settleStrays(t *work.Task, staged fileSet) (notes []string, 
 	}
 	s := &strays{scratch: scratch, staged: staged}
 	s.files, _ = survey(s.scratch) // what cannot be read is listed too
-	s.files.take(func(name string, stamp fileStamp) bool {
+	unchanged := s.files.take(func(name string, stamp fileStamp) bool {
 		return name == t.Results.GetName() || stamp.kind != fs.ModeIrregular && stamp.hasSameContent(staged[name])
 	})
 	if t.Results == nil {
-		return s.reportDeleted(), nil
+		return s.reportDeleted(unchanged), nil
 	}
 	out := s.resolve(t.Results.Name)
 	if info, err := os.Lstat(filepath.Join(scratch, out)); err == nil && info.IsDir() {
 		_ = os.Chmod(filepath.Join(scratch, out), 0o700) // the job may have made it read-only
 	}
 	results := s.takeResults(out)
-	hasResults := s.keepLinked(out, results) || len(results.take(mayHaveData)) > 0
-	renamed := s.takeRenamedInputs()
+	hasLinked := s.keepLinked(out, results)
+	renamed := s.takeRenamedInputs(unchanged, results)
+	hasResults := hasLinked || len(results.take(mayHaveData)) > 0
 	var kept fileSet
 	switch barred := checkLevels(t); {
 	case hasResults:
@@ -86,12 +87,12 @@ func mayHaveData(_ string, stamp fileStamp) bool {
 }
 
 // reportDeleted is settleStrays for a job without an output folder.
-func (s *strays) reportDeleted() []string {
+func (s *strays) reportDeleted(unchanged fileSet) []string {
 	s.files.take(func(name string, stamp fileStamp) bool {
 		linksToScratch := stamp.kind == fs.ModeSymlink && s.resolve(name) != name
 		return !mayHaveData(name, stamp) && !linksToScratch
 	})
-	renamed := s.takeRenamedInputs()
+	renamed := s.takeRenamedInputs(unchanged)
 	return slices.Concat(
 		s.files.notes("deleted with the scratch directory, because the job has no --out", ""),
 		renamed.notes(renamedNote, ""),
@@ -127,16 +128,24 @@ func (s *strays) resolve(name string) string {
 
 const renamedNote = "renamed inputs were not stored"
 
-// takeRenamedInputs returns the inputs that only have a new name. They are not results, because other people may
-// read the output folder.
-func (s *strays) takeRenamedInputs() fileSet {
+// takeRenamedInputs removes the inputs that only have a new name. They are not results, because other people may
+// read the output folder. It returns those that are no hard link to a file of the other sets.
+func (s *strays) takeRenamedInputs(others ...fileSet) fileSet {
 	inputs := make(map[uint64]fileStamp)
 	for _, stamp := range s.staged {
 		inputs[stamp.inode] = stamp
 	}
-	return s.files.take(func(_ string, stamp fileStamp) bool {
+	renamed := s.files.take(func(_ string, stamp fileStamp) bool {
 		return stamp.kind.IsRegular() && stamp.hasSameContent(inputs[stamp.inode])
 	})
+	hasOtherName := make(map[uint64]bool)
+	for _, files := range others {
+		for _, stamp := range files {
+			hasOtherName[stamp.inode] = true
+		}
+	}
+	renamed.take(func(_ string, stamp fileStamp) bool { return hasOtherName[stamp.inode] })
+	return renamed
 }
 
 // keepChanged adds the new and changed files to "out", and returns them.
