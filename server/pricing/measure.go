@@ -52,15 +52,23 @@ func CountsSeconds(plan *pb.UsagePlan, measure string) bool {
 func TimeUnit(versions []*pb.UsagePlan, measure string) time.Duration {
 	var found *big.Rat
 	for _, version := range versions {
+		isPriced, isKnown := false, false
 		for _, m := range version.Metrics {
+			if !isCharged(m) || !hasMeasure(m, measure) {
+				continue
+			}
+			isPriced = true
 			milliseconds := timeUnitIn(ownPart(m), measure)
-			if milliseconds == nil || !isCharged(m) {
+			if milliseconds == nil {
 				continue
 			}
 			if found != nil && found.Cmp(milliseconds) != 0 {
 				return 0
 			}
-			found = milliseconds
+			found, isKnown = milliseconds, true
+		}
+		if isPriced && !isKnown { // it may count another unit than the other versions
+			return 0
 		}
 	}
 	if found == nil || !found.IsInt() {

@@ -43,7 +43,10 @@ func TestTheTimeUnitOfAMeasure(t *testing.T) {
 func TestVersionsThatDisagreeHaveNoTimeUnit(t *testing.T) {
 	inMinutes := planOf(withScale(sumOf("booked", "hour", "1"), 60, 1)).UsagePlan
 	inHours := planOf(withScale(sumOf("booked", "hour", "1"), 1, 1)).UsagePlan
-	if got := TimeUnit([]*pb.UsagePlan{inMinutes, inHours}, "booked"); got != 0 {
-		t.Errorf("got %v, want 0", got)
+	unstated := planOf(withScale(sumOf("booked", "instrument-hour", "1"), 60, 1)).UsagePlan
+	for _, versions := range [][]*pb.UsagePlan{{inMinutes, inHours}, {inHours, unstated}} {
+		if got := TimeUnit(versions, "booked"); got != 0 {
+			t.Errorf("%v: got %v, want 0", versions, got)
+		}
 	}
 }

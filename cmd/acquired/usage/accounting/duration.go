@@ -44,6 +44,10 @@ func (s *sheetCells) requiredUnit(measure string) time.Duration {
 	return s.TimeUnits[measure]
 }
 
+func (s *sheetCells) mayBeInSeconds(measure string) bool {
+	return !s.NotInSeconds[measure] && s.TimeUnits[measure] <= time.Second
+}
+
 // checkDurationUnit refuses a duration that would be charged in the wrong unit, and warns if that is only likely.
 func (s *sheetCells) checkDurationUnit(cell, measure string) error {
 	given := time.Duration(secondsIn[s.DurationUnit]) * time.Second
@@ -59,7 +63,10 @@ func (s *sheetCells) checkDurationUnit(cell, measure string) error {
 	if given > time.Second && s.hasSmallFactor(measure) {
 		s.warnOnce("factor", "both --duration-unit and a factor in --measure reduce "+measure+": check that the seconds are not converted twice")
 	}
-	if given > time.Second && !s.NotInSeconds[measure] {
+	if s.DurationUnit == "" && !s.mayBeInSeconds(measure) && !s.hasSmallFactor(measure) {
+		s.warnOnce("seconds", "durations are read as seconds, but the plan counts "+measure+" in a longer unit: check whether you need --duration-unit")
+	}
+	if given > time.Second && s.mayBeInSeconds(measure) {
 		s.warnOnce("seconds", "the plan seems to count "+measure+" in seconds: if so, --duration-unit "+s.DurationUnit+" charges too little")
 	}
 	return nil
@@ -69,7 +76,7 @@ func (s *sheetCells) checkDurationUnit(cell, measure string) error {
 func (s *sheetCells) errTwoReadings(cell, measure string) error {
 	const problem = "%q can be read in two ways: write it with hours and seconds, as 03:30:00"
 	switch required := s.requiredUnit(measure); {
-	case required == time.Second, required == 0 && !s.NotInSeconds[measure]:
+	case required == time.Second, required == 0 && s.mayBeInSeconds(measure):
 		return fmt.Errorf(problem, cell)
 	case required == 0:
 		return fmt.Errorf(problem+", or give --duration-unit hours if %s expects hours in this column", cell, measureFlag(measure, s.Measures[measure]))

@@ -88,3 +88,18 @@ func TestANumberOrAnUnknownUnitLeavesTheConversionToTheUser(t *testing.T) {
 		}
 	}
 }
+
+// With a price per GPU-hour, only the measure's name says that it is not in seconds.
+func TestAFactorForGPUsDoesNotHideThatThePlanCountsHours(t *testing.T) {
+	for flag, wantWarning := range map[string]bool{"": true, "hours": false} {
+		warned := false
+		o := Options{
+			Format: "table", Zone: time.UTC, Fields: map[string]string{"id": "Id", "end": "Date"}, Measures: map[string]string{"gpu_hours": "Duration*2"},
+			DurationUnit: flag, TimeUnits: map[string]time.Duration{"gpu_hours": time.Hour}, Warn: func(string) { warned = true },
+		}
+		err := Read(strings.NewReader("Id,Date,Duration\n1,2026-03-02,01:30:00\n"), o, func(l Line) error { return l.Err })
+		if err != nil || warned != wantWarning {
+			t.Errorf("--duration-unit %q: got %v and a warning: %t, want a warning: %t", flag, err, warned, wantWarning)
+		}
+	}
+}
