@@ -41,8 +41,8 @@ func TestCheckNamesTheLimitOfAKey(t *testing.T) {
 			"an account outside":         {forLab, "", "View", s.zeta.account, outside},
 			"a missing account outside":  {forLab, "", "View", "/account/none", outside},
 			"a read-only key reads":      {readOnly, "", "Read", s.lab.dataset, yes},
-			"a read-only key writes":     {readOnly, "", "Write", s.lab.dataset, &pb.CheckResponse{Visible: true, Reason: "key_limit"}},
-			"a read-only key, no path":   {readOnly, "", "Write", "/data/none", outside},
+			"a read-only key writes":     {readOnly, "", "Write", s.lab.dataset, &pb.CheckResponse{Visible: true}},
+			"a read-only key, no path":   {readOnly, "", "Write", "/data/none", hidden},
 			"a read-only key's owner":    {readOnly, keyOwner, "Write", s.lab.dataset, yes},
 			"missing without any limits": {s.as(s.ownKey), "", "Read", "/data/none", hidden},
 		} {
@@ -102,8 +102,8 @@ func TestCheckManyHasAReasonForEachPathOrNone(t *testing.T) {
 			{[]string{"Read"}, []string{in, in + "/none"}, nil},
 			{[]string{"Read"}, []string{in, out, in}, []string{"", "key_limit", ""}},
 			{nil, []string{out, in}, []string{"key_limit", ""}},
-			{[]string{"Write", "Read"}, []string{in}, []string{"key_limit"}},
-			{[]string{"Read", "Write"}, []string{in, in + "/none"}, []string{"key_limit", "key_limit"}},
+			{[]string{"Write", "Read"}, []string{in}, nil},
+			{[]string{"Read", "Write"}, []string{in, out}, []string{"", "key_limit"}},
 		} {
 			res, err := c.Acl.CheckMany(t.Context(), &pb.CheckManyRequest{Operations: test.operations, Paths: test.paths})
 			if err != nil || !slices.Equal(res.Reasons, test.want) {

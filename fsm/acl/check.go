@@ -1,8 +1,6 @@
 package acl
 
 import (
-	"slices"
-
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/internal/keylimit"
@@ -79,7 +77,7 @@ func ask(v *command.Reading, principal string) (question, error) {
 
 // check is subject.check; what the asker may not View does not exist.
 func (q *question) check(o command.Operation, p path.Path) (allowed, visible bool) {
-	if !q.limits.Covers(q.about.r, p) || q.asker != nil && !q.asker.mayView(p) {
+	if q.isOutsideKey(p) || q.asker != nil && !q.asker.mayView(p) {
 		return false, false
 	}
 	allowed, visible = q.about.check(o, p)
@@ -91,11 +89,9 @@ func (q *question) exceedsReadOnlyKey(o command.Operation) bool {
 	return q.about.limits.IsReadOnly() && o != command.View && o != command.Read && o != command.Audit
 }
 
-// exceedsKey reports whether the limits of the asker's key make the answer no. It looks neither at the node nor
-// at anybody's permissions, so it does not reveal whether the path exists.
-func (q *question) exceedsKey(o command.Operation, p path.Path) bool {
-	return !q.limits.Covers(q.about.r, p) || q.exceedsReadOnlyKey(o)
-}
+// isOutsideKey reports whether a path is outside the limits of the asker's key. It does not look the path up, so
+// it does not reveal whether that exists.
+func (q *question) isOutsideKey(p path.Path) bool { return !q.limits.Covers(q.about.r, p) }
 
 func answerCheck(v *command.Reading, req *pb.CheckRequest) (*pb.CheckResponse, error) {
 	q, err := ask(v, req.Principal)
@@ -112,7 +108,7 @@ func answerCheck(v *command.Reading, req *pb.CheckRequest) (*pb.CheckResponse, e
 	}
 	res := &pb.CheckResponse{}
 	res.Allowed, res.Visible = q.check(o, p)
-	if q.exceedsKey(o, p) {
+	if q.isOutsideKey(p) {
 		res.Reason = keylimit.Reason
 	}
 	return res, nil
@@ -133,13 +129,12 @@ func answerCheckMany(v *command.Reading, req *pb.CheckManyRequest) (*pb.CheckMan
 		operations = append(operations, o)
 	}
 	res := &pb.CheckManyResponse{Allowed: make([]uint32, len(req.Paths)), Visible: make([]bool, len(req.Paths))}
-	exceedsReadOnlyKey := slices.ContainsFunc(operations, q.exceedsReadOnlyKey)
 	for i, name := range req.Paths {
 		p, err := path.Parse(name)
 		if err != nil {
 			return nil, err
 		}
-		if exceedsReadOnlyKey || q.exceedsKey(command.View, p) {
+		if q.isOutsideKey(p) {
 			if res.Reasons == nil {
 				res.Reasons = make([]string, len(req.Paths))
 			}
@@ -171,7 +166,7 @@ func answerCapabilities(v *command.Reading, req *pb.CapabilitiesRequest) (*pb.Ca
 	if err != nil {
 		return nil, err
 	}
-	if q.exceedsKey(command.View, p) {
+	if q.isOutsideKey(p) {
 		outside := fault.NotFound.New("nothing at %s within the limits of the access key", p)
 		return nil, outside.With("path", string(p)).With("reason", keylimit.Reason)
 	}

@@ -190,8 +190,8 @@ class CheckResponse:
     visible: bool = False
     """The path exists and the principal may View it."""
     reason: str = ""
-    """"key_limit" if the answer is no because the question is outside the limits of the caller's access
-    key. The principal may still have the permission. Otherwise empty.
+    """"key_limit" if the answer is no because the path is outside the limits of the caller's access key.
+    The principal may still have the permission. Otherwise empty.
     """
 
 
@@ -210,9 +210,7 @@ class CheckManyResponse:
     """For each path, in order: bit i is set if operation i is allowed."""
     visible: t.List[bool] = dc.field(default_factory=builtins.list)
     reasons: t.List[str] = dc.field(default_factory=builtins.list)
-    """For each path, in order: the reason of CheckResponse, if one of the operations has it. The list is
-    empty if no path has a reason.
-    """
+    """For each path, in order: the reason of CheckResponse. The list is empty if no path has a reason."""
 
 
 @dc.dataclass

@@ -1069,7 +1069,7 @@ type CheckResponse struct {
 	Allowed bool `protobuf:"varint,1,opt,name=allowed,proto3" json:"allowed,omitempty"`
 	// The path exists and the principal may View it.
 	Visible bool `protobuf:"varint,2,opt,name=visible,proto3" json:"visible,omitempty"`
-	// "key_limit" if the answer is no because the question is outside the limits of the caller's access key.
+	// "key_limit" if the answer is no because the path is outside the limits of the caller's access key.
 	// The principal may still have the permission. Otherwise empty.
 	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1194,8 +1194,7 @@ type CheckManyResponse struct {
 	// For each path, in order: bit i is set if operation i is allowed.
 	Allowed []uint32 `protobuf:"varint,1,rep,packed,name=allowed,proto3" json:"allowed,omitempty"`
 	Visible []bool   `protobuf:"varint,2,rep,packed,name=visible,proto3" json:"visible,omitempty"`
-	// For each path, in order: the reason of CheckResponse, if one of the operations has it. The list is empty if
-	// no path has a reason.
+	// For each path, in order: the reason of CheckResponse. The list is empty if no path has a reason.
 	Reasons       []string `protobuf:"bytes,3,rep,name=reasons,proto3" json:"reasons,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

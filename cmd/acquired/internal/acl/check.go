@@ -26,7 +26,7 @@ type checked struct {
 	Allowed   bool   `json:"allowed"`
 	// Visible: the path exists and the principal may View it.
 	Visible bool `json:"visible"`
-	// Reason is "key_limit" if the question is outside the limits of the caller's access key. In CSV, it
+	// Reason is "key_limit" if the path is outside the limits of the caller's access key. In CSV, it
 	// would move the columns that a check of the past adds.
 	Reason string `json:"reason,omitempty" csv:"-"`
 }
@@ -74,7 +74,7 @@ func aclCheckCommand(g *cli.Globals) *cobra.Command {
 		Short:       "Check whether an operation on a path is allowed",
 		Annotations: help.Everyday(),
 		Long: `check exits with status 1 if the operation is denied, or if the path does not exist or is hidden
-from the principal. If the question is outside the limits of your access key, the answer is no,
+from the principal. If the path is outside the limits of your access key, the answer is no,
 with the reason "key_limit".
 
 With --batch, it reads JSON lines such as {"principal":"/user/a","operation":"Read","path":"/data/b"}

@@ -197,16 +197,8 @@ func (b *batchChecker) answer(ctx context.Context, principal string, questions [
 		if err != nil {
 			return err
 		}
-		if len(answer.Reasons) > 0 {
-			if len(operations) > 1 {
-				return b.answerEachOperation(ctx, principal, operations, questions)
-			}
-			if len(answer.Reasons) != len(part) {
-				return fmt.Errorf("asked about %d paths, the answer has %d reasons", len(part), len(answer.Reasons))
-			}
-			for i, p := range part {
-				reasons[p] = answer.Reasons[i]
-			}
+		for i := range min(len(answer.Reasons), len(part)) {
+			reasons[part[i]] = answer.Reasons[i]
 		}
 		allowed, visible = append(allowed, answer.Allowed...), append(visible, answer.Visible...)
 	}
@@ -218,18 +210,6 @@ func (b *batchChecker) answer(ctx context.Context, principal string, questions [
 		q.Allowed = allowed[i]&(1<<slices.Index(operations, q.Operation)) != 0
 		q.Visible = visible[i]
 		q.Reason = reasons[q.Path]
-	}
-	return nil
-}
-
-// answerEachOperation asks about one operation at a time, because a path's reason does not say which
-// operations it applies to.
-func (b *batchChecker) answerEachOperation(ctx context.Context, principal string, operations []string, questions []*question) error {
-	for _, operation := range operations {
-		same := slices.DeleteFunc(slices.Clone(questions), func(q *question) bool { return q.Operation != operation })
-		if err := b.answer(ctx, principal, same); err != nil {
-			return err
-		}
 	}
 	return nil
 }
