@@ -14,14 +14,18 @@ import (
 
 // An import gives access to its own cluster only: see imported.OnlyTag.
 
-// otherCluster returns the first other cluster on which a project has an account, or "".
-func (im *importer) otherCluster(project string) string {
+// otherCluster returns another cluster that a project is on, or "". It prefers the first on which it has an account.
+func (im *importer) otherCluster(project string) (cluster string) {
 	for _, a := range im.allAccounts.Accounts {
-		if a.Project == project && !strings.EqualFold(a.Cluster, im.cluster) {
+		if a.Project != project || strings.EqualFold(a.Cluster, im.cluster) {
+			continue
+		}
+		if a.Account != "" {
 			return a.Cluster
 		}
+		cluster = a.Cluster
 	}
-	return ""
+	return cluster
 }
 
 // confineProject keeps the connectors of other clusters from adding an account for a new project.
@@ -62,10 +66,10 @@ func (im *importer) confineMembers(ctx context.Context, result *importedAccount,
 	return nil
 }
 
-// isFirstImport reports whether an account is new to its project. Later, a member whom the account lacks may
-// only be waiting for the connector.
+// isFirstImport reports whether an account has been neither imported nor managed yet. Later, a member whom
+// the account lacks may only be waiting for the connector.
 func (im *importer) isFirstImport(account string, r *roster) bool {
-	return im.bound[account] == "" && len(r.associations[strings.ToLower(im.cluster)]) == 0
+	return !im.managed[account] && len(r.associations[strings.ToLower(im.cluster)]) == 0
 }
 
 // joiningMembers returns the principals that the import will add to a project.

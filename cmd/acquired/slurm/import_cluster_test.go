@@ -90,6 +90,16 @@ func TestAFurtherClusterAdmitsOnlyItsOwnUsers(t *testing.T) {
 	m.wantEqual("the first import's annotation is unchanged", slices.ContainsFunc(node.Annotations, isProjectWide), true)
 }
 
+func TestAnAccountThatWasBoundFirstAdmitsOnlyItsOwnUsers(t *testing.T) {
+	m := startAccessMove(t)
+	m.importSlurm(opticsWith("ada", "bo"))
+	_, err := m.centre.Operator().Usage.BindAccount(m.Context(), &pb.BindAccountRequest{Project: "/project/optics", Account: "optics", Cluster: "annex"})
+	m.check(err)
+	m.importCluster("annex", false, "ada")
+	m.wantEqual("the first cluster", m.addedTo("test", "ada", "bo"), "ada bo")
+	m.wantEqual("the second cluster", m.addedTo("annex", "ada", "bo"), "ada")
+}
+
 func TestAFurtherClusterLeavesAPortalsMembersAlone(t *testing.T) {
 	m := startAccessMove(t)
 	m.importSlurm(opticsWith("ada", "bo"))

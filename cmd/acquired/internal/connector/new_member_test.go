@@ -114,7 +114,7 @@ func TestWithheldMembers(t *testing.T) {
 func TestANewUserGetsTheQOSThatAllHave(t *testing.T) {
 	for lists, want := range map[[2]string]string{
 		{"+long", "+long"}: "", {"+long", ""}: "", {"+long,-normal", "long,normal"}: "long", {"+long", "+gpu"}: "normal", {"low", "debug"}: "low",
-		{"long,normal", "+long"}: "normal", {"low", "low"}: "low", {"+low,-normal", "+low,-normal"}: "+low,-normal",
+		{"long,normal", "+long"}: "", {"low", "low"}: "low", {"+low,-normal", "+low,-normal"}: "+low,-normal",
 	} {
 		s := siteOf("lab<top:ada,bo")
 		s.accounts["root"].setLimits(limits{"QOS": "normal"})
@@ -157,6 +157,7 @@ func TestWhatANewUserGetsFromTheOnlyOther(t *testing.T) {
 		{"QOS=normal,short", "DefaultQOS=short QOS=+long", "DefaultQOS=short"},
 		{"QOS=debug,normal,short", "DefaultQOS=long QOS=debug,long,short", "DefaultQOS=debug QOS=debug,short"},
 		{"DefaultQOS=short QOS=normal,short", "DefaultQOS=long QOS=long,normal", "DefaultQOS=normal QOS=normal"},
+		{"QOS=normal,short", "QOS=long,normal,short", ""},
 		{"QOS=normal", "DefaultQOS=student QOS=student", "DefaultQOS=student QOS=student"},
 	} {
 		s := siteOf("lab<top:ada")

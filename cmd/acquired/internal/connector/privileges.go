@@ -35,7 +35,8 @@ func (l limits) dropExtraQOS(defaults limits) {
 	extra := l.extraQOS(defaults)
 	items := slices.DeleteFunc(splitQOS(l["QOS"]), func(item string) bool { return slices.Contains(extra, strings.TrimPrefix(item, "+")) })
 	l["QOS"] = strings.Join(items, ",")
-	if len(items) == 0 {
+	// A copy of the account's list would not follow the account when it gets another QOS.
+	if len(items) == 0 || len(extra) > 0 && hasSameItems(items, splitQOS(defaults["QOS"])) {
 		delete(l, "QOS")
 	}
 	if !slices.Contains(extra, l["DefaultQOS"]) {
@@ -48,6 +49,8 @@ func (l limits) dropExtraQOS(defaults limits) {
 		l["DefaultQOS"] = remaining[0]
 	}
 }
+
+func hasSameItems(a, b []string) bool { return len(without(a, b)) == 0 && len(without(b, a)) == 0 }
 
 func without(items, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(items), func(item string) bool { return slices.Contains(others, item) })
