@@ -232,16 +232,22 @@ func (m accessMove) newImporter() *importer {
 	return im
 }
 
-func (m accessMove) importSlurm(accounts ...connector.Account) *importer {
-	m.Helper()
-	im := m.newImporter()
-	im.associations = connector.AssociationIDs{}
+// associationIDs numbers the associations of the accounts' users, as Slurm does.
+func associationIDs(accounts ...connector.Account) connector.AssociationIDs {
+	ids := connector.AssociationIDs{}
 	for _, a := range accounts {
 		for _, user := range a.Users {
 			id := crc32.ChecksumIEEE([]byte(a.Name + " " + user))
-			im.associations[[2]string{a.Name, user}] = []string{fmt.Sprint(id)}
+			ids[[2]string{a.Name, user}] = []string{fmt.Sprint(id)}
 		}
 	}
+	return ids
+}
+
+func (m accessMove) importSlurm(accounts ...connector.Account) *importer {
+	m.Helper()
+	im := m.newImporter()
+	im.associations = associationIDs(accounts...)
 	m.check(im.importAccounts(m.Context(), "test", accounts))
 	for _, a := range im.Accounts {
 		m.wantEqual("the problem of "+a.Account, a.Problem, "")

@@ -51,7 +51,7 @@ func (im *importer) confineMembers(ctx context.Context, result *importedAccount,
 		return err
 	}
 	var absent []string
-	if im.isFirstImport(result.Account, r) && !portal.DecidesMembers(r.annotations) {
+	if im.isFirstImport(result.Account, users, r) && !portal.DecidesMembers(r.annotations) {
 		absent = im.absentMembers(result.Project, users, r)
 	}
 	r.confined.Add(im.cluster, joining...)
@@ -68,8 +68,13 @@ func (im *importer) confineMembers(ctx context.Context, result *importedAccount,
 
 // isFirstImport reports whether an account has been neither imported nor managed yet. Later, a member whom
 // the account lacks may only be waiting for the connector.
-func (im *importer) isFirstImport(account string, r *roster) bool {
-	return !im.managed[account] && len(r.associations[strings.ToLower(im.cluster)]) == 0
+func (im *importer) isFirstImport(account string, users []string, r *roster) bool {
+	hasImportedUsers := len(r.associations[strings.ToLower(im.cluster)]) > 0
+	if hasImportedUsers || im.managed[account] {
+		return false
+	}
+	// An account may have been bound by hand. Without users, its binding is the only trace of an earlier import.
+	return len(users) > 0 || im.bound[account] == ""
 }
 
 // joiningMembers returns the principals that the import will add to a project.

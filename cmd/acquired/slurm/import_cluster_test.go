@@ -46,7 +46,7 @@ func TestAnImportGivesAccessToItsOwnClusterOnly(t *testing.T) {
 func (m accessMove) importCluster(cluster string, dryRun bool, users ...string) *importer {
 	m.Helper()
 	im := m.newImporter()
-	im.DryRun = dryRun
+	im.DryRun, im.associations = dryRun, associationIDs(opticsWith(users...))
 	m.check(im.importAccounts(m.Context(), cluster, []connector.Account{opticsWith(users...)}))
 	m.wantEqual("the problem", im.Accounts[0].Problem, "")
 	return im
