@@ -102,9 +102,12 @@ func (x terminal) record(t *testing.T, path string) {
 	s.write(t, path)
 }
 
+// pack archives a directory. A replay takes its clock from the files' times, which jepsen/ondate does not set
+// back, so no file is dated later than the test's own clock.
 func pack(t *testing.T, dir, file string) {
 	t.Helper()
-	output, err := exec.Command("sh", "-c", `tar -C "$1" -c . | gzip -9n >"$2"`, "sh", dir, file).CombinedOutput()
+	const script = `tar -C "$1" --clamp-mtime --mtime "$3" -c . | gzip -9n >"$2"`
+	output, err := exec.Command("sh", "-c", script, "sh", dir, file, time.Now().Format(time.RFC3339)).CombinedOutput()
 	if err != nil {
 		t.Fatalf("pack %s: %v: %s", dir, err, output)
 	}

@@ -11,6 +11,7 @@ acquired identity create /workload/uni --role /role/steward --role /role/cloudad
 		--secret-file - --base dc=example,dc=org --into /user/uni --by /workload/uni
 acquired identity source sync uni
 acquired identity source list | has uni
+acquired identity source change uni --interval 3h
 acquired identity source try uni rosa | has rosa
 acquired identity source links uni | has /user/uni/rosa
 acquired identity source unlink uni /user/uni/rosa

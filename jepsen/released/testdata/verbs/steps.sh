@@ -22,6 +22,10 @@ echo '/user/guest may Read /data/telescope' >assertions; acquired acl test asser
 acquired acl what-can Read --principal /user/guest | has telescope
 acquired acl who-can Read /data/telescope | has guest
 acquired acl watch --after 0 >watched & await telescope cat watched; interrupt $!
+acquired acl mkdir /data/lent; acquired acl clause /data/lent --op Write --to /role/steward
+	undo=$(acquired acl allow /data/lent --op Write --to /role/auditor 2>&1 | grep -o 'undo-allow .*')
+	acquired acl undo-allow ${undo#undo-allow }
+acquired identity access-key expiring --before 2037-01-01 | has /user/rosa
 acquired role list | has reviewer
 acquired role revoke /role/reviewer /user/vera
 acquired role rm /role/reviewer
@@ -151,6 +155,7 @@ acquired job remove-queue /queue/spare
 acquired queue create /queue/spare; acquired queue change /queue/spare --paused
 	acquired queue list | has /queue/spare
 	acquired queue rm /queue/spare
+acquired queue show /queue/short | has /queue/short
 acquired job quote /queue/short --project /project/sun | has USD
 acquired job receipt "$(sh job.sh done)" --save again.note
 acquired job submit /queue/far --name gate -- sh -c "until test -e '$PWD/gate'; do sleep 0.1; done; echo passed"
