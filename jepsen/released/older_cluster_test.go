@@ -117,13 +117,25 @@ func TestUpgradeCheckNamesWrongScales(t *testing.T) {
 	today.wantUpgradeNotes(t, "defaults")
 }
 
-func TestUpgradeFromFormat5(t *testing.T) { testUpgradeKeepsSettings(t, 5) }
-func TestUpgradeFromFormat6(t *testing.T) { testUpgradeKeepsSettings(t, 6) }
+func TestUpgradeCheckNamesSlurmAtFormat7(t *testing.T) {
+	t.Parallel()
+	old, today := startRelease(t, 7)
+	today.wantUpgradeNotes(t)
+	old.must(t, "acquired slurm init /resource/hpc --core-weight 1")
+	today.wantUpgradeNotes(t, "slurm-members")
+}
 
-func testUpgradeKeepsSettings(t *testing.T, format int) {
+func TestUpgradeFromFormat5(t *testing.T) { testUpgradeKeepsSettings(t, 5, "defaults") }
+func TestUpgradeFromFormat6(t *testing.T) { testUpgradeKeepsSettings(t, 6, "defaults") }
+func TestUpgradeFromFormat7(t *testing.T) { testUpgradeKeepsSettings(t, 7) }
+
+// testUpgradeKeepsSettings also checks that upgrade --check names these topics at each stage.
+func testUpgradeKeepsSettings(t *testing.T, format int, topics ...string) {
 	t.Parallel()
 	old, today := startRelease(t, format)
-	old.must(t, "acquired slurm init /resource/hpc --core-weight 1")
+	if format < 7 { // at format 7, Slurm would add a note until the upgrade
+		old.must(t, "acquired slurm init /resource/hpc --core-weight 1")
+	}
 	// The step to format 5 stores defaults for these settings, and must not be repeated.
 	old.must(t, "acquired usage set-terms --slack-days 2 --keep-days 100")
 	old.must(t, "acquired user-limit set work --to 2000000")
@@ -133,7 +145,7 @@ func testUpgradeKeepsSettings(t *testing.T, format int) {
 	want := old.run(t, settings)
 	wantAsBefore := func(stage string) {
 		t.Helper()
-		today.wantUpgradeNotes(t, "defaults")
+		today.wantUpgradeNotes(t, topics...)
 		for _, x := range []terminal{old, today} {
 			x.wantOutput(t, "acquired user-limit list | grep '^work '", " 2000000")
 			if missing := lost(want, x.run(t, settings), true); missing != "" {
@@ -158,7 +170,7 @@ func TestUpgradeNamesNotesAndCertificates(t *testing.T) {
 	old.must(t, "acquired identity create /workload/ci")
 	old.must(t, "acquired acl rm /workload/ci")
 	old.must(t, "acquired identity create /workload/ci")
-	today.wantOutput(t, "acquired cluster upgrade --check", "  docs/upgrade/from-5.md\n  docs/upgrade/from-6.md")
+	today.wantOutput(t, "acquired cluster upgrade --check", "  docs/upgrade/from-5.md\n  docs/upgrade/from-6.md\n  docs/upgrade/from-7.md")
 	today.restart()
 	today.wantOutput(t, "acquired cluster upgrade", "no longer work:\n  /workload/ci\n")
 }

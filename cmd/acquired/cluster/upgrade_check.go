@@ -108,6 +108,10 @@ var upgradeChecks = []upgradeCheck{
 		topic: "prices", when: afterUpgrade, formats: []uint32{5, 6}, commands: wrongPriceSteps,
 		text: "Some prices may not be charged as listed, and the upgrade does not change them. To see which",
 	},
+	{
+		topic: "slurm-members", when: afterUpgrade, formats: []uint32{7}, commands: connectorSteps,
+		text: "The Slurm connector may have given new members wrong limits, or another user's Priority or QOS. Upgrade it, and start on its host with",
+	},
 }
 
 // checkedUpgrade is the result of upgrade --check.
