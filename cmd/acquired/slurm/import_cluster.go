@@ -133,6 +133,7 @@ func (im *importer) printConfined(w io.Writer) {
 		if len(a.KeptOff) > 0 {
 			fmt.Fprintf(w, "The annotation %s keeps these members of %s off the cluster %s: %s\n",
 				imported.OnlyTag, cli.Printable(a.Project), im.cluster, cli.Printable(strings.Join(a.KeptOff, ", ")))
+			fmt.Fprintln(w, "To admit one of them, add the user to the account with sacctmgr")
 		}
 	}
 }

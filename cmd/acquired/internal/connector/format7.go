@@ -116,7 +116,7 @@ func (all accounts) usersByAge(name string, ids AssociationIDs) []string {
 // privilegesOf returns the Priority and the extra QOS of a user's associations, as a message names them.
 func privilegesOf(associations []*association, defaults limits) (privileges []string) {
 	for _, a := range associations {
-		if priority := a.others["Priority"]; priority != "" && priority != defaults["Priority"] {
+		if priority := a.others["Priority"]; priority != "" && magnitude(priority) > magnitude(defaults["Priority"]) {
 			privileges = append(privileges, "Priority="+priority)
 		}
 		for _, name := range a.others.extraQOS(defaults) {

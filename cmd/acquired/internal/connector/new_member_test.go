@@ -158,6 +158,8 @@ func TestWhatANewUserGetsFromTheOnlyOther(t *testing.T) {
 		{"QOS=debug,normal,short", "DefaultQOS=long QOS=debug,long,short", "DefaultQOS=debug QOS=debug,short"},
 		{"DefaultQOS=short QOS=normal,short", "DefaultQOS=long QOS=long,normal", "DefaultQOS=normal QOS=normal"},
 		{"QOS=normal,short", "QOS=long,normal,short", ""},
+		{"Priority=100", "Priority=1", "Priority=1"},
+		{"Priority=100", "Priority=101", ""},
 		{"QOS=normal", "DefaultQOS=student QOS=student", "DefaultQOS=student QOS=student"},
 	} {
 		s := siteOf("lab<top:ada")

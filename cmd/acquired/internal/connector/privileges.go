@@ -10,14 +10,21 @@ import (
 // A privilege is a setting of a user that goes beyond the account's. It may be a personal exception even if all
 // users have it, because an account can have a single user.
 
-// dropPrivileges removes the Priority, and the limits and QOS that exceed an account's defaults. Grp limits stay:
+// dropPrivileges removes the Priority, limits and QOS that exceed an account's defaults. Grp limits stay:
 // those of the account apply as well, so a user's can only restrict.
 func (l limits) dropPrivileges(defaults limits) {
-	delete(l, "Priority")
+	if !l.hasLowerPriority(defaults) {
+		delete(l, "Priority")
+	}
 	maps.DeleteFunc(l, func(name, value string) bool {
 		return strings.HasPrefix(name, "Max") && defaults[name] != "" && magnitude(value) > magnitude(defaults[name])
 	})
 	l.dropExtraQOS(defaults)
+}
+
+// hasLowerPriority reports whether a user's Priority is below the account's, which makes it a restriction.
+func (l limits) hasLowerPriority(defaults limits) bool {
+	return l["Priority"] != "" && magnitude(l["Priority"]) < magnitude(defaults["Priority"])
 }
 
 // extraQOS returns the QOS that a user has and the account lacks. If the user has none of the account's, the

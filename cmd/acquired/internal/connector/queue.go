@@ -29,6 +29,10 @@ type job struct {
 	id, shownID   string
 	key           associationKey
 	state, reason string
+	// qos can be a list while the job is pending.
+	qos string
+	// behindRunning is set if it waits for a limit that running jobs fill: see running_limit.go.
+	behindRunning bool
 	// submit, start and end are in seconds since 1970, and limit is in seconds or 0.
 	submit, start, end, limit int64
 	resources                 sacct.Resources
@@ -74,7 +78,9 @@ func (j *job) pending() bool { return j.state == "PENDING" }
 
 // eligible reports whether a pending job gets money, which it needs to keep its turn. With any other reason, it
 // may not start for weeks, or ever, and would keep the money from jobs that can.
-func (j *job) eligible() bool { return j.pending() && (j.couldStart() || j.waitsForCluster()) }
+func (j *job) eligible() bool {
+	return j.pending() && (j.couldStart() || j.waitsForCluster() || j.behindRunning)
+}
 
 // waitsForCluster reports whether a pending job waits for nodes, a partition or licences to become available.
 func (j *job) waitsForCluster() bool {
@@ -129,7 +135,7 @@ func readJobs(ctx context.Context, d *database, wholeNodeField string, wholeNode
 		field := func(name string) string { return row[slices.Index(fields, name)] }
 		j := job{
 			id: field("JobID"), shownID: field("JobArrayID"), key: associationKey{field("Account"), field("UserName"), field("Partition")},
-			state: field("State"), reason: strings.TrimSuffix(field("Reason"), "|"),
+			state: field("State"), reason: strings.TrimSuffix(field("Reason"), "|"), qos: field("QOS"),
 		}
 		j.allTasks, j.tasks = countTasks(field("ArrayTaskID"))
 		var badSubmit, badStart, badEnd error
@@ -149,9 +155,10 @@ func readJobs(ctx context.Context, d *database, wholeNodeField string, wholeNode
 			}
 			billing = max(billing, wholeNodeBilling(ofNode, field("Partition"), field("NumNodes")))
 		}
-		j.setCosts(billing, field("QOS"), d.qos)
+		j.setCosts(billing, j.qos, d.qos)
 		jobs[i] = j
 	}
+	markJobsBehindRunning(jobs)
 	return jobs, nil
 }
 
