@@ -33,7 +33,7 @@ func (c *centre) chooseSteps() []func() {
 		c.setPayer, c.deposit, c.freeze, c.grant, c.changeAllocation, c.endAllocation, c.setClass, c.capMembers,
 		c.changePlan, c.correctPrice, c.void, c.retry, c.stop, c.writeOff, c.credit, c.payDebts, c.reassign,
 		c.allow, c.correctSlurmJob, c.runJob, c.runJob, c.useDrive, c.placeClaim, c.administer,
-		c.sell, c.sell, c.correctSlurmJobsByFilter, c.archive, c.refundPartOfSlurmJob, c.transact,
+		c.sell, c.sell, c.correctSlurmJobsByFilter, c.archive, c.refundPartOfSlurmJob, c.transact, c.orderTwice,
 	} {
 		for range pick(c, 0, 0, 1, 2, 4) {
 			steps = append(steps, step)
@@ -363,19 +363,41 @@ func (c *centre) refundPartOfSlurmJob() {
 // transact charges and credits usage in one transaction, or in a dry run.
 func (c *centre) transact() {
 	record := c.newRecord(c.favouriteResource)
-	req := &pb.TransactRequest{DryRun: c.oneIn(3)}
-	for _, request := range []proto.Message{
+	steps := stepsOf(
 		&pb.SubmitUsageRequest{Records: []*pb.UsageRecord{record}},
 		&pb.SettleUsageRequest{Project: record.Project},
 		&pb.CreditRequest{Project: record.Project, Resource: record.Resource, Amount: c.amount(10), Reason: "a discount"},
-	} {
+	)
+	try(c, fsm.Transact, &pb.TransactRequest{Steps: steps, DryRun: c.oneIn(3)})
+}
+
+// orderTwice sends a payment twice, in a transaction with a second step that may have no permanent id.
+func (c *centre) orderTwice() {
+	asset := c.asset()
+	payment := &pb.Transfer{Id: c.newID(), Debit: account(pick(c, "a", "c"), asset), Credit: account("income", asset), Amount: c.amount(60)}
+	for range 2 {
+		second := pick[proto.Message](c,
+			&pb.GrantAllocationRequest{Project: c.project(), Amount: payment.Amount, Source: account("pool", asset), EndUnixNanos: c.inDays(20)},
+			&pb.SubmitUsageRequest{Records: []*pb.UsageRecord{c.newRecord(c.favouriteResource)}},
+			&pb.SettleUsageRequest{Project: c.project()},
+		)
+		steps := stepsOf(&pb.TransferRequest{Transfers: []*pb.Transfer{payment}}, second)
+		_, grants := second.(*pb.GrantAllocationRequest)
+		if try(c, fsm.Transact, &pb.TransactRequest{Steps: steps}) && grants {
+			c.allocations++
+		}
+	}
+}
+
+func stepsOf(requests ...proto.Message) (steps []*anypb.Any) {
+	for _, request := range requests {
 		step, err := anypb.New(request)
 		if err != nil {
 			panic(err)
 		}
-		req.Steps = append(req.Steps, step)
+		steps = append(steps, step)
 	}
-	try(c, fsm.Transact, req)
+	return steps
 }
 
 // correctSlurmJobsByFilter moves an array, or refunds the jobs of a period in up to three steps.
