@@ -1,0 +1,252 @@
+#!/usr/bin/env bash
+# An operator's ordinary days: changes of the leader while a client writes, and runs of the Ansible role. The examples share three nodes.
+# shellcheck source=/dev/null
+. "$(dirname "$0")/lib.sh"
+
+readonly nodes=(node1 node2 node3)
+
+# at NODE ARGUMENT... runs a command with a context that has only that node's address.
+at() { acquired --context "$WORK/$1.context" "${@:2}"; }
+
+write_context() {
+	local address
+	address=$(sed -n 's/^listen: //p' "$WORK/cluster/$1/agent.yaml")
+	sed "/^ *- 127\.0\.0\.1:/{/$address\$/!d}" "$ACQUIRED_CONTEXT" >"$WORK/$1.context"
+	chmod 600 "$WORK/$1.context"
+}
+
+leader() { acquired cluster status --wait --timeout 2m -o json | jq -er .leader; }
+
+# after NODE prints the next node, in a circle.
+after() { echo "node$((${1#node} % 3 + 1))"; }
+
+# The pid of nodeN is line N of $WORK/pids.
+pid_of() { sed -n "${1#node}p" "$WORK/pids"; }
+
+# stop NODE SIGNAL
+stop() {
+	kill "-$2" "$(pid_of "$1")"
+	tail --pid "$(pid_of "$1")" -s 0.1 -f /dev/null
+}
+
+# start NODE replaces the old pid, which another process may get.
+start() {
+	"$PROGRAM" agent --config "$WORK/cluster/$1/agent.yaml" >>"$WORK/$1.log" 2>&1 </dev/null &
+	sed -i "${1#node}s/.*/$!/" "$WORK/pids"
+}
+
+# while_stopped NODE SIGNAL COMMAND... and while_paused NODE COMMAND... bring the node back even if the command fails.
+while_stopped() (
+	stop "$1" "$2"
+	stopped=$1
+	trap 'start "$stopped"' EXIT
+	"${@:3}"
+)
+
+while_paused() (
+	paused=$(pid_of "$1")
+	trap 'kill -CONT "$paused"' EXIT
+	kill -STOP "$paused"
+	"${@:2}"
+)
+
+# folder prints the directory below /data that belongs to this example.
+folder() { echo "/data/${PWD##*/}"; }
+
+# write NODE NAME creates a directory through a node, and records the acknowledgement.
+write() { at "$1" acl mkdir "$(folder)/$2" --parents --if-not-exists && echo "$2" >>acknowledged; }
+
+# start_writer keeps writing through each node in turn, until the example checks the writes or ends.
+start_writer() {
+	touch writing
+	trap 'rm -f writing; wait' EXIT
+	(
+		count=0
+		while [ -e writing ]; do
+			count=$((count + 1))
+			write "${nodes[count % 3]}" "steady$count" || true
+		done
+	) &
+	writer=$!
+	eventually test -s acknowledged
+}
+
+# want_all_writes_everywhere reads each node's own copy, and then compares their hashes.
+want_all_writes_everywhere() {
+	local node
+	rm writing
+	wait "$writer"
+	want "$(find "$WORK/cluster" -name quarantine)" ''
+	acquired cluster status --wait --timeout 2m
+	for node in "${nodes[@]}"; do
+		want "$(at "$node" cluster status -o json | jq -r .node)" "$node"
+		at "$node" acl ls "$(folder)" --read any | sed -n 's|.* \(.*\)/$|\1|p' >"$node.names"
+		want "$node lacks: $(grep -vxFf "$node.names" acknowledged)" "$node lacks: "
+	done
+	acquired cluster hash
+}
+
+start_cluster 3
+for node in "${nodes[@]}"; do write_context "$node"; done
+
+# The leadership goes round twice. The first write of each term is at once readable at the former leader.
+handovers_keep_every_write() {
+	local old new turn
+	start_writer
+	for turn in {1..6}; do
+		old=$(leader)
+		new=$(after "$old")
+		acquired cluster transfer-leader "$new"
+		write "$(after "$new")" "turn$turn"
+		want "$(at "$old" acl ls "$(folder)" | grep -c "turn$turn")" 1
+	done
+	want_all_writes_everywhere
+}
+example handovers_keep_every_write
+
+# The leader crashes, the others go on, and it comes back.
+killed_leader_rejoins() {
+	local old
+	old=$(leader)
+	start_writer
+	while_stopped "$old" KILL eventually write "$(after "$old")" meanwhile
+	eventually write "$old" afterwards
+	want_all_writes_everywhere
+}
+example killed_leader_rejoins
+
+# The leader's machine freezes until another node leads. When it resumes, it must not answer from its old state.
+paused_leader_resumes() {
+	local old
+	old=$(leader)
+	start_writer
+	while_paused "$old" eventually write "$(after "$old")" meanwhile
+	want "$(at "$old" acl ls "$(folder)" | grep -c meanwhile)" 1
+	write "$old" afterwards
+	want_all_writes_everywhere
+}
+example paused_leader_resumes
+
+# hand_over_and_write NODE
+hand_over_and_write() {
+	eventually write "$1" old-term
+	eventually at "$1" cluster transfer-leader "$1"
+	eventually write "$1" new-term
+}
+
+# A follower is down during a handover, so its last entry is of an earlier term than the leader's.
+restarted_follower_catches_up_across_terms() {
+	local follower
+	follower=$(after "$(leader)")
+	start_writer
+	while_stopped "$follower" TERM hand_over_and_write "$(after "$follower")"
+	eventually write "$follower" afterwards
+	want_all_writes_everywhere
+}
+example restarted_follower_catches_up_across_terms
+
+# A follower freezes during a handover, and then finds the requests of both leaders waiting.
+paused_follower_hears_from_two_leaders() {
+	local follower
+	follower=$(after "$(leader)")
+	start_writer
+	while_paused "$follower" hand_over_and_write "$(after "$follower")"
+	eventually write "$follower" afterwards
+	want_all_writes_everywhere
+}
+example paused_follower_hears_from_two_leaders
+
+PATH=$PATH:/opt/acquired-ci/bin
+if ! command -v ansible-playbook >/dev/null || ! command -v ansible-playbook-newest >/dev/null; then
+	echo "SKIP the rest of $0: it requires ansible-playbook and ansible-playbook-newest"
+	[ -z "${ACQUIRED_NEED_PROGRAMS:-}" ]
+	exit
+fi
+
+# The role only reads the version of its package.
+mkdir -p "$WORK/package/DEBIAN"
+printf '%s\n' 'Package: acquired' 'Version: 1.0.0' 'Architecture: all' >"$WORK/package/DEBIAN/control"
+dpkg-deb --nocheck --build "$WORK/package" "$WORK/acquired.deb" >"$WORK/package.log" 2>&1
+
+# play TASK_FILE CLUSTER_DIR [FLAG...] runs one task file for node1 with Debian's Ansible and with the newest, and prints
+# how each ended. ./machine stands for /var/lib/acquired. The output of both goes to play.log.
+play() {
+	local ansible
+	printf '%s\n' '[defaults]' 'interpreter_python = /usr/bin/python3' "remote_tmp = $PWD/tmp" \
+		"roles_path = $SOURCE/cmd/acquired/packaging/ansible/roles" '[connection]' 'pipelining = true' >ansible.cfg
+	cat >play.yaml <<-END
+		- {hosts: all, connection: local, gather_facts: false, tasks: [import_role: {name: acquired, tasks_from: $1}]}
+	END
+	for ansible in ansible-playbook ansible-playbook-newest; do
+		if env -i PATH="$PATH" HOME="$PWD" LC_ALL=C.UTF-8 ANSIBLE_CONFIG="$PWD/ansible.cfg" "$ansible" -i 127.0.0.1, play.yaml \
+			-e "acquired_node=node1 acquired_cluster_dir=$2 acquired_node_dir=$PWD/machine/node1" \
+			-e "acquired_package=$WORK/acquired.deb acquired_command=$PROGRAM" "${@:3}" </dev/null >>play.log 2>&1; then
+			echo passed
+		else
+			echo failed
+		fi
+	done | paste -sd ' '
+	cat play.log >&2
+}
+
+# copy_node_files DIRECTORY
+copy_node_files() {
+	mkdir -p "$1/node1"
+	cp "$WORK"/cluster/node1/{agent.yaml,*.key,*.crt} "$1/node1"
+}
+
+# install_node leaves ./machine as the role does after it has copied the keys of ./centre.
+install_node() {
+	copy_node_files centre
+	copy_node_files machine
+	(cd machine/node1 && sha256sum -- *.crt *.key >copied.sha256)
+}
+
+new_key() { head -c 32 /dev/urandom | base64 >"$1"; }
+
+# The first run finds no directory on the machine, so the key check has nothing to compare.
+key_check_accepts_a_new_machine() {
+	copy_node_files centre
+	want "$(play check "$PWD/centre")" 'passed passed'
+}
+example key_check_accepts_a_new_machine
+
+# The operator has put a new gossip key into the cluster directory, and previews the run with --check.
+key_check_accepts_a_rotation_from_the_cluster_directory() {
+	install_node
+	new_key centre/node1/gossip.key
+	want "$(play check "$PWD/centre" --check)" 'passed passed'
+}
+example key_check_accepts_a_rotation_from_the_cluster_directory
+
+# A key was rotated by hand on the machine. The files after it in the list are unchanged, and must not hide that.
+key_check_refuses_to_undo_a_rotation() {
+	install_node
+	new_key machine/node1/gossip.key
+	want "$(play check "$PWD/centre")" 'failed failed'
+	want "$(grep -c '^fatal.*machine/node1/gossip.key differs' play.log)" 2
+}
+example key_check_refuses_to_undo_a_rotation
+
+# The sealing key is the last in the list, and is never replaced, although the role has copied it.
+key_check_refuses_another_sealing_key() {
+	install_node
+	new_key centre/node1/sealing.key
+	want "$(play check "$PWD/centre")" 'failed failed'
+	want "$(grep -c '^fatal.*machine/node1/sealing.key differs' play.log)" 2
+}
+example key_check_refuses_another_sealing_key
+
+# All three nodes are healthy.
+wait_passes_a_healthy_cluster() {
+	want "$(play wait "$WORK/cluster")" 'passed passed'
+}
+example wait_passes_a_healthy_cluster
+
+# Another node is down, so it is not safe to restart this one. The role gives up at its timeout, and does not retry.
+wait_fails_while_another_node_is_down() {
+	while_stopped node3 TERM play wait "$WORK/cluster" -e acquired_timeout=3s >ended
+	want "$(cat ended), $(grep -c RETRYING play.log) retries" 'failed failed, 0 retries'
+	want "$(grep -c '^fatal.*node3' play.log)" 2
+}
+example wait_fails_while_another_node_is_down
