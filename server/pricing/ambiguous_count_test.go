@@ -129,3 +129,14 @@ func TestAQueueCountsItsRunsUnderAnyName(t *testing.T) {
 		t.Errorf("got a per of %d (%v), want 100", m.Per, err)
 	}
 }
+
+func TestAFreeCountIsRefusedOnceItHasAPrice(t *testing.T) {
+	free := planOf(sumOf("packs", "100 gloves", "0"))
+	if err := free.Derive(nil); err != nil {
+		t.Fatal(err)
+	}
+	err := planOf(sumOf("packs", "100 gloves", "3")).Derive(free.UsagePlan)
+	if err == nil || !strings.Contains(err.Error(), "two ways") {
+		t.Errorf("got %v, want a refusal of the count", err)
+	}
+}

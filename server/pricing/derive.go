@@ -129,12 +129,12 @@ func (p *Plan) deriveAfter(m, stored *pb.UsageMetric) error {
 		m.Terms = stored.Terms
 		return setPer(m, followedScale(m, stored))
 	}
-	// The scale is set even if its count is ambiguous, because a metric without a price is not refused.
+	// The scale is set even if its count is ambiguous, because a free metric is not refused.
 	ambiguity := p.reporter().checkCount(m)
 	if err := p.deriveFromUnit(m); err != nil {
 		return err
 	}
-	if p.isNeverReported(m) || p.reporter().hasSettledCount(stored) {
+	if !isCharged(m) || p.isNeverReported(m) || p.reporter().hasSettledCount(stored) {
 		return nil
 	}
 	return ambiguity

@@ -84,8 +84,13 @@ func timeUnitIn(m *pb.UsageMetric, measure string) *big.Rat {
 		return nil
 	}
 	named := parseMeasures([]string{measure})
-	if len(named.values(timePart)) == 1 && isOne(named.count) && scaleAgreesWith(m, named.time) {
-		return named.time
+	if len(named.values(timePart)) == 1 && isOne(named.count) {
+		if scaleAgreesWith(m, named.time) {
+			return named.time
+		}
+		if len(named.things) > 0 { // the scale of core_hours may include the cores of a server
+			return nil
+		}
 	}
 	// A label such as "node-hour" says nothing, because its scale may include the size of a node.
 	priced := parseUnit(m.Unit)

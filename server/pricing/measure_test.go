@@ -24,7 +24,7 @@ func TestTheTimeUnitOfAMeasure(t *testing.T) {
 		{"hours", "hour", 3600, time.Second}, {"minutes", "hour", 1, time.Hour}, {"slots", "30 minutes", derived, 30 * time.Minute},
 		// Labels, weights and working days.
 		{"usage", "node-hour", 60, unknown}, {"core_hours", "node-hour", 64, unknown}, {"billing", "hour", 360_000, unknown},
-		{"booked", "day", 8, unknown}, {"hours", "hour", 2, unknown}, {"sessions", "half day", derived, unknown},
+		{"core_hours", "hour", 60, unknown}, {"booked", "day", 8, unknown}, {"hours", "hour", 2, unknown}, {"sessions", "half day", derived, unknown},
 		{"hours", "SU", 3600, unknown}, {"millicore_seconds", "core-hour", derived, unknown}, {"samples", "sample", derived, unknown},
 	} {
 		m := sumOf(test.metric, test.unit, "1")

@@ -98,5 +98,4 @@ free_metric_has_a_count() {
 	acquired price put plan.yaml
 	want_cost wardrobe coats 3 60.00
 }
-# The count requires a per even at a price of 0. Format 7 accepted it.
-example free_metric_has_a_count refused
+example free_metric_has_a_count

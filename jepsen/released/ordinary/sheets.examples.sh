@@ -84,8 +84,7 @@ server_of_sixty_cores_is_priced_per_hour() {
 	import_sheet server --measure 'core_hours=Elapsed*Cores' --duration-unit hours
 	want_cost server 15.00
 }
-# A per of 60 is taken to mean that the plan counts minutes. Format 7 charged this rightly.
-example server_of_sixty_cores_is_priced_per_hour refused
+example server_of_sixty_cores_is_priced_per_hour
 
 # Help is in plain minutes, but the sheet shows none as 0:00: 3.5 hours at 40, and 20 minutes at 2.
 no_help_is_written_as_a_duration() {
@@ -95,5 +94,4 @@ no_help_is_written_as_a_duration() {
 	import_sheet cryostat --measure hours=Booked --measure staff_minutes=Help --duration-unit hours
 	want_cost cryostat 180.00
 }
-# Even a duration of zero must be in the plan's unit. Format 7 charged this rightly.
-example no_help_is_written_as_a_duration refused
+example no_help_is_written_as_a_duration

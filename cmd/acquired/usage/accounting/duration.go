@@ -25,6 +25,9 @@ func (s *sheetCells) quantity(cell, measure string) (*big.Rat, error) {
 	if lacksSeconds && s.DurationUnit != "hours" {
 		return nil, s.errTwoReadings(cell, measure)
 	}
+	if isZero := strings.Trim(cell, "0:-") == ""; isZero { // in every unit
+		return new(big.Rat), nil
+	}
 	if err := s.checkDurationUnit(cell, measure); err != nil {
 		return nil, err
 	}

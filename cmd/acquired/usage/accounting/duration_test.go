@@ -103,3 +103,11 @@ func TestAFactorForGPUsDoesNotHideThatThePlanCountsHours(t *testing.T) {
 		}
 	}
 }
+
+func TestADurationOfZeroFitsEveryUnit(t *testing.T) {
+	for _, cell := range []string{"0:00", "00:00:00"} {
+		if got, _, err := readBooking(t, cell, "Duration", "hours", time.Minute); got != "0" || err != nil {
+			t.Errorf("%s: got %q and %v, want 0", cell, got, err)
+		}
+	}
+}
