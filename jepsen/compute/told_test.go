@@ -68,8 +68,8 @@ func testReplacedInputs(s *site) {
 		id := s.submit(&pb.JobSpec{Inputs: []string{folder + "/data"}, Output: folder}, "sed -i s/old/new/ data/*")
 		s.wantEnd(id, "succeeded", "")
 		named := s.runRestoreCommands(id)
-		if s.wantEnd(id, "succeeded", fmt.Sprintf("replaced %d more of the inputs", 20-named)); named < 2 || named > 8 {
-			s.t.Errorf("the log has %d commands for %s names, want 2 to 8", named, name)
+		if s.wantEnd(id, "succeeded", fmt.Sprintf("replaced %d more of the inputs", 20-named)); named < 2 {
+			s.t.Errorf("the log has %d commands for %s names, want at least 2", named, name)
 		}
 	}
 

@@ -18,9 +18,9 @@ import (
 	"acquired/proto/fault"
 )
 
-// maxReplacedBytes limits the notes on replaced inputs, after the first. A command cannot be shortened, and the job's
-// log has 2 KiB for all notes.
-const maxReplacedBytes = 1 << 10
+// maxLogWithCommands is how long a job's log may become with the notes on replaced inputs, after the first. The cluster
+// keeps its last 2 KiB, and they must not push out the job's own errors. The rest is for the notes that follow.
+const maxLogWithCommands = 1700
 
 // maxLookups limits how many inputs a retry traces back to their version before the job, at one call each.
 const maxLookups = 100
@@ -98,16 +98,18 @@ func (inputs replaceableInputs) mayBeReplaced(w *workspace) bool {
 }
 
 // describeReplacedInputs returns the notes on the inputs to which the stored results have given other content.
-func (s *stager) describeReplacedInputs(ctx context.Context, t *work.Task, w *workspace, inputs replaceableInputs) (notes []string) {
+func (s *stager) describeReplacedInputs(ctx context.Context, t *work.Task, w *workspace, j *journal) (notes []string) {
+	inputs := j.Replaceable
 	replaced := slices.DeleteFunc(slices.Sorted(maps.Keys(inputs)), func(name string) bool {
 		before := &pb.DriveFile{Size: inputs[name].Size, Sha256: inputs[name].SHA256}
 		return !w.hasCollected(name) || hasContent(filepath.Join(w.collected(), name), before)
 	})
-	length := 0
+	log := j.Tail
 	known := slices.DeleteFunc(slices.Clone(replaced), func(name string) bool { return inputs[name].Version == "" })
-	for _, name := range known[:min(len(known), maxExamples)] {
+	for _, name := range known {
 		note := s.describeReplaced(ctx, t.Results.Share+taskFolder(t)+name, inputs[name])
-		if length += len(note); length > maxReplacedBytes && len(notes) > 0 {
+		log = withNotes(log, note)
+		if len(log) > maxLogWithCommands && len(notes) > 0 {
 			break
 		}
 		notes = append(notes, note)

@@ -168,7 +168,7 @@ func (r *runner) upload(ctx context.Context, api pb.DriveClient, t *work.Task, w
 	}
 	if err == nil {
 		t.LogAddress = t.Results.Path + taskFolder(t) + j.Log
-		j.Tail = withNotes(j.Tail, r.describeReplacedInputs(ctx, t, w, j.Replaceable)...)
+		j.Tail = withNotes(j.Tail, r.describeReplacedInputs(ctx, t, w, j)...)
 	}
 	if err == nil && keepsEarlierFiles {
 		j.Tail = withNotes(j.Tail, "the submitter has left the project, so any files that earlier runs stored stay in the output folder, unless this run replaced them")

@@ -61,7 +61,7 @@ func (w *workspace) settleStrays(t *work.Task, staged fileSet) (notes []string, 
 		notes,
 		kept.notes("stored, because the job left no file in out/", ""),
 		s.files.notes("deleted with the scratch directory (to keep them, move them to out/)", ""),
-		renamed.notes(renamedNote+" (to keep them, move them to out/)", ""),
+		renamed.notesOnEach(renamedNote+" (to keep them, move them to out/)"),
 		empty.notes("empty directories were not stored", t.Results.Name),
 	), lost
 }
@@ -95,7 +95,7 @@ func (s *strays) reportDeleted(unchanged fileSet) []string {
 	renamed := s.takeRenamedInputs(unchanged)
 	return slices.Concat(
 		s.files.notes("deleted with the scratch directory, because the job has no --out", ""),
-		renamed.notes(renamedNote, ""),
+		renamed.notesOnEach(renamedNote),
 	)
 }
 

@@ -72,18 +72,26 @@ const maxExamples = 8
 // notes returns a note for the job's log, unless there are no files. Its examples are from different
 // subdirectories, so that a large one does not hide the others.
 func (f fileSet) notes(text, directory string) []string {
+	oneFromEach := slices.CompactFunc(slices.Sorted(maps.Keys(f)), func(a, b string) bool {
+		firstOfA, _, _ := strings.Cut(a, "/")
+		firstOfB, _, _ := strings.Cut(b, "/")
+		return firstOfA == firstOfB
+	})
+	return f.notesNaming(oneFromEach, text, directory)
+}
+
+// notesOnEach is notes with as many examples as fit.
+func (f fileSet) notesOnEach(text string) []string {
+	return f.notesNaming(slices.Sorted(maps.Keys(f)), text, "")
+}
+
+func (f fileSet) notesNaming(names []string, text, directory string) []string {
 	const maxLength = 80
 	if len(f) == 0 {
 		return nil
 	}
 	var examples []string
-	var previous string
-	for _, name := range slices.Sorted(maps.Keys(f)) {
-		first, _, _ := strings.Cut(name, "/")
-		if first == previous || len(examples) == maxExamples {
-			continue
-		}
-		previous = first
+	for _, name := range names[:min(len(names), maxExamples)] {
 		if len(name) > maxLength {
 			name = name[:maxLength] + "..."
 		}
