@@ -125,8 +125,7 @@ order_succeeds_after_its_pass_was_refused() {
 	deliver geology 1
 	want_books geology 1 85.00
 }
-# Outside a transaction, the ledger keeps the refusal under the id of the pass, so every order of that day fails.
-example order_succeeds_after_its_pass_was_refused refused
+example order_succeeds_after_its_pass_was_refused
 
 # The day's jobs are cancelled, and then the first order arrives again, and a new one: 100 - 5 - 2 * 10.
 cancelled_jobs_do_not_repeat_or_drop_an_order() {

@@ -12,7 +12,8 @@ MONTH_NANOS = 30 * 86400 * 10**9
 
 def deliver(cluster: acquired.Client, customer: str, order: str, has_fee: bool) -> str:
     wallet, queue = f"/account/{customer}", f"/queue/{customer}"
-    cluster.transfer(wallet, "/account/revenue", 5, id=f"pass-{customer}")
+    day_pass = types.Transfer(id=f"pass-{customer}", debit=wallet, credit="/account/revenue", amount=Decimal(5))
+    cluster.transact(types.TransferRequest(transfers=[day_pass]))
     cluster.submit(queue, "prepare-data", name=f"prepare-{customer}")
     steps: list[object] = [
         types.SubmitJobsRequest(jobs=[types.JobSpec(queue=queue, name=f"order-{customer}-{order}", command=["analyse"])]),
