@@ -104,7 +104,7 @@ clean: ## remove what was built
 ### Long test runs
 .PHONY: test-new-seeds test-permissions test-billing test-billing-properties test-identity-sources test-raft test-operators test-faults test-fault-scenarios test-mutants
 .PHONY: test-centre test-centre-upgrade test-debian-package test-active-directory test-s3-stores test-job-results test-job-forwarding test-autoscaling fuzz
-.PHONY: test-released-verbs test-ansible test-restore-points packages-to-install
+.PHONY: test-ordinary test-released-verbs test-ansible test-restore-points packages-to-install
 
 test-new-seeds: ## the tests on CHECKS random histories each, others every time
 	RAPID_CHECKS=$(CHECKS) go test -count 1 -timeout 120m $$(go list ./... | grep -v /jepsen)
@@ -174,6 +174,11 @@ test-active-directory: ## sync and log in against Samba as Active Directory; nee
 
 test-s3-stores: ## the tests of stores and drives on MinIO, SeaweedFS, Garage and Ceph, which must be installed
 	ACQUIRED_STORES='minio seaweedfs garage ceph' ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -p 1 -timeout 60m ./server/internal/blob ./jepsen/estate/buckets ./jepsen/estate/drive
+
+PROGRAM ?= bin/acquired
+FAMILIES ?= $(patsubst %.examples.sh,%,$(notdir $(wildcard jepsen/released/ordinary/*.examples.sh)))
+test-ordinary: $(if $(filter bin/acquired,$(PROGRAM)),build) ## examples of ordinary use, on any build; needs root and make programs: PROGRAM SOURCE FAMILIES ONLY
+	@PROGRAM='$(PROGRAM)' .ci/stages $(FAMILIES:%=jepsen/released/ordinary/%.examples.sh)
 
 test-released-verbs: ## every verb of every released command line against today's server; needs root and make programs
 	ACQUIRED_NEED_PROGRAMS=1 go test -count 1 -run '^TestEveryVerb$$' -timeout 30m -v ./jepsen/released -args -every-verb

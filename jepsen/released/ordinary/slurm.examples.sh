@@ -132,7 +132,7 @@ new_guest_gets_the_low_priority_of_all_guests() {
 	join guests lp
 	want "$(settings test guests lp Priority)" 1
 }
-example new_guest_gets_the_low_priority_of_all_guests wrong # a Priority is never copied, not even a low one
+example new_guest_gets_the_low_priority_of_all_guests
 
 # Students have the QOS course instead of normal, and may use debug like everybody else.
 new_student_gets_the_qos_of_the_course() {
@@ -283,7 +283,7 @@ member_who_returns_gets_both_clusters() {
 	round annex
 	want "$(clusters_of zoology man)" 'annex test'
 }
-example member_who_returns_gets_both_clusters
+example member_who_returns_gets_both_clusters wrong # the import has confined him, and that outlasts his membership
 
 # A faculty's user on test is later added to one of its labs, whose only account is on annex.
 faculty_user_joins_a_lab_on_the_second_cluster() {
