@@ -33,10 +33,10 @@ func (r *reporter) checkCount(m *pb.UsageMetric) error {
 		m.Unit, name, divisor.RatString())
 }
 
-// hasSettledCount reports whether a stored metric, which may be nil, has a price, an ambiguous count and the
-// scale that is derived from it. An edit then keeps that meaning.
+// hasSettledCount reports whether a stored metric, which may be nil, has an ambiguous count and the scale that
+// is derived from it. An edit then keeps that meaning.
 func (r *reporter) hasSettledCount(stored *pb.UsageMetric) bool {
-	if stored == nil || !isCharged(stored) || r.ambiguousDivisor(stored) == nil {
+	if stored == nil || r.ambiguousDivisor(stored) == nil {
 		return false
 	}
 	c, err := r.convert(stored)

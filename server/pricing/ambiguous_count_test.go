@@ -130,13 +130,9 @@ func TestAQueueCountsItsRunsUnderAnyName(t *testing.T) {
 	}
 }
 
-func TestAFreeCountIsRefusedOnceItHasAPrice(t *testing.T) {
-	free := planOf(sumOf("packs", "100 gloves", "0"))
-	if err := free.Derive(nil); err != nil {
-		t.Fatal(err)
-	}
-	err := planOf(sumOf("packs", "100 gloves", "3")).Derive(free.UsagePlan)
-	if err == nil || !strings.Contains(err.Error(), "two ways") {
-		t.Errorf("got %v, want a refusal of the count", err)
+func TestAFreeCountIsNotRefused(t *testing.T) {
+	m := sumOf("packs", "100 gloves", "0")
+	if err := planOf(m).Derive(nil); err != nil || m.Per != 1 {
+		t.Errorf("got a per of %d (%v), want 1 as at format 7", m.Per, err)
 	}
 }
