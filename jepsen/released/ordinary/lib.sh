@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+#!/usr/bin/env bash
 # Each file of examples sources this. README.md explains how to write one.
 
 PROGRAM=$(realpath "${PROGRAM:?set it to the acquired program to test}")
@@ -16,7 +16,8 @@ clean_up() {
 	local status=$? pid
 	[ ! -e "$WORK/slurm/started" ] || sh "$ROOT/jepsen/estate/scripts/stop.sh" "$WORK/slurm"
 	while read -r pid; do
-		if kill "$pid" 2>/dev/null; then
+		# Another process may have got the pid of one that has ended.
+		if grep -qszxF "ACQUIRED_HOME=$ACQUIRED_HOME" "/proc/$pid/environ" && kill "$pid"; then
 			tail --pid "$pid" -s 0.1 -f /dev/null # waits for it
 		fi
 	done < <(tac "$WORK/pids")
