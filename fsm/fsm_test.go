@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -347,8 +348,8 @@ func TestCallersComeBack(t *testing.T) {
 	for name, field := range map[string]any{"caller": full, "actor": full.Actors[0]} {
 		for i := range reflect.ValueOf(field).NumField() {
 			// These are not in the log. Second, Permitted and Supposing are set only while a request is tried,
-			// and a ReadOnly caller cannot write.
-			if name := reflect.TypeOf(field).Field(i).Name; name == "Second" || name == "Permitted" || name == "Supposing" || name == "ReadOnly" {
+			// FormerRoles only while a run's output folder is checked, and a ReadOnly caller cannot write.
+			if slices.Contains([]string{"Second", "Permitted", "Supposing", "FormerRoles", "ReadOnly"}, reflect.TypeOf(field).Field(i).Name) {
 				continue
 			}
 			if reflect.ValueOf(field).Field(i).IsZero() {
