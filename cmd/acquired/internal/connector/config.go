@@ -92,17 +92,24 @@ type qos struct {
 	hasLimit bool
 	// hasMaxJobs and hasGroupJobs mean that it overrides the MaxJobs and GrpJobs of associations.
 	hasMaxJobs, hasGroupJobs bool
+	// resourceLimits has its GrpTRES, MaxTRESPU and MaxTRESPA.
+	resourceLimits limits
 }
 
 func readQOS(ctx context.Context) (map[string]qos, error) {
-	rows, err := readTable(ctx, 7, "sacctmgr", "-nP", "show", "qos", "format=Name,UsageFactor,Flags,GrpTRESMins,MaxJobsPU,MaxJobsPA,GrpJobs")
+	const fields = "Name,UsageFactor,Flags,GrpTRESMins,MaxJobsPU,MaxJobsPA,GrpJobs,GrpTRES,MaxTRESPU,MaxTRESPA"
+	rows, err := readTable(ctx, 10, "sacctmgr", "-nP", "show", "qos", "format="+fields)
 	all := make(map[string]qos)
 	for _, row := range rows {
 		factor, ok := new(big.Rat).SetString(row[1])
 		if row[1] != "" && (!ok || factor.Sign() < 0) {
 			return nil, fmt.Errorf("QOS %s has the UsageFactor %q", row[0], row[1])
 		}
-		all[row[0]] = qos{factor, row[2], billingIn(row[3]) != unset, row[4]+row[5] != "", row[6] != ""}
+		resourceLimits := limits{}
+		resourceLimits.add("GrpTRES", row[7])
+		resourceLimits.add("MaxTRESPU", row[8])
+		resourceLimits.add("MaxTRESPA", row[9])
+		all[row[0]] = qos{factor, row[2], billingIn(row[3]) != unset, row[4]+row[5] != "", row[6] != "", resourceLimits}
 	}
 	return all, err
 }

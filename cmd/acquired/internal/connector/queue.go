@@ -31,6 +31,8 @@ type job struct {
 	state, reason string
 	// qos can be a list while the job is pending.
 	qos string
+	// tres has the resources that it has or asks for, as Slurm prints them.
+	tres string
 	// behindRunning is set if it waits for a limit that running jobs fill: see running_limit.go.
 	behindRunning bool
 	// submit, start and end are in seconds since 1970, and limit is in seconds or 0.
@@ -135,7 +137,7 @@ func readJobs(ctx context.Context, d *database, wholeNodeField string, wholeNode
 		field := func(name string) string { return row[slices.Index(fields, name)] }
 		j := job{
 			id: field("JobID"), shownID: field("JobArrayID"), key: associationKey{field("Account"), field("UserName"), field("Partition")},
-			state: field("State"), reason: strings.TrimSuffix(field("Reason"), "|"), qos: field("QOS"),
+			state: field("State"), reason: strings.TrimSuffix(field("Reason"), "|"), qos: field("QOS"), tres: field("tres-alloc"),
 		}
 		j.allTasks, j.tasks = countTasks(field("ArrayTaskID"))
 		var badSubmit, badStart, badEnd error
@@ -158,7 +160,7 @@ func readJobs(ctx context.Context, d *database, wholeNodeField string, wholeNode
 		j.setCosts(billing, j.qos, d.qos)
 		jobs[i] = j
 	}
-	markJobsBehindRunning(jobs)
+	d.markJobsBehindRunning(jobs)
 	return jobs, nil
 }
 

@@ -1,45 +1,127 @@
 package connector
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // A job that waits for a limit on running jobs needs money before that limit has room, or smaller jobs pass it every
-// time. If no job that counts against the limit is running, the limit is a ban or is too low, and the job cannot start.
+// time. It gets none if it could not start even then: if it exceeds the limit alone, or if nothing that counts against
+// the limit is running, as with a ban.
 
-// limitScope names the jobs that count against a limit. One of its fields is set.
-type limitScope struct{ user, account, qos string }
+// A limitKind is a group of Slurm's limits on running jobs. For most, it is the name of the setting for resources.
+type limitKind string
 
-// markJobsBehindRunning sets behindRunning for the pending jobs that wait until running ones have ended.
-func markJobsBehindRunning(jobs []job) {
-	inUse := make(map[limitScope]bool)
-	for _, j := range jobs {
-		if j.pending() || j.ended() {
-			continue
-		}
-		inUse[limitScope{user: j.key.user}] = true
-		inUse[limitScope{account: j.key.account}] = true
-		inUse[limitScope{qos: strings.ToLower(j.qos)}] = true
-	}
-	for i := range jobs {
-		for _, scope := range jobs[i].limitScopes() {
-			jobs[i].behindRunning = jobs[i].behindRunning || inUse[scope]
-		}
-	}
+const (
+	ofQOS            limitKind = "GrpTRES"
+	ofUserInQOS      limitKind = "MaxTRESPU"
+	ofAccountInQOS   limitKind = "MaxTRESPA"
+	ofAccount        limitKind = "GrpTRES of an account"
+	ofUserInAccount  limitKind = "MaxJobs"
+	notOnRunningJobs limitKind = ""
+)
+
+// limitScope names the jobs that count against one limit. Its kind decides which of the other fields are set.
+type limitScope struct {
+	kind               limitKind
+	qos, account, user string
 }
 
-// limitScopes returns whose running jobs a job waits for, or nil if its reason is no limit on running jobs.
-func (j *job) limitScopes() (scopes []limitScope) {
-	has := func(part string) bool { return strings.Contains(j.reason, part) }
+// limitKindOf classifies the reason of a pending job.
+func limitKindOf(reason string) limitKind {
+	has := func(part string) bool { return strings.Contains(reason, part) }
 	isTotalOverTime := has("Wall") || has("Minutes") && !has("RunMinutes")
 	switch {
 	case isTotalOverTime || has("Submit"):
-	case has("PerUser") || j.reason == "AssocMaxJobsLimit":
-		scopes = append(scopes, limitScope{user: j.key.user})
-	case has("PerAccount") || has("AssocGrp"):
-		scopes = append(scopes, limitScope{account: j.key.account})
+		return notOnRunningJobs
 	case has("QOSGrp"):
-		for name := range strings.SplitSeq(strings.ToLower(j.qos), ",") {
-			scopes = append(scopes, limitScope{qos: name})
+		return ofQOS
+	case has("PerUser"):
+		return ofUserInQOS
+	case has("PerAccount"):
+		return ofAccountInQOS
+	case has("AssocGrp"):
+		return ofAccount
+	case reason == "AssocMaxJobsLimit":
+		return ofUserInAccount
+	}
+	return notOnRunningJobs
+}
+
+// markJobsBehindRunning sets behindRunning for the pending jobs that only wait until running ones have ended.
+func (d *database) markJobsBehindRunning(jobs []job) {
+	inUse := make(map[limitScope]bool)
+	for i := range jobs {
+		if j := &jobs[i]; !j.pending() && !j.ended() {
+			for _, scope := range d.scopesOf(j) {
+				inUse[scope] = true
+			}
 		}
 	}
+	for i := range jobs {
+		j := &jobs[i]
+		kind := limitKindOf(j.reason)
+		if !j.pending() || kind == notOnRunningJobs {
+			continue
+		}
+		scopes := slices.DeleteFunc(d.scopesOf(j), func(scope limitScope) bool { return scope.kind != kind })
+		isFilled := slices.ContainsFunc(scopes, func(scope limitScope) bool { return inUse[scope] })
+		isTooLarge := slices.ContainsFunc(scopes, func(scope limitScope) bool { return d.exceedsAlone(j, scope) })
+		j.behindRunning = isFilled && !isTooLarge
+	}
+}
+
+// scopesOf returns the limits that a job may count against.
+func (d *database) scopesOf(j *job) []limitScope {
+	account, user := j.key.account, j.key.user
+	scopes := []limitScope{{kind: ofUserInAccount, account: account, user: user}}
+	for _, name := range d.accounts.lineage(account) {
+		if name == account || d.accounts[name].limitsRunningJobs() {
+			scopes = append(scopes, limitScope{kind: ofAccount, account: name})
+		}
+	}
+	for _, name := range d.qosOf(j) {
+		scopes = append(scopes,
+			limitScope{kind: ofQOS, qos: name},
+			limitScope{kind: ofUserInQOS, qos: name, user: user},
+			limitScope{kind: ofAccountInQOS, qos: name, account: account})
+	}
 	return scopes
+}
+
+// qosOf returns the QOS of a job and those of its partitions, in lower case.
+func (d *database) qosOf(j *job) []string {
+	names := splitQOS(strings.ToLower(j.qos))
+	partitions := strings.Split(j.key.partition, ",")
+	for _, p := range d.partitions {
+		if name := p["QoS"]; name != "" && name != "N/A" && slices.Contains(partitions, p["PartitionName"]) {
+			names = append(names, strings.ToLower(name))
+		}
+	}
+	return names
+}
+
+// limitsRunningJobs reports whether an account has a limit on all running jobs in and below it.
+func (a *account) limitsRunningJobs() bool {
+	for name := range a.limits() {
+		if name == "GrpJobs" || strings.HasPrefix(name, "GrpTRES.") || strings.HasPrefix(name, "GrpTRESRunMins.") {
+			return true
+		}
+	}
+	return false
+}
+
+// exceedsAlone reports whether a job asks for more of a resource than a limit allows to all its jobs together.
+func (d *database) exceedsAlone(j *job, scope limitScope) bool {
+	settings, field := d.qos[scope.qos].resourceLimits, string(scope.kind)
+	if scope.kind == ofAccount {
+		settings, field = d.accounts[scope.account].others, "GrpTRES"
+	}
+	for item := range strings.SplitSeq(j.tres, ",") {
+		resource, amount, _ := strings.Cut(item, "=")
+		if limit := settings[field+"."+resource]; limit != "" && magnitude(wholeAmount(amount)) > magnitude(limit) {
+			return true
+		}
+	}
+	return false
 }
