@@ -222,6 +222,22 @@ long_job_gets_its_turn_in_a_full_qos() {
 }
 example long_job_gets_its_turn_in_a_full_qos
 
+# A job of 15 SU asks for more cores than its account may use, so a round that sees this takes its money back.
+job_that_exceeds_its_accounts_cores_loses_its_money() {
+	local running oversized limit
+	open_lab modest GrpTRES=cpu=8
+	running=$(submit -c 1 -t 5)
+	eventually is_running "$running"
+	oversized=$(submit -c 12 -t 60)
+	eventually waits_for "$oversized" AssocGrp
+	round test
+	eventually waits_for "$oversized" AssocGrpCpuLimit
+	round test
+	limit=$(sacctmgr -nP show associations cluster=test account=modest format=User,GrpTRESMins | sed -n 's/^|billing=//p')
+	want "$((limit < 15 * 6000))" 1
+}
+example job_that_exceeds_its_accounts_cores_loses_its_money
+
 # A job of 20 SU would run into a maintenance window. When that is called off, it starts without a further round.
 job_starts_as_soon_as_maintenance_is_over() {
 	local job
