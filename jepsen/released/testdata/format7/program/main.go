@@ -34,22 +34,21 @@ func run(ctx context.Context, name, contextFile string) error {
 	}
 	defer c.Close()
 
-	if err := changeAccess(ctx, c, name); err != nil {
+	if err := changeAccess(ctx, c); err != nil {
 		return err
 	}
 	return payTwice(ctx, c, name)
 }
 
-// changeAccess grants, denies and revokes Read on a new project, and checks the access after each step.
-func changeAccess(ctx context.Context, c *client.Client, name string) error {
-	const reader = "/user/tomas"
-	project := "/project/shared-" + name
-	read, to := []string{client.OperationRead}, []string{reader}
+// changeAccess grants, denies and revokes an operation that no clause covers, and checks the access after each step.
+func changeAccess(ctx context.Context, c *client.Client) error {
+	const user, dataset = "/user/tomas", "/data/telescope"
+	share, to := []string{client.OperationShare}, []string{user}
 	wantAccess := func(step string, err error, want bool) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", step, err)
 		}
-		res, err := c.Acl.Check(ctx, &pb.CheckRequest{Principal: reader, Operation: client.OperationRead, Path: project})
+		res, err := c.Acl.Check(ctx, &pb.CheckRequest{Principal: user, Operation: client.OperationShare, Path: dataset})
 		if err != nil {
 			return fmt.Errorf("check after %s: %w", step, err)
 		}
@@ -59,23 +58,19 @@ func changeAccess(ctx context.Context, c *client.Client, name string) error {
 		return nil
 	}
 
-	_, err := c.Project.Create(ctx, &pb.CreateProjectRequest{Path: project, Manager: "/user/ada", Imported: true})
-	if err := wantAccess("create", err, false); err != nil {
-		return err
-	}
-	_, err = c.Permission.Grant(ctx, &pb.GrantPermissionRequest{Path: project, Operations: []string{client.OperationView, client.OperationRead}, To: to})
+	_, err := c.Permission.Grant(ctx, &pb.GrantPermissionRequest{Path: dataset, Operations: share, To: to})
 	if err := wantAccess("grant", err, true); err != nil {
 		return err
 	}
-	_, err = c.Permission.Deny(ctx, &pb.DenyPermissionRequest{Path: project, Operations: read, To: to})
+	_, err = c.Permission.Deny(ctx, &pb.DenyPermissionRequest{Path: dataset, Operations: share, To: to})
 	if err := wantAccess("deny", err, false); err != nil {
 		return err
 	}
-	_, err = c.Permission.Deny(ctx, &pb.DenyPermissionRequest{Path: project, Operations: read, To: to, Remove: true})
+	_, err = c.Permission.Deny(ctx, &pb.DenyPermissionRequest{Path: dataset, Operations: share, To: to, Remove: true})
 	if err := wantAccess("remove the denial", err, true); err != nil {
 		return err
 	}
-	_, err = c.Permission.Revoke(ctx, &pb.RevokePermissionRequest{Path: project, Operations: read, To: to})
+	_, err = c.Permission.Revoke(ctx, &pb.RevokePermissionRequest{Path: dataset, Operations: share, To: to})
 	return wantAccess("revoke", err, false)
 }
 
