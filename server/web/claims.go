@@ -81,6 +81,10 @@ type claimsPage struct {
 	Prices    priceList
 	Pools     []*pb.RequestPool
 	Failed    list[*pb.FailedUsage]
+	// Offer is that of Resource, and Offers are those of Resources.
+	Offer     *offer
+	Offers    []*offer
+	Catalogue *catalogue
 	// Administers reports that the user has Admin on the resource, and Reads that they have Read.
 	Administers, Reads bool
 	// Staff reports that the user administers or audits the centre.
@@ -151,7 +155,10 @@ func (p *claimsPage) addResource(v *visit) (err error) {
 	if p.Quotas, err = fetchQuotas(v, &pb.LimitsRequest{Resource: p.Resource}); err != nil {
 		return err
 	}
-	if p.Prices, err = v.priceListOf(p.Resource); err != nil && !isHidden(err) {
+	if p.Prices, err = v.priceListOf(p.Resource); err != nil {
+		return err
+	}
+	if err := p.Prices.markOwn(v); err != nil && !isHidden(err) {
 		return err
 	}
 	if p.Failed, err = fetchOptionalList(v, "failed_cursor", rows, v.failedUsage(p.Resource)); err != nil {
@@ -165,6 +172,30 @@ func (p *claimsPage) addResource(v *visit) (err error) {
 	}
 	p.Administers, err = v.can("Admin", p.Resource)
 	return err
+}
+
+// addOffers makes one call for the prices of each resource on the page.
+func (p *claimsPage) addOffers(v *visit) (err error) {
+	if p.Catalogue, err = v.newCatalogue(); err != nil {
+		return err
+	}
+	if len(p.Prices.Rows) > 0 {
+		if p.Offer, err = p.Catalogue.offerOf(v, &pb.ClaimResource{Path: p.Resource}, p.Prices); err != nil {
+			return err
+		}
+	}
+	for _, resource := range p.Resources.Items {
+		prices, err := v.priceListOf(resource.Path)
+		if err != nil {
+			return err
+		}
+		offer, err := p.Catalogue.offerOf(v, resource, prices)
+		if err != nil {
+			return err
+		}
+		p.Offers = append(p.Offers, offer)
+	}
+	return nil
 }
 
 func claims(v *visit) (err error) {
@@ -188,6 +219,9 @@ func claims(v *visit) (err error) {
 		return err
 	}
 	if err := page.findUnits(v); err != nil {
+		return err
+	}
+	if err := page.addOffers(v); err != nil {
 		return err
 	}
 	who, err := v.audience()

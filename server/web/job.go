@@ -3,7 +3,6 @@ package web
 import (
 	"cmp"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"al.essio.dev/pkg/shellescape"
@@ -18,12 +17,15 @@ type jobPage struct {
 	*pb.JobDescription
 	// Why explains what the job is waiting for, or why it did not succeed.
 	Command, Why string
-	// Size is what one run asks for.
-	Size string
+	// Size is what one run asks for, and Elapsed how long the latest has taken.
+	Size, Elapsed string
+	// Stderr is the end of standard error, without the worker's Notes.
+	Stderr string
+	Notes  workerNotes
 	// Array and Number are set for a task.
 	Array, Number string
 	// Results is the folder that has the job's files, if it exists and the user may read it.
-	Results *pb.DriveFile
+	Results *jobResults
 	// Failed are the failed tasks of an array.
 	Failed list[failedTask]
 	// Unsuccessful counts the tasks of an array that can be retried.
@@ -44,10 +46,6 @@ type failedTask struct {
 // maxTaskFetches bounds the search for the failed tasks of one page: the API examines up to 10,000 in each call.
 const maxTaskFetches = 10
 
-func coresText(thousandths uint64) string {
-	return strconv.FormatFloat(float64(thousandths)/1000, 'f', -1, 64)
-}
-
 func jobSize(size *pb.JobSize, limit uint64) string {
 	text := "cores: " + coresText(size.CoreThousandths)
 	if size.MemoryMib > 0 {
@@ -56,7 +54,7 @@ func jobSize(size *pb.JobSize, limit uint64) string {
 	if size.Gpus > 0 {
 		text += fmt.Sprint(", GPUs: ", size.Gpus)
 	}
-	return text + fmt.Sprintf(", time limit: %d:%02d:%02d", limit/3600, limit/60%60, limit%60)
+	return text + ", time limit: " + clockText(limit)
 }
 
 func job(v *visit) error {
@@ -70,6 +68,13 @@ func job(v *visit) error {
 	if one.Size != nil {
 		page.Size = jobSize(one.Size, one.TimeLimitSeconds)
 	}
+	page.Elapsed = queueJobElapsed(one)
+	page.Stderr, page.Notes = splitTail(one.Tail)
+	if one.Tasks != nil {
+		if page.Notes, err = v.firstTaskNotes(one); err != nil {
+			return err
+		}
+	}
 	if one.Outcome != "succeeded" {
 		page.Why, err = v.whyJob(one.Id)
 		if err != nil {
@@ -82,7 +87,7 @@ func job(v *visit) error {
 			return err
 		}
 	}
-	if err := page.findResults(v); err != nil {
+	if page.Results, err = v.resultsOf(one, page.Number); err != nil {
 		return err
 	}
 	who, err := v.audience()
@@ -118,22 +123,4 @@ func (v *visit) failedTasks(array string) fetchFunc[failedTask] {
 		}
 		return failed, res.Cursor, nil
 	}
-}
-
-func (p *jobPage) findResults(v *visit) error {
-	folder := p.GetSpec().GetOutput()
-	if folder == "" || p.StartedUnixNanos == 0 {
-		return nil
-	}
-	if p.Number != "" {
-		folder += "/" + p.Number
-	}
-	results, err := v.drive.Stat(v.Context(), &pb.StatFileRequest{Path: folder})
-	if isHidden(err) || isInvalid(err) {
-		return nil
-	}
-	if results.GetFolder() {
-		p.Results = results
-	}
-	return err
 }

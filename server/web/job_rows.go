@@ -21,6 +21,8 @@ type jobRow struct {
 	User string
 	// Where is the partition or the queue.
 	Where string
+	// Size and Elapsed are empty if they are unknown, or the job has not started.
+	Size, Elapsed string
 	// Why says what a job waits for, or why it was not charged.
 	Why         string
 	Cost, Asset string
@@ -135,6 +137,7 @@ func (v *visit) slurmRows(jobs []*pb.SlurmJob) (rows []jobRow) {
 			Name: "Slurm job " + cmp.Or(j.Task, j.Id), State: j.State, Project: j.Project, Title: v.titleOf(j.Project), User: v.unlessMe(cmp.Or(j.UserNow, users[j.User])),
 			Where: strings.TrimSpace(path.Base(j.Resource) + " " + j.Partition), Why: whySlurmJob(j), Refund: refund, UndoRefund: undo,
 			Cost: j.Cost, Asset: j.Asset, AtMost: !ended, Submitted: cmp.Or(j.SubmitUnixNanos, j.StartUnixNanos), ended: ended,
+			Size: sizeText(j.Cores*1000, j.MemoryMib, j.Gpus), Elapsed: elapsedText(j.StartUnixNanos, j.EndUnixNanos, j.State == "running"),
 		})
 	}
 	return rows
@@ -156,6 +159,7 @@ func (v *visit) queueRows(jobs []*pb.JobDescription) (rows []jobRow, _ error) {
 		row := jobRow{
 			Name: cmp.Or(j.Task, j.Name, j.Id), Page: address("/jobs/" + j.Id), State: cmp.Or(j.Outcome, j.State), Project: j.Project, Title: v.titleOf(j.Project),
 			User: v.unlessMe(cmp.Or(j.SubmitterNow, j.Submitter)), Where: strings.TrimPrefix(j.Queue, "/queue/"), Cost: j.Cost, Asset: j.Asset, Submitted: j.SubmittedUnixNanos, ended: j.State == "ended",
+			Size: queueJobSize(j), Elapsed: queueJobElapsed(j),
 		}
 		if (j.State == "waiting" || j.State == "ready") && explained < maxExplainedJobs {
 			explained++

@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -102,6 +103,31 @@ type jobsPage struct {
 	Queues     list[*pb.QueueDescription]
 	// Load is set on the page of a queue.
 	Load *queueLoad
+	// SlurmFirst reports that the Slurm jobs come before the others.
+	SlurmFirst bool
+}
+
+// IsFiltered reports whether any field of the filter has a value, so that the page must show them.
+func (p jobsPage) IsFiltered() bool {
+	return p.Everybody || cmp.Or(p.Text, p.State, p.Queue, p.Partition, p.From, p.Until) != ""
+}
+
+// startsWithSlurm puts the list first that the user is paging through, or else the one with the newest job.
+func (p jobsPage) startsWithSlurm(query url.Values) bool {
+	switch {
+	case query.Has("slurm_cursor"):
+		return true
+	case query.Has("cursor"):
+		return false
+	}
+	return p.Everybody || lastSubmitted(p.SlurmRows) >= lastSubmitted(p.Rows)
+}
+
+func lastSubmitted(rows []jobRow) (last int64) {
+	for _, row := range rows {
+		last = max(last, row.Submitted)
+	}
+	return last
 }
 
 func (v *visit) jobsOf(req *pb.JobsRequest) fetchFunc[*pb.JobDescription] {
@@ -155,6 +181,7 @@ func jobs(v *visit) (err error) {
 	if err := page.addSlurm(v, person); err != nil {
 		return err
 	}
+	page.SlurmFirst = page.startsWithSlurm(query)
 	if page.Queues, err = fetchOptionalList(v, "queues_cursor", rows, v.queues); err != nil {
 		return err
 	}

@@ -21,20 +21,25 @@ type priceRow struct {
 	Projects []string
 }
 
-func (v *visit) priceListOf(resource string) (prices priceList, err error) {
+// priceListOf returns the prices that are in force or announced. It is empty if the user may not see them.
+func (v *visit) priceListOf(resource string) (prices priceList, _ error) {
 	now := time.Now().UnixNano()
 	versions, err := pricing.VersionsFrom(v.Context(), v.usage, resource, now)
+	if err != nil && !isHidden(err) {
+		return prices, err
+	}
 	for _, listed := range pricing.List(versions, now) {
 		prices.Rows = append(prices.Rows, priceRow{Listed: listed, Unit: pricing.ChargedUnit(listed.Metric)})
 		prices.HasClasses = prices.HasClasses || listed.Class != ""
 	}
-	if prices.HasClasses {
-		err = prices.markOwn(v)
-	}
-	return prices, err
+	return prices, nil
 }
 
+// markOwn names the user's projects beside the prices of their classes.
 func (l priceList) markOwn(v *visit) error {
+	if !l.HasClasses {
+		return nil
+	}
 	own, err := fetchAll("projects", v.projectsIn(&pb.ProjectsRequest{Member: v.Me.Principal}))
 	if err != nil {
 		return err

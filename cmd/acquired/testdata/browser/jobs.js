@@ -1,6 +1,6 @@
 // node jobs.js START [SCREENS]
 //
-// A member finds the error of a failed array, the files of a finished job, and how busy a queue is.
+// A member finds the error of a failed array, the files that a job stored and lost, how busy a queue is, and its price.
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -27,7 +27,7 @@ const worker = spawn('acquired', 'worker run batch --cores 8 --memory 16G --host
 try {
   const sweep = String.raw`printf 'fit 10%%\rfit 100%%\n' >&2; [ $ACQUIRED_TASK != 13 ] || { printf '\033[1;31mError:\033[0m the matrix is singular\n' >&2; exit 3; }`;
   assert.throws(() => run('--context ines job submit batch --name sweep --array 11-14 --tries 1 --wait --out /drive/reef/data/sweep -- sh -c', sweep), /failed/);
-  run('--context ines job submit batch --name survey --wait --out /drive/reef/data/survey -- sh -c', 'mkdir out/north; echo corals,42 >out/north/count.csv');
+  run('--context ines job submit batch --name survey --wait --out /drive/reef/data/survey -- sh -c', 'mkdir out/north; echo corals,42 >out/north/count.csv; echo 1 >model.pt');
   run('--context otto job submit batch --name long --cores 3 --memory 4G -- sleep 3000');
   await eventually(() => assert.match(run('--context otto job show long'), /^state +running/m));
 
@@ -45,7 +45,20 @@ try {
     assert.equal(await page.getByRole('link', { name: 'allocation-' }).count(), 0, 'she may not read the account that pays');
     await ines.inspect('failed-task');
 
-    await ines.open('Jobs', 'survey');
+    await ines.open('Jobs');
+    await ines.sees(/survey batch succeeded .* 1 core.* 0:00:\d\d/, '4 tasks of 1 core');
+    await ines.inspect('job-list');
+    await page.setViewportSize({ width: 390, height: 860 });
+    const { y } = await page.locator('.jobs tbody tr').first().boundingBox();
+    assert.ok(y < 330, `on a phone, the first job starts ${y} pixels down`);
+    await page.getByText('Filters').click();
+    await ines.submit('Filter', { State: { option: 'succeeded' } });
+    assert.ok(await page.getByLabel('State').isVisible(), 'an active filter is hidden');
+    await ines.seesNo('sweep');
+    await ines.inspect('filtered-jobs');
+
+    await ines.follow('survey');
+    await ines.sees(/survey succeeded files not stored Deleted .* "model\.pt"/, /Result files north\/count\.csv 10 B \S+\.(out|err) \d/);
     assert.match(await ines.download('Download results'), /survey\/north\/count\.csv.*corals,42/s);
     await ines.inspect('finished-job');
     await ines.follow('Results');
@@ -59,6 +72,11 @@ try {
     await ines.seesNo('undisclosed');
     await ines.seesNo('otto');
     await ines.inspect('queue');
+
+    await ines.open('Resources');
+    await ines.sees(/2(\.0+)? CHF per core-hour/, 'Use it in your project reef', 'acquired job submit batch');
+    await ines.seesNo('undisclosed');
+    await ines.inspect('resources');
     assert.deepEqual(ines.problems, []);
   });
 } finally {

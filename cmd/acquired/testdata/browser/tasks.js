@@ -95,6 +95,7 @@ const member = {
     await user.sees('Climate models', /spin-up.*no worker/i, 'climate/results');
     await user.inspect('member');
     await user.open('Jobs');
+    await user.page.getByText('Filters').click();
     await user.submit('Filter', { State: { option: 'ready' } });
     assert.match(user.page.url(), /state=ready/);
     await user.inspect('jobs');

@@ -113,7 +113,7 @@ const year = {
     await user.waitsFor(title, hint);
     [, account] = (await user.text()).match(hint);
     const job = await sbatch(account, 1);
-    await user.waitsFor(new RegExp(`Slurm job ${job} .{0,40} finished ${title} .{0,60} \\d\\.\\d\\d SU`));
+    await user.waitsFor(new RegExp(`Slurm job ${job} .{0,40} finished ${title} .{0,100} \\d\\.\\d\\d SU`));
     await user.inspect('member');
   },
   async 'the money runs out'(user) {

@@ -1,0 +1,195 @@
+package web
+
+import (
+	"slices"
+	"time"
+
+	pb "acquired/proto/acquired/v1"
+)
+
+const (
+	// maxOfferedPrices is how many prices the list of resources shows for each. Its own page has all.
+	maxOfferedPrices = 6
+	// maxOfferedQueues is how many queues are examined for one page. Each needs a check of permissions.
+	maxOfferedQueues = 100
+)
+
+// offer says what a resource costs the user, and how to get access to it.
+type offer struct {
+	*pb.ClaimResource
+	Prices     []offeredPrice
+	MorePrices bool
+	// Priced reports that anybody has a price, even if the user has none.
+	Priced bool
+	// Funded are the user's projects that have funds for it. FreeIn are those of them whose payer's asset has no
+	// price, in a plan that then charges nothing.
+	Funded, FreeIn []*customer
+	// Unfunded and Unknown are set only if no project is funded. Unknown are those for which a project above may pay.
+	Unfunded, Unknown []*customer
+	// Pool is the account to request an allocation from. It is set only for a manager of an unfunded project.
+	Pool          string
+	SlurmAccounts []string
+	Queues        []offeredQueue
+}
+
+// offeredPrice is a row of the price list. Its Projects are set only if another of the user's projects does not pay it.
+type offeredPrice struct {
+	priceRow
+	// ShowsPlan and ShowsMetric report that the unit alone does not say what the price is for.
+	ShowsPlan, ShowsMetric bool
+	// From is set for a price that is announced.
+	From int64
+}
+
+type offeredQueue struct {
+	Path, Plan string
+	MaySubmit  bool
+	// Request is the address of the form that asks for Submit, if the user lacks it and the cluster has grants.
+	Request string
+}
+
+// catalogue has what the offers of one page share.
+type catalogue struct {
+	customers []*customer
+	// MoreProjects reports that some of the user's projects were not examined.
+	MoreProjects bool
+	queues       []*pb.QueueDescription
+	// policy is nil until an offer needs a pool.
+	policy *pb.RequestPolicy
+}
+
+// HasProjects is false for a user who sees the standard prices.
+func (c *catalogue) HasProjects() bool { return len(c.customers) > 0 }
+
+func (v *visit) newCatalogue() (c *catalogue, err error) {
+	c = &catalogue{}
+	if c.customers, c.MoreProjects, err = v.ownCustomers(); err != nil {
+		return nil, err
+	}
+	if c.queues, _, err = v.queues("", maxOfferedQueues); err != nil && !isHidden(err) {
+		return nil, err
+	}
+	return c, nil
+}
+
+// offerOf returns the offer of a resource, given its price list.
+func (c *catalogue) offerOf(v *visit, resource *pb.ClaimResource, prices priceList) (*offer, error) {
+	o := &offer{ClaimResource: resource, Priced: len(prices.Rows) > 0}
+	o.choosePrices(prices, c.customers)
+	o.sortCustomers(prices, c.customers)
+	if err := c.addPool(v, o); err != nil {
+		return nil, err
+	}
+	return o, c.addQueues(v, o)
+}
+
+// choosePrices keeps the rows that one of the user's projects pays, or the standard ones if there is no project.
+func (o *offer) choosePrices(prices priceList, customers []*customer) {
+	now := time.Now().UnixNano()
+	for _, row := range prices.Rows {
+		row.Projects = projectsPaying(row, customers)
+		isStandardForVisitor := len(customers) == 0 && row.Class == ""
+		if len(row.Projects) == 0 && !isStandardForVisitor {
+			continue
+		}
+		if len(row.Projects) == len(customers) {
+			row.Projects = nil
+		}
+		price := offeredPrice{priceRow: row, ShowsMetric: row.Unit == "" || row.Unit == "unit"}
+		for _, other := range prices.Rows {
+			isSamePlan := other.Plan.Name == row.Plan.Name
+			price.ShowsPlan = price.ShowsPlan || !isSamePlan
+			price.ShowsMetric = price.ShowsMetric || isSamePlan && other.Unit == row.Unit && other.Metric.Name != row.Metric.Name
+		}
+		if row.Plan.FromUnixNanos > now {
+			price.From = row.Plan.FromUnixNanos
+		}
+		if len(o.Prices) == maxOfferedPrices {
+			o.MorePrices = true
+			return
+		}
+		o.Prices = append(o.Prices, price)
+	}
+}
+
+// projectsPaying includes a project without funds for each asset, since it may get funds in any.
+func projectsPaying(row priceRow, customers []*customer) (projects []string) {
+	for _, c := range customers {
+		asset := c.assetFor(row.Plan)
+		if row.appliesTo(c.class) && (asset == "" || asset == row.Asset) {
+			projects = append(projects, c.Path)
+		}
+	}
+	return projects
+}
+
+// sortCustomers finds out which of the user's projects can pay for the resource.
+func (o *offer) sortCustomers(prices priceList, customers []*customer) {
+	if !o.Priced {
+		return
+	}
+	for _, c := range customers {
+		pays := slices.ContainsFunc(prices.Rows, func(row priceRow) bool { return c.assetFor(row.Plan) == row.Asset })
+		isFree := slices.ContainsFunc(prices.Rows, func(row priceRow) bool { return c.assetFor(row.Plan) != "" && row.Plan.WithoutPrice == "free" })
+		switch {
+		case pays:
+			o.addFunded(c)
+		case isFree:
+			o.addFunded(c)
+			o.FreeIn = append(o.FreeIn, c)
+		case c.mayHaveMoreFunds:
+			o.Unknown = append(o.Unknown, c)
+		default:
+			o.Unfunded = append(o.Unfunded, c)
+		}
+	}
+	if len(o.Funded) > 0 {
+		o.Unfunded, o.Unknown = nil, nil
+	}
+}
+
+func (o *offer) addFunded(c *customer) {
+	o.Funded = append(o.Funded, c)
+	for _, account := range c.slurmAccounts {
+		if account.Resource == o.Path {
+			o.SlurmAccounts = append(o.SlurmAccounts, account.Name)
+		}
+	}
+}
+
+// addPool chooses the most specific pool that pays for the resource, in an asset that has a price.
+func (c *catalogue) addPool(v *visit, o *offer) (err error) {
+	if !slices.ContainsFunc(o.Unfunded, func(project *customer) bool { return project.Manages }) {
+		return nil
+	}
+	if c.policy == nil {
+		if c.policy, err = v.poolPolicy(); err != nil {
+			return err
+		}
+	}
+	closest := -1
+	for _, pool := range c.policy.Offered {
+		hasPrice := slices.ContainsFunc(o.Prices, func(price offeredPrice) bool { return price.Asset == pool.Asset })
+		if hasPrice && paysFor(pool.Resources, o.Path) && closeness(pool.Resources, o.Path) > closest {
+			o.Pool, closest = pool.Account, closeness(pool.Resources, o.Path)
+		}
+	}
+	return nil
+}
+
+func (c *catalogue) addQueues(v *visit, o *offer) (err error) {
+	for _, q := range c.queues {
+		if q.Resource != o.Path || q.Audit {
+			continue
+		}
+		queue := offeredQueue{Path: q.Path, Plan: q.Plan}
+		if queue.MaySubmit, err = v.canAny(need{"Submit", q.Path}); err != nil {
+			return err
+		}
+		if !queue.MaySubmit && v.site.hasGrants() {
+			queue.Request = formAddress("grant-permission", "path", q.Path, "to", v.Me.Principal, "operations", "View,Submit")
+		}
+		o.Queues = append(o.Queues, queue)
+	}
+	return nil
+}
