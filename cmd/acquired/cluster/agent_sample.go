@@ -29,6 +29,9 @@ import (
 // is complete.
 const sampleMarker, sampleMarkerText = "sample", "This directory holds generated sample data.\n"
 
+// sampleWorkerContext is the name of the context of sample.Worker.
+const sampleWorkerContext = "sample-worker"
+
 // sampleCentre is a node of agent --dev --sample.
 type sampleCentre struct {
 	folder string
@@ -37,7 +40,9 @@ type sampleCentre struct {
 	operator cli.ContextFile
 	// key is in the addresses that log a browser in. All sample logins have the same password.
 	key, password string
-	lent          []*lentContext
+	// hasWorker is false if the sample is from a release without sample.Worker, or a visitor has removed it.
+	hasWorker bool
+	lent      []*lentContext
 }
 
 // openSample returns nil unless the folder holds a sample, or one is wanted.
@@ -106,7 +111,7 @@ func (s *sampleCentre) run(cmd *cobra.Command, config AgentConfig, operator cli.
 	return err
 }
 
-// complete adds the files and passwords, which require a running node.
+// complete adds the files, the last job and the passwords, which require a running node.
 func (s *sampleCentre) complete(ctx context.Context) error {
 	c, err := cli.DefaultGlobals().DialAs(ctx, s.operator, "")
 	if err != nil {
@@ -119,6 +124,11 @@ func (s *sampleCentre) complete(ctx context.Context) error {
 			return err
 		}
 	}
+	_, err = c.Acl.Describe(ctx, &pb.DescribeRequest{Path: sample.Worker})
+	if err != nil && !errors.Is(err, fault.NotFound) {
+		return err
+	}
+	s.hasWorker = err == nil
 	if !s.isNew {
 		return nil
 	}
@@ -180,19 +190,28 @@ func contextName(login sample.Login) string { return "sample-" + login.Role }
 // lendContexts writes the operator's context last, because commands wait for that one.
 func (s *sampleCentre) lendContexts(contexts cli.ContextStore) error {
 	for _, login := range sample.Logins() {
-		file, err := s.contextOf(login.Principal)
-		if err != nil {
+		if err := s.lendContext(contexts, contextName(login), login.Principal); err != nil {
 			return err
 		}
-		lent := &lentContext{name: contextName(login)}
-		s.lent = append(s.lent, lent)
-		if err := lent.save(contexts, file); err != nil {
+	}
+	if s.hasWorker {
+		if err := s.lendContext(contexts, sampleWorkerContext, sample.Worker); err != nil {
 			return err
 		}
 	}
 	dev := &lentContext{name: devContext}
 	s.lent = append(s.lent, dev)
 	return dev.lend(contexts, s.operator)
+}
+
+func (s *sampleCentre) lendContext(contexts cli.ContextStore, name, principal string) error {
+	file, err := s.contextOf(principal)
+	if err != nil {
+		return err
+	}
+	lent := &lentContext{name: name}
+	s.lent = append(s.lent, lent)
+	return lent.save(contexts, file)
 }
 
 func (s *sampleCentre) keyOf(login sample.Login) string { return s.key + "_" + login.Role }
@@ -226,6 +245,10 @@ func (s *sampleCentre) welcome(w io.Writer, c AgentConfig) {
 		cli.Row(table, login.Role, path.Base(login.Principal), address)
 	}
 	_ = table.Flush()
+	workerContext := devContext
+	if s.hasWorker {
+		workerContext = sampleWorkerContext
+	}
 	fmt.Fprintf(w, `
 Each address logs you in. The password of these logins is %s.
 The director is also the auditor.
@@ -233,10 +256,16 @@ The director is also the auditor.
 In another terminal, act as one of them with --context sample-ROLE:
 
   acquired --context sample-member slurm jobs
+  acquired --context sample-member job list
   acquired --context sample-manager allocation list climate
   acquired --context sample-admin request list
 
-`, s.password)
+To run a job on this machine, start a worker, and submit to its queue:
+
+  acquired --context %s worker run short --cores %d &
+  acquired --context sample-member job submit short --project climate --wait -- echo hello
+
+`, s.password, workerContext, sample.WorkerCores)
 	if dev := s.lent[len(s.lent)-1]; !dev.current || os.Getenv("ACQUIRED_CONTEXT") != "" {
 		fmt.Fprintf(w, "Commands without --context may go to another cluster. To use this one: export ACQUIRED_CONTEXT=%s\n", devContext)
 	}

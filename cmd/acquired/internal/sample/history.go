@@ -51,6 +51,8 @@ func WriteHistory(backdate server.Backdate, now time.Time) error {
 	}
 	h.planUsage()
 	h.planRequests()
+	h.planGrants()
+	h.planQueue()
 
 	slices.SortStableFunc(h.events, func(a, b event) int { return a.at.Compare(b.at) })
 	for _, e := range h.events {

@@ -42,8 +42,9 @@ func TestHistoryOnOtherDates(t *testing.T) {
 			return apply(at, commands...), nil
 		}, now)
 		if err != nil {
-			t.Errorf("on %s: %v", now, err)
+			t.Fatalf("on %s: %v", now, err)
 		}
+		t.Run("jobs on "+now.Format(time.DateOnly), func(t *testing.T) { checkJobs(t, machine) })
 		now = now.Add(31*day - time.Second)
 	}
 }

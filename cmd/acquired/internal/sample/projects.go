@@ -74,7 +74,7 @@ func groups() []*group {
 		manager: "Yuki Sato", size: 4, gpu: 0.9, cloud: 0.1, cores: 64, tebibytes: 10,
 		periods: []period{{-8, 4, 400_000, 0.8}},
 	}, {
-		name: "parallel-course", title: "Parallel programming course", department: "Computer Science",
+		name: course, title: "Parallel programming course", department: "Computer Science",
 		manager: "Yuki Sato", size: 24, memberCap: "1000", tebibytes: 1,
 		periods: []period{{-2, 3, 20_000, 0.35}},
 	}, {

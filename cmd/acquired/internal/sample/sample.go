@@ -10,6 +10,12 @@ import "time"
 // Connector is the workload that reports the Slurm jobs.
 const Connector = "/workload/slurm"
 
+// Worker is the workload that may run the jobs of acquired's own queue.
+const Worker = "/workload/worker"
+
+// WorkerCores is the size of a worker that any of the sample's jobs fits.
+const WorkerCores = 16
+
 const (
 	asset   = "SU"
 	pool    = "/account/centre/pool/hpc"

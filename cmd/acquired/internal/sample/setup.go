@@ -31,7 +31,9 @@ func (h *history) setUp() {
 		allow(hpc, "Meter", "/role/meter"), allow(cloud, "Meter", "/role/meter"),
 		allow(hpc, "Read", "/role/admin"), allow(cloud, "Read", "/role/admin"),
 		allow(queue, "Submit", "/role/member"),
+		create(Worker),
 	}})
+	do(h.log, by, acl.Grant, permission(queue, "Work", Worker))
 }
 
 func (h *history) setUpPeople() {
