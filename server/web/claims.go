@@ -176,6 +176,9 @@ func (p *claimsPage) addResource(v *visit) (err error) {
 
 // addOffers makes one call for the prices of each resource on the page.
 func (p *claimsPage) addOffers(v *visit) (err error) {
+	if len(p.Prices.Rows) == 0 && p.Resources.Empty {
+		return nil
+	}
 	if p.Catalogue, err = v.newCatalogue(); err != nil {
 		return err
 	}

@@ -60,6 +60,28 @@ func TestResourcesShowThePriceThatTheReaderPays(t *testing.T) {
 	})
 }
 
+func TestResourcesShowThePriceOfASubproject(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster, must := startPricedCentre(t), check(t)
+		c, ctx := cluster.Operator(), t.Context()
+		grant := func(project string) {
+			must(c.Allocation.Grant(ctx, &pb.GrantAllocationRequest{Project: project, Source: pool, Amount: "9", EndUnixNanos: inDays(30)}))
+		}
+		must(c.Project.Create(ctx, &pb.CreateProjectRequest{Path: "/project/p/s", Manager: "/user/manager", Members: []string{"/user/other"}}))
+		must(c.Project.SetPayer(ctx, &pb.SetPayerRequest{Project: "/project/p", Accounts: []string{"/account/dollars"}, Resources: []string{"/resource"}}))
+		grant("/project/p")
+		logIn(t, cluster, "/user/manager").get("/claims/").says(t, "hpc 3 EUR per month (30 days) Use it in your projects p , s", "!USD")
+
+		// A member of the subproject sees the payer of p, but not the allocation that pays before it.
+		other := logIn(t, cluster, "/user/other")
+		other.get("/claims/").says(t, "3 EUR", "The project above s may pay for it")
+
+		grant("/project/p/s")
+		other.get("/claims/").says(t, "hpc 3 EUR per month (30 days) Use it in your project s", "!USD")
+	})
+}
+
 func TestResourcesSayHowToGetAccess(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

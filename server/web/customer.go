@@ -19,21 +19,18 @@ type customer struct {
 	// Manages reports that the user is its manager or a deputy.
 	Manages bool
 	class   string
-	// funds are those that are valid now, in the order in which they pay.
+	// funds are those of the project and of the projects above it, nearest first.
 	funds []validFunds
 	// mayHaveMoreFunds reports that the user may not see the funds of a project above it.
 	mayHaveMoreFunds bool
 	slurmAccounts    []slurmAccount
 }
 
-// validFunds are an allocation or a payer.
+// validFunds are a project's own funds that are valid now.
 type validFunds struct {
-	project, asset string
-	// resources is empty for all.
-	resources []string
-	isPayer   bool
-	// end is set for an allocation.
-	end int64
+	// allocations are in the order in which they end, and pay.
+	allocations []*pb.ProjectAllocation
+	payers      []*pb.Payer
 }
 
 // ownCustomers returns the user's first projects that are not archived, and whether there are more.
@@ -63,16 +60,9 @@ func (v *visit) customerOf(project *pb.ProjectDescription) (*customer, error) {
 	}
 	c := &customer{ProjectDescription: project, class: classes.Class}
 	c.Manages = project.Manager == v.Me.Principal || slices.Contains(project.Deputies, v.Me.Principal)
-	if err := c.addAllocations(v); err != nil {
+	if err := c.addFunds(v); err != nil {
 		return nil, err
 	}
-	if err := c.addPayers(v); err != nil {
-		return nil, err
-	}
-	// The nearest project pays. Its allocations come before its payers, and the one that ends soonest is first.
-	slices.SortStableFunc(c.funds, func(a, b validFunds) int {
-		return cmp.Or(cmp.Compare(len(b.project), len(a.project)), compareBools(a.isPayer, b.isPayer), cmp.Compare(a.end, b.end))
-	})
 	inSlurm := standing{ProjectDescription: project}
 	if err := inSlurm.addSlurm(v); err != nil && !isHidden(err) {
 		return nil, err
@@ -81,19 +71,14 @@ func (v *visit) customerOf(project *pb.ProjectDescription) (*customer, error) {
 	return c, nil
 }
 
-// compareBools sorts false before true.
-func compareBools(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case a:
-		return 1
+// addFunds stops at the first project above that the user may not Read. Its payer is visible, but does not
+// decide the price, because a hidden allocation in another asset would pay first.
+func (c *customer) addFunds(v *visit) error {
+	res, err := v.project.Payers(v.Context(), &pb.PayersRequest{Project: c.Path})
+	if err != nil {
+		return err
 	}
-	return -1
-}
-
-// addAllocations also asks the projects above, which pay for the resources that the project has no funds for.
-func (c *customer) addAllocations(v *visit) error {
+	now := time.Now().UnixNano()
 	for project := c.Path; strings.HasPrefix(project, "/project/"); project = path.Dir(project) {
 		allocations, err := fetchAll("allocations", v.allocationsIn(&pb.ListAllocationsRequest{Project: project, Current: true}))
 		if isHidden(err) {
@@ -103,25 +88,19 @@ func (c *customer) addAllocations(v *visit) error {
 		if err != nil {
 			return err
 		}
+		var own validFunds
 		for _, a := range allocations {
-			if a.State != "pending" {
-				c.funds = append(c.funds, validFunds{project: a.Project, asset: a.Asset, resources: a.Resources, end: a.EndUnixNanos})
+			if a.Project == project && a.State != "pending" {
+				own.allocations = append(own.allocations, a)
 			}
 		}
-	}
-	return nil
-}
-
-func (c *customer) addPayers(v *visit) error {
-	res, err := v.project.Payers(v.Context(), &pb.PayersRequest{Project: c.Path})
-	if err != nil {
-		return err
-	}
-	now := time.Now().UnixNano()
-	for _, p := range res.Payers {
-		if p.FromUnixNanos <= now {
-			c.funds = append(c.funds, validFunds{project: p.Project, asset: p.Asset, resources: p.Resources, isPayer: true})
+		slices.SortStableFunc(own.allocations, func(a, b *pb.ProjectAllocation) int { return cmp.Compare(a.EndUnixNanos, b.EndUnixNanos) })
+		for _, p := range res.Payers {
+			if p.Project == project && p.FromUnixNanos <= now {
+				own.payers = append(own.payers, p)
+			}
 		}
+		c.funds = append(c.funds, own)
 	}
 	return nil
 }
@@ -129,18 +108,23 @@ func (c *customer) addPayers(v *visit) error {
 // assetFor returns the asset in which the project pays for a plan today, or "" if it has no funds for it.
 // It follows "The funds of an item" in docs/reference/payments.md.
 func (c *customer) assetFor(plan *pb.UsagePlan) string {
-	var payer validFunds
-	for _, f := range c.funds {
-		switch {
-		case payer.isPayer && f.project != payer.project:
-			return payer.asset
-		case f.isPayer && closeness(f.resources, plan.Resource) > closeness(payer.resources, plan.Resource):
-			payer = f
-		case !f.isPayer && paysFor(f.resources, plan.Resource) && hasPriceIn(plan, f.asset):
-			return f.asset
+	for _, funds := range c.funds {
+		for _, a := range funds.allocations {
+			if paysFor(a.Resources, plan.Resource) && hasPriceIn(plan, a.Asset) {
+				return a.Asset
+			}
+		}
+		var closest *pb.Payer
+		for _, p := range funds.payers {
+			if closeness(p.Resources, plan.Resource) > closeness(closest.GetResources(), plan.Resource) {
+				closest = p
+			}
+		}
+		if closest != nil {
+			return closest.Asset
 		}
 	}
-	return payer.asset
+	return ""
 }
 
 // closeness is the length of the most specific of some resources that is at or above a resource, or 0.
@@ -160,7 +144,6 @@ func paysFor(resources []string, resource string) bool {
 
 func hasPriceIn(plan *pb.UsagePlan, asset string) bool {
 	return slices.ContainsFunc(plan.Metrics, func(m *pb.UsageMetric) bool {
-		hasStandard := slices.ContainsFunc(m.Prices, func(p *pb.UsagePrice) bool { return p.Asset == asset })
-		return hasStandard || slices.ContainsFunc(m.ClassPrices, func(p *pb.ClassPrice) bool { return p.Asset == asset })
+		return slices.ContainsFunc(m.Prices, func(p *pb.UsagePrice) bool { return p.Asset == asset })
 	})
 }

@@ -51,9 +51,9 @@ type offeredQueue struct {
 // catalogue has what the offers of one page share.
 type catalogue struct {
 	customers []*customer
-	// MoreProjects reports that some of the user's projects were not examined.
-	MoreProjects bool
-	queues       []*pb.QueueDescription
+	queues    []*pb.QueueDescription
+	// MoreProjects and MoreQueues report that some of the user's projects, or some queues, were not examined.
+	MoreProjects, MoreQueues bool
 	// policy is nil until an offer needs a pool.
 	policy *pb.RequestPolicy
 }
@@ -66,9 +66,11 @@ func (v *visit) newCatalogue() (c *catalogue, err error) {
 	if c.customers, c.MoreProjects, err = v.ownCustomers(); err != nil {
 		return nil, err
 	}
-	if c.queues, _, err = v.queues("", maxOfferedQueues); err != nil && !isHidden(err) {
+	queues, cursor, err := v.queues("", maxOfferedQueues)
+	if err != nil && !isHidden(err) {
 		return nil, err
 	}
+	c.queues, c.MoreQueues = queues, cursor != ""
 	return c, nil
 }
 
@@ -77,7 +79,7 @@ func (c *catalogue) offerOf(v *visit, resource *pb.ClaimResource, prices priceLi
 	o := &offer{ClaimResource: resource, Priced: len(prices.Rows) > 0}
 	o.choosePrices(prices, c.customers)
 	o.sortCustomers(prices, c.customers)
-	if err := c.addPool(v, o); err != nil {
+	if err := c.addPool(v, o, prices); err != nil {
 		return nil, err
 	}
 	return o, c.addQueues(v, o)
@@ -158,7 +160,7 @@ func (o *offer) addFunded(c *customer) {
 }
 
 // addPool chooses the most specific pool that pays for the resource, in an asset that has a price.
-func (c *catalogue) addPool(v *visit, o *offer) (err error) {
+func (c *catalogue) addPool(v *visit, o *offer, prices priceList) (err error) {
 	if !slices.ContainsFunc(o.Unfunded, func(project *customer) bool { return project.Manages }) {
 		return nil
 	}
@@ -169,7 +171,7 @@ func (c *catalogue) addPool(v *visit, o *offer) (err error) {
 	}
 	closest := -1
 	for _, pool := range c.policy.Offered {
-		hasPrice := slices.ContainsFunc(o.Prices, func(price offeredPrice) bool { return price.Asset == pool.Asset })
+		hasPrice := slices.ContainsFunc(prices.Rows, func(row priceRow) bool { return row.Asset == pool.Asset })
 		if hasPrice && paysFor(pool.Resources, o.Path) && closeness(pool.Resources, o.Path) > closest {
 			o.Pool, closest = pool.Account, closeness(pool.Resources, o.Path)
 		}
