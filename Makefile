@@ -121,13 +121,15 @@ test-billing-properties: ## the properties of payments that need no model, each 
 test-identity-sources: ## who is who at a login, against a naive model, on 1,200 random histories from SEED on
 	ACQUIRED_SEED=$(SEED) go test -count 1 -timeout 120m -run 'TestUniversity$$' ./server/internal/sourceapi -args -universities 1200
 
+# A seed does not repeat a run exactly, so the nodes' logs of a failed one are kept in dist/_artifacts.
+SIMULATE = mkdir -p dist && GOGC=400 go test -count 1 -cpu 1 -timeout 120m -v -artifacts -outputdir dist
 CHANGES ?= 10000
 test-raft: ## delay, lose and reorder single Raft messages in virtual time: SEED CHANGES (of leader)
-	GOGC=400 go test -count 1 -cpu 1 -timeout 120m -v -run TestSchedules ./server/servertest/schedules -args -seed $(SEED) -leader-changes $(CHANGES)
+	$(SIMULATE) -run TestSchedules ./server/servertest/schedules -args -seed $(SEED) -leader-changes $(CHANGES)
 
 SEQUENCES ?= 2000
 test-operators: ## crash, copy, empty and roll back disks in virtual time, and follow the runbooks: SEED SEQUENCES
-	GOGC=400 go test -count 1 -cpu 1 -timeout 120m -v -run TestOperators ./server/servertest/schedules -args -seed $(SEED) -sequences $(SEQUENCES)
+	$(SIMULATE) -run TestOperators ./server/servertest/schedules -args -seed $(SEED) -sequences $(SEQUENCES)
 
 TIME ?= 5m
 NODES ?= 3

@@ -116,9 +116,17 @@ func (r *room) healthyVoters() (count int) {
 
 func (r *room) awaitVoters(want int) {
 	r.t.Helper()
-	if !eventually(recoveryTimeout, func() bool { return r.healthyVoters() == want }) {
-		r.t.Fatalf("the cluster has %d healthy voters, want %d", r.healthyVoters(), want)
+	if eventually(recoveryTimeout, func() bool { return r.healthyVoters() == want }) {
+		return
 	}
+	for _, m := range r.running() {
+		if reason := m.exit.Load(); reason != nil {
+			r.t.Logf("%s has exited: %v", m, *reason)
+		} else {
+			r.t.Logf("%s reports %v", m, r.status(m))
+		}
+	}
+	r.t.Fatalf("the cluster has %d healthy voters, want %d", r.healthyVoters(), want)
 }
 
 // saveBackup returns a snapshot of the latest state.
