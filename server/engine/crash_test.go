@@ -33,16 +33,11 @@ func rowValue(n uint64) []byte {
 	return bytes.Repeat([]byte{byte(n)}, int(size))
 }
 
-// commitNumber makes some commits large enough to finish in the background.
 func commitNumber(p *Pebble, n uint64) {
-	writes := []kv.Write{
+	p.Commit([]kv.Write{
 		{Key: rowKey(n), Value: rowValue(n)},
 		{Key: positionKey, Value: binary.BigEndian.AppendUint64(nil, n)},
-	}
-	if n%50 == 0 {
-		writes = padded(writes...)
-	}
-	p.Commit(writes)
+	})
 }
 
 // position gives the n of the last commit that is found, and makes sure that

@@ -17,7 +17,6 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -79,8 +78,6 @@ type handles struct {
 	db      *pebble.DB
 	options *pebble.Options
 	lock    *pebble.Lock
-	// background is the running background commit, or nil. Changing it requires Pebble.committing.
-	background atomic.Pointer[backgroundCommit]
 }
 
 // handlesOf is not a method, because no field or method of Pebble may name the library's types: every
@@ -138,17 +135,11 @@ func lock(dir string, disk vfs.FS) (*pebble.Lock, error) {
 func (p *Pebble) Snapshot() kv.Snapshot {
 	p.committing.Lock()
 	defer p.committing.Unlock()
-	if c := handlesOf(p).background.Load(); c != nil {
-		s := &snapshot{engine: p, after: c}
-		c.snapshots = append(c.snapshots, s)
-		return s
-	}
-	return &snapshot{engine: p, state: handlesOf(p).db.NewSnapshot()}
+	return &snapshot{p, handlesOf(p).db.NewSnapshot()}
 }
 
 // Commit implements kv.Engine. It waits for the disk only when flushes or
-// compactions are so far behind that memory is full. A large commit finishes in
-// the background, but every later snapshot and flush includes it.
+// compactions are so far behind that memory is full.
 func (p *Pebble) Commit(writes []kv.Write) {
 	batch := handlesOf(p).db.NewBatchWithSize(encodedBytes(writes))
 	for i := range writes {
@@ -156,20 +147,8 @@ func (p *Pebble) Commit(writes []kv.Write) {
 			p.fail("commit", err)
 		}
 	}
-	p.waitForBackgroundCommit()
 	p.committing.Lock()
 	defer p.committing.Unlock()
-	if len(writes) < minBackgroundWrites {
-		commitBatch(p, batch)
-		return
-	}
-	c := newBackgroundCommit(writes)
-	handlesOf(p).background.Store(c)
-	go c.run(p, batch)
-}
-
-// commitBatch inserts a batch into the memtable, and closes it.
-func commitBatch(p *Pebble, batch *pebble.Batch) {
 	if err := batch.Commit(pebble.NoSync); err != nil {
 		p.fail("commit", err)
 	}
@@ -205,7 +184,6 @@ func add(batch *pebble.Batch, w *kv.Write) error {
 
 // Flush returns when everything that was committed before is durable.
 func (p *Pebble) Flush() {
-	p.waitForBackgroundCommit()
 	if err := handlesOf(p).db.Flush(); err != nil {
 		p.fail("flush", err)
 	}
@@ -213,7 +191,6 @@ func (p *Pebble) Flush() {
 
 // FlushSoon begins to make durable what was committed before, and does not wait for it.
 func (p *Pebble) FlushSoon() {
-	p.waitForBackgroundCommit()
 	if _, err := handlesOf(p).db.AsyncFlush(); err != nil {
 		p.fail("flush", err)
 	}

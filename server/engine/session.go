@@ -42,7 +42,7 @@ func (s *session) take(slot **pebble.Iterator) *pebble.Iterator {
 		*slot = nil
 		return it
 	}
-	it, err := s.of.waitForState().NewIter(&lookup)
+	it, err := s.of.state.NewIter(&lookup)
 	if err != nil {
 		s.of.engine.fail("read", err)
 	}

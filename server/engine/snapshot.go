@@ -10,17 +10,7 @@ import (
 
 type snapshot struct {
 	engine *Pebble
-	// after is the background commit that was running when the snapshot was requested, or nil.
-	after *backgroundCommit
-	// state is nil until that commit is done: use waitForState.
-	state *pebble.Snapshot
-}
-
-func (s *snapshot) waitForState() *pebble.Snapshot {
-	if s.after != nil {
-		<-s.after.done
-	}
-	return s.state
+	state  *pebble.Snapshot
 }
 
 // lookup reads the filters of the last level too. Pebble's own Get does not,
@@ -28,19 +18,7 @@ func (s *snapshot) waitForState() *pebble.Snapshot {
 var lookup = pebble.IterOptions{UseL6Filters: true}
 
 func (s *snapshot) Get(key []byte) (value []byte, ok bool) {
-	// The next log entry should not wait for a background commit just to look up another key. While that
-	// commit runs, no later one can start, so the live database has the snapshot's value of the key.
-	if s.after != nil && s.after.isRunning() && !s.after.mayWrite(key) {
-		value, ok = s.getFrom(handlesOf(s.engine).db, key)
-		if s.after.isRunning() { // otherwise the value may be from a later commit
-			return value, ok
-		}
-	}
-	return s.getFrom(s.waitForState(), key)
-}
-
-func (s *snapshot) getFrom(r pebble.Reader, key []byte) (value []byte, ok bool) {
-	it, err := r.NewIter(&lookup)
+	it, err := s.state.NewIter(&lookup)
 	if err != nil {
 		s.engine.fail("get", err)
 	}
@@ -65,7 +43,7 @@ func (s *snapshot) Scan(from, to []byte, backward bool) iter.Seq2[[]byte, []byte
 		if len(from) == 0 {
 			from = nil
 		}
-		it, err := s.waitForState().NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
+		it, err := s.state.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
 		if err != nil {
 			s.engine.fail("scan", err)
 		}
@@ -96,7 +74,7 @@ func (s *snapshot) closeIterator(it *pebble.Iterator) {
 }
 
 func (s *snapshot) Close() {
-	if err := s.waitForState().Close(); err != nil {
+	if err := s.state.Close(); err != nil {
 		s.engine.fail("close snapshot", err)
 	}
 }
