@@ -81,7 +81,7 @@ type claimsPage struct {
 	Prices    priceList
 	Pools     []*pb.RequestPool
 	Failed    list[*pb.FailedUsage]
-	// Offer is that of Resource, and Offers are those of Resources.
+	// Offer has the price and access for Resource. Offers has the same for each of Resources.
 	Offer     *offer
 	Offers    []*offer
 	Catalogue *catalogue
