@@ -3,6 +3,7 @@ package web_test
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/servertest"
@@ -100,5 +101,44 @@ func TestResourcesSayHowToGetAccess(t *testing.T) {
 		admin.submit(admin.get("/do/grant-allocation?project=/project/p"), "source", "farm", "amount", "100", "end", "2099-12-31").says(t, "for farm")
 		cluster.Clause("/queue", "Submit")
 		member.get("/claims/").says(t, "Use it in your project p . acquired job submit q", "per unit of amount p has no funds for it")
+	})
+}
+
+func TestResourcesSayThatFundsAreUsedUpOrFrozen(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster, must := startPricedCentre(t), check(t)
+		c, ctx := cluster.Operator(), t.Context()
+		member := logIn(t, cluster, "/user/member")
+		grant := func() *pb.ProjectAllocation {
+			res, err := c.Allocation.Grant(ctx, &pb.GrantAllocationRequest{Project: "/project/p", Source: pool, Amount: "3", EndUnixNanos: inDays(30)})
+			must(res, err)
+			return res.Allocation
+		}
+		setPayer := func(account string) {
+			must(c.Project.SetPayer(ctx, &pb.SetPayerRequest{Project: "/project/p", Accounts: []string{account}, Resources: []string{"/resource"}}))
+		}
+		grant()
+		time.Sleep(time.Second) // in virtual time
+		now := time.Now().UnixNano()
+		must(c.Usage.Submit(ctx, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{{
+			Id: "one-month", Project: "/project/p", Resource: "/resource/hpc", Plan: "basic", Instance: "one",
+			StartUnixNanos: now, EndUnixNanos: now, Measures: []*pb.UsageMeasure{{Name: "days", Quantity: "30"}},
+		}}}))
+		must(c.Usage.Settle(ctx, &pb.SettleUsageRequest{Project: "/project/p"}))
+		member.get("/claims/").says(t, "3 EUR per month (30 days) p has used up its allocation. Ask its manager", "!Use it")
+
+		setPayer("/account/dollars") // a payer in another asset does not take over
+		member.get("/claims/").says(t, "p has used up its allocation", "!Use it")
+
+		second := grant()
+		member.get("/claims/").says(t, "Use it in your project p", "!used up")
+
+		must(c.Ledger.ChangeAccount(ctx, &pb.ChangeAccountRequest{Path: second.Account, Frozen: new(true)}))
+		member.get("/claims/").says(t, "The allocation of p is frozen. Ask an administrator why.", "!Use it")
+
+		must(c.Ledger.OpenAccount(ctx, &pb.OpenAccountRequest{Path: "/account/euros", Asset: "EUR", Overdraft: "unlimited"}))
+		setPayer("/account/euros")
+		member.get("/claims/").says(t, "Use it in your project p", "!frozen")
 	})
 }

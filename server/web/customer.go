@@ -105,26 +105,58 @@ func (c *customer) addFunds(v *visit) error {
 	return nil
 }
 
-// assetFor returns the asset in which the project pays for a plan today, or "" if it has no funds for it.
+// fundsState says whether a project's funds can pay for new usage. The templates use its values.
+type fundsState string
+
+const (
+	fundsAvailable fundsState = "available"
+	fundsMissing   fundsState = "missing"
+	fundsUsedUp    fundsState = "used up"
+	fundsFrozen    fundsState = "frozen"
+)
+
+// fundsFor returns the asset in which the project pays for a plan today, or "" if it has no funds for it.
 // It follows "The funds of an item" in docs/reference/payments.md.
-func (c *customer) assetFor(plan *pb.UsagePlan) string {
+func (c *customer) fundsFor(plan *pb.UsagePlan) (asset string, state fundsState) {
 	for _, funds := range c.funds {
 		for _, a := range funds.allocations {
 			if paysFor(a.Resources, plan.Resource) && hasPriceIn(plan, a.Asset) {
-				return a.Asset
+				return a.Asset, funds.stateIn(a.Asset, plan.Resource)
 			}
 		}
-		var closest *pb.Payer
-		for _, p := range funds.payers {
-			if closeness(p.Resources, plan.Resource) > closeness(closest.GetResources(), plan.Resource) {
-				closest = p
-			}
-		}
-		if closest != nil {
-			return closest.Asset
+		if payer := funds.payerFor(plan.Resource); payer != nil {
+			return payer.Asset, fundsAvailable
 		}
 	}
-	return ""
+	return "", fundsMissing
+}
+
+// payerFor returns the payer that names the resource most closely, or nil.
+func (f validFunds) payerFor(resource string) (closest *pb.Payer) {
+	for _, p := range f.payers {
+		if closeness(p.Resources, resource) > closeness(closest.GetResources(), resource) {
+			closest = p
+		}
+	}
+	return closest
+}
+
+// stateIn assumes that a payer can pay, because members may not see its accounts.
+func (f validFunds) stateIn(asset, resource string) fundsState {
+	if f.payerFor(resource).GetAsset() == asset {
+		return fundsAvailable
+	}
+	state := fundsUsedUp
+	for _, a := range f.allocations {
+		if a.Asset != asset || !paysFor(a.Resources, resource) || isUsedUp(a) {
+			continue
+		}
+		if a.State != "frozen" {
+			return fundsAvailable
+		}
+		state = fundsFrozen
+	}
+	return state
 }
 
 // closeness is the length of the most specific of some resources that is at or above a resource, or 0.

@@ -25,11 +25,18 @@ type offer struct {
 	// price, in a plan that then charges nothing.
 	Funded, FreeIn []*customer
 	// Unfunded and Unknown are set only if no project is funded. Unknown are those for which a project above may pay.
-	Unfunded, Unknown []*customer
+	Unfunded []unfundedCustomer
+	Unknown  []*customer
 	// Pool is the account to request an allocation from. It is set only for a manager of an unfunded project.
 	Pool          string
 	SlurmAccounts []string
 	Queues        []offeredQueue
+}
+
+// unfundedCustomer is a project that cannot pay for a resource, with the reason.
+type unfundedCustomer struct {
+	*customer
+	State fundsState
 }
 
 // offeredPrice is a row of the price list. Its Projects are set only if another of the user's projects does not pay it.
@@ -117,7 +124,7 @@ func (o *offer) choosePrices(prices priceList, customers []*customer) {
 // projectsPaying includes a project without funds for each asset, since it may get funds in any.
 func projectsPaying(row priceRow, customers []*customer) (projects []string) {
 	for _, c := range customers {
-		asset := c.assetFor(row.Plan)
+		asset, _ := c.fundsFor(row.Plan)
 		if row.appliesTo(c.class) && (asset == "" || asset == row.Asset) {
 			projects = append(projects, c.Path)
 		}
@@ -131,23 +138,38 @@ func (o *offer) sortCustomers(prices priceList, customers []*customer) {
 		return
 	}
 	for _, c := range customers {
-		pays := slices.ContainsFunc(prices.Rows, func(row priceRow) bool { return c.assetFor(row.Plan) == row.Asset })
-		isFree := slices.ContainsFunc(prices.Rows, func(row priceRow) bool { return c.assetFor(row.Plan) != "" && row.Plan.WithoutPrice == "free" })
+		state, hasFreePlan := c.fundsForAny(prices)
 		switch {
-		case pays:
+		case state == fundsAvailable:
 			o.addFunded(c)
-		case isFree:
+		case state == fundsMissing && hasFreePlan:
 			o.addFunded(c)
 			o.FreeIn = append(o.FreeIn, c)
-		case c.mayHaveMoreFunds:
+		case state == fundsMissing && c.mayHaveMoreFunds:
 			o.Unknown = append(o.Unknown, c)
 		default:
-			o.Unfunded = append(o.Unfunded, c)
+			o.Unfunded = append(o.Unfunded, unfundedCustomer{c, state})
 		}
 	}
 	if len(o.Funded) > 0 {
 		o.Unfunded, o.Unknown = nil, nil
 	}
+}
+
+// fundsForAny returns fundsAvailable if the project can pay one of the prices. hasFreePlan reports that it has
+// funds for a plan that charges nothing in an asset without a price.
+func (c *customer) fundsForAny(prices priceList) (state fundsState, hasFreePlan bool) {
+	state = fundsMissing
+	for _, row := range prices.Rows {
+		asset, stateForPlan := c.fundsFor(row.Plan)
+		if asset == row.Asset && state != fundsAvailable {
+			state = stateForPlan
+		}
+		if asset != "" && row.Plan.WithoutPrice == "free" {
+			hasFreePlan = true
+		}
+	}
+	return state, hasFreePlan
 }
 
 func (o *offer) addFunded(c *customer) {
@@ -161,7 +183,7 @@ func (o *offer) addFunded(c *customer) {
 
 // addPool chooses the most specific pool that pays for the resource, in an asset that has a price.
 func (c *catalogue) addPool(v *visit, o *offer, prices priceList) (err error) {
-	if !slices.ContainsFunc(o.Unfunded, func(project *customer) bool { return project.Manages }) {
+	if !slices.ContainsFunc(o.Unfunded, func(project unfundedCustomer) bool { return project.Manages }) {
 		return nil
 	}
 	if c.policy == nil {
