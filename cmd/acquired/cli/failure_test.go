@@ -101,6 +101,14 @@ func TestHintWithoutLeader(t *testing.T) {
 	}
 }
 
+// The last attempt may have gone to a stopped node, while another runs without a leader.
+func TestHintOfARefusedConnectionNamesTheMajority(t *testing.T) {
+	t.Parallel()
+	if got := HintOf(fault.Unserved(fault.Definite, "127.0.0.1:7410: connection refused")); !strings.Contains(got, "majority") {
+		t.Errorf("got %q, want a hint about the majority", got)
+	}
+}
+
 func TestHintSuggestsNoCommandWithHiddenPath(t *testing.T) {
 	err := WithHint(fault.Insufficient.New("quota exceeded"), "acquired quota list %s", "/project/~hidden")
 	if hint := HintOf(err); strings.Contains(hint, "acquired ") {

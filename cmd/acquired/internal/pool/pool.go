@@ -49,7 +49,8 @@ func onlyPool(name string, matching, all []string) (string, error) {
 	case len(matching) == 1:
 		return matching[0], nil
 	case len(all) == 0:
-		return "", cli.Usage("there is no pool to fund the allocation: name an account with --from /account/...")
+		err := cli.Usage("there is no pool to fund the allocation: name an account with --from /account/...")
+		return "", cli.WithHint(err, "to create a resource with a price and a pool: acquired slurm init NAME, or New resource in the console")
 	case name == "":
 		return "", cli.Usage("--from is missing: the pools are %s", strings.Join(all, ", "))
 	}

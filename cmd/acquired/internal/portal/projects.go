@@ -70,9 +70,19 @@ func (p *planner) projectColumns() []sheet.Column {
 // fieldColumn cannot be the name of another column, whatever the site has called its field.
 func fieldColumn(f *pb.ProjectFieldDefinition) string { return "field " + f.Name }
 
+// parseProject reads the column "project". Some portals export only a title there.
+func parseProject(r row) (string, error) {
+	cell := r.Cells["project"]
+	name, err := pathBelow("/project", "project", cell)
+	if err != nil && strings.Contains(cell, " ") {
+		return "", fmt.Errorf("%w: give the project a short name, and put this one in the column title", err)
+	}
+	return name, err
+}
+
 // projectPath returns "" if the row names no valid path.
 func projectPath(r row) string {
-	name, _ := pathBelow("/project", "project", r.Cells["project"])
+	name, _ := parseProject(r)
 	return name
 }
 
@@ -127,7 +137,7 @@ func (p *planner) isArchived(ctx context.Context, name string) bool {
 
 // projectOf returns the project of a member's or an allocation's row, if the caller may change it.
 func (p *planner) projectOf(ctx context.Context, r row) (*project, error) {
-	name, err := pathBelow("/project", "project", r.Cells["project"])
+	name, err := parseProject(r)
 	if err != nil {
 		return nil, err
 	}
@@ -144,7 +154,7 @@ func (p *planner) projectOf(ctx context.Context, r row) (*project, error) {
 }
 
 func (p *planner) planProject(ctx context.Context, r row) (Outcome, error) {
-	name, err := pathBelow("/project", "project", r.Cells["project"])
+	name, err := parseProject(r)
 	if err != nil {
 		return Outcome{}, err
 	}
