@@ -83,7 +83,7 @@ func TestAJobsPageShowsItsResultsAndLosses(t *testing.T) {
 		page.says(t,
 			`fit succeeded files not stored Deleted with the scratch directory (to keep them, move them to out/): "model.pt", "<script>"`,
 			"Result files <i>scores.csv 4 B "+id+".out 4 B a-later.txt stored after this run 4 B model.pt stored before this run 4 B",
-			"stderr epoch 9", "!acquired: deleted", "elapsed 0:00:02", "!All 4 files")
+			"stderr epoch 9 acquired: deleted", "elapsed 0:00:02", "!All 4 files")
 
 		s.store(strings.Fields("b c d e f g h i")...)
 		s.mia.get("/jobs/"+id).says(t, "Result files <i>scores.csv", "All 12 files", "!model.pt stored")
@@ -100,12 +100,33 @@ func TestOnlyLostFilesMarkAJob(t *testing.T) {
 		s := startJobSite(t)
 		id, run := s.start(&pb.JobSpec{})
 		s.complete(run, "cache not stored\n"+`acquired: stored, because the job left no file in out/: "not stored.txt"`+"\n")
-		s.mia.get("/jobs/"+id).says(t, "succeeded Note: stored, because the job left no file", "!files not stored", "stderr cache not stored")
+		s.mia.get("/jobs/"+id).says(t, "!files not stored", "stderr cache not stored acquired: stored, because the job left no file")
 
 		array, task := s.start(&pb.JobSpec{Name: "sweep", Array: "7-9"})
 		s.mia.get("/jobs/"+array).says(t, "!files not stored")
 		s.complete(task, `acquired: "out/pipe" was not stored: it is not a regular file of the job's user`+"\n")
 		s.mia.get("/jobs/"+array).says(t, "sweep ready files not stored", `Task 7: "out/pipe" was not stored`)
+	})
+}
+
+func TestAJobsOwnErrorsFromAcquiredStayInItsLog(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := startJobSite(t)
+		id, run := s.start(&pb.JobSpec{})
+		s.complete(run, "fetching\nacquired: /drive/p/in does not exist\nusing defaults\n")
+		s.mia.get("/jobs/"+id).says(t, "stderr fetching acquired: /drive/p/in does not exist using defaults", "!files not stored")
+	})
+}
+
+func TestSlurmFiltersPutSlurmJobsFirst(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := startJobSite(t)
+		s.start(&pb.JobSpec{Name: "fit"})
+		for _, query := range []string{"?partition=gpu", "?from=1999-01-01", "?until=1999-01-01"} {
+			s.mia.get("/jobs/"+query).says(t, "No Slurm jobs match. Jobs in built-in queues")
+		}
 	})
 }
 

@@ -113,7 +113,11 @@ const (
 	fundsMissing   fundsState = "missing"
 	fundsUsedUp    fundsState = "used up"
 	fundsFrozen    fundsState = "frozen"
+	// fundsOfPayer may be empty or frozen too, but members cannot see a payer's accounts.
+	fundsOfPayer fundsState = "payer"
 )
+
+func (s fundsState) mayPay() bool { return s == fundsAvailable || s == fundsOfPayer }
 
 // fundsFor returns the asset in which the project pays for a plan today, or "" if it has no funds for it.
 // It follows "The funds of an item" in docs/reference/payments.md.
@@ -125,7 +129,7 @@ func (c *customer) fundsFor(plan *pb.UsagePlan) (asset string, state fundsState)
 			}
 		}
 		if payer := funds.payerFor(plan.Resource); payer != nil {
-			return payer.Asset, fundsAvailable
+			return payer.Asset, fundsOfPayer
 		}
 	}
 	return "", fundsMissing
@@ -141,11 +145,8 @@ func (f validFunds) payerFor(resource string) (closest *pb.Payer) {
 	return closest
 }
 
-// stateIn assumes that a payer can pay, because members may not see its accounts.
+// stateIn returns the state of the funds in an asset that has an allocation for the resource.
 func (f validFunds) stateIn(asset, resource string) fundsState {
-	if f.payerFor(resource).GetAsset() == asset {
-		return fundsAvailable
-	}
 	state := fundsUsedUp
 	for _, a := range f.allocations {
 		if a.Asset != asset || !paysFor(a.Resources, resource) || isUsedUp(a) {
@@ -155,6 +156,9 @@ func (f validFunds) stateIn(asset, resource string) fundsState {
 			return fundsAvailable
 		}
 		state = fundsFrozen
+	}
+	if f.payerFor(resource).GetAsset() == asset {
+		return fundsOfPayer
 	}
 	return state
 }

@@ -19,9 +19,7 @@ type jobPage struct {
 	Command, Why string
 	// Size is what one run asks for, and Elapsed how long the latest has taken.
 	Size, Elapsed string
-	// Stderr is the end of standard error, without the worker's Notes.
-	Stderr string
-	Notes  workerNotes
+	Losses        losses
 	// Array and Number are set for a task.
 	Array, Number string
 	// Results is the folder that has the job's files, if it exists and the user may read it.
@@ -69,9 +67,9 @@ func job(v *visit) error {
 		page.Size = jobSize(one.Size, one.TimeLimitSeconds)
 	}
 	page.Elapsed = queueJobElapsed(one)
-	page.Stderr, page.Notes = splitTail(one.Tail)
+	page.Losses = lossesIn(one.Tail)
 	if one.Tasks != nil {
-		if page.Notes, err = v.firstTaskNotes(one); err != nil {
+		if page.Losses, err = v.firstTaskLosses(one); err != nil {
 			return err
 		}
 	}

@@ -109,10 +109,15 @@ type jobsPage struct {
 
 // IsFiltered reports whether any field of the filter has a value, so that the page must show them.
 func (p jobsPage) IsFiltered() bool {
-	return p.Everybody || cmp.Or(p.Text, p.State, p.Queue, p.Partition, p.From, p.Until) != ""
+	return p.hasSlurmFilter() || cmp.Or(p.Text, p.State, p.Queue) != ""
 }
 
-// startsWithSlurm puts the list first that the user is paging through, or else the one with the newest job.
+// hasSlurmFilter reports whether a filter is set that does not apply to the built-in queues.
+func (p jobsPage) hasSlurmFilter() bool {
+	return p.Everybody || cmp.Or(p.Partition, p.From, p.Until) != ""
+}
+
+// startsWithSlurm puts the list first that the user is paging through or filtering, or else the one with the newest job.
 func (p jobsPage) startsWithSlurm(query url.Values) bool {
 	switch {
 	case query.Has("slurm_cursor"):
@@ -120,7 +125,7 @@ func (p jobsPage) startsWithSlurm(query url.Values) bool {
 	case query.Has("cursor"):
 		return false
 	}
-	return p.Everybody || lastSubmitted(p.SlurmRows) >= lastSubmitted(p.Rows)
+	return p.hasSlurmFilter() || lastSubmitted(p.SlurmRows) >= lastSubmitted(p.Rows)
 }
 
 func lastSubmitted(rows []jobRow) (last int64) {

@@ -2,6 +2,7 @@ package web
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	pb "acquired/proto/acquired/v1"
@@ -24,6 +25,8 @@ type offer struct {
 	// Funded are the user's projects that have funds for it. FreeIn are those of them whose payer's asset has no
 	// price, in a plan that then charges nothing.
 	Funded, FreeIn []*customer
+	// ByPayer are the funded projects that depend on a payer.
+	ByPayer []*customer
 	// Unfunded and Unknown are set only if no project is funded. Unknown are those for which a project above may pay.
 	Unfunded []unfundedCustomer
 	Unknown  []*customer
@@ -50,7 +53,9 @@ type offeredPrice struct {
 
 type offeredQueue struct {
 	Path, Plan string
-	MaySubmit  bool
+	// Project is the value for --project. It is empty if the user has only one.
+	Project   string
+	MaySubmit bool
 	// Request is the address of the form that asks for Submit, if the user lacks it and the cluster has grants.
 	Request string
 }
@@ -142,6 +147,9 @@ func (o *offer) sortCustomers(prices priceList, customers []*customer) {
 		switch {
 		case state == fundsAvailable:
 			o.addFunded(c)
+		case state == fundsOfPayer:
+			o.addFunded(c)
+			o.ByPayer = append(o.ByPayer, c)
 		case state == fundsMissing && hasFreePlan:
 			o.addFunded(c)
 			o.FreeIn = append(o.FreeIn, c)
@@ -156,13 +164,13 @@ func (o *offer) sortCustomers(prices priceList, customers []*customer) {
 	}
 }
 
-// fundsForAny returns fundsAvailable if the project can pay one of the prices. hasFreePlan reports that it has
+// fundsForAny returns the state of the first funds that may pay one of the prices. hasFreePlan reports that it has
 // funds for a plan that charges nothing in an asset without a price.
 func (c *customer) fundsForAny(prices priceList) (state fundsState, hasFreePlan bool) {
 	state = fundsMissing
 	for _, row := range prices.Rows {
 		asset, stateForPlan := c.fundsFor(row.Plan)
-		if asset == row.Asset && state != fundsAvailable {
+		if asset == row.Asset && !state.mayPay() {
 			state = stateForPlan
 		}
 		if asset != "" && row.Plan.WithoutPrice == "free" {
@@ -206,7 +214,7 @@ func (c *catalogue) addQueues(v *visit, o *offer) (err error) {
 		if q.Resource != o.Path || q.Audit {
 			continue
 		}
-		queue := offeredQueue{Path: q.Path, Plan: q.Plan}
+		queue := offeredQueue{Path: q.Path, Plan: q.Plan, Project: c.projectToName(o)}
 		if queue.MaySubmit, err = v.canAny(need{"Submit", q.Path}); err != nil {
 			return err
 		}
@@ -216,4 +224,15 @@ func (c *catalogue) addQueues(v *visit, o *offer) (err error) {
 		o.Queues = append(o.Queues, queue)
 	}
 	return nil
+}
+
+// projectToName returns the project for a command, or a placeholder if the user has to choose.
+func (c *catalogue) projectToName(o *offer) string {
+	switch {
+	case len(c.customers) < 2:
+		return ""
+	case len(o.Funded) == 1:
+		return strings.TrimPrefix(o.Funded[0].Path, "/project/")
+	}
+	return "PROJECT"
 }

@@ -23,30 +23,24 @@ var (
 	firstNumber = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\d+`) })
 )
 
-// workerNotes are what the worker reported about a run.
-type workerNotes struct {
-	// Losses are about files that were not stored, and Others about anything else.
-	Losses, Others []string
+// losses are the worker's notes about the files of a run that were not stored.
+type losses struct {
+	Notes []string
 	// Task is the number of the task that they are about, on the page of an array.
 	Task string
 }
 
-// splitTail separates the worker's notes from what the job wrote to its standard error.
-func splitTail(tail string) (stderr string, notes workerNotes) {
-	var own strings.Builder
+// lossesIn finds them in the end of a job's standard error. The page still shows that whole, because a job
+// that runs acquired writes lines with the same prefix.
+func lossesIn(tail string) (found losses) {
 	for line := range strings.Lines(tail) {
 		note, isNote := strings.CutPrefix(line, workerNotePrefix)
 		note = strings.TrimSpace(plainLog(note))
-		switch {
-		case !isNote:
-			own.WriteString(line)
-		case reportsLoss(note):
-			notes.Losses = append(notes.Losses, note)
-		default:
-			notes.Others = append(notes.Others, note)
+		if isNote && reportsLoss(note) {
+			found.Notes = append(found.Notes, note)
 		}
 	}
-	return own.String(), notes
+	return found
 }
 
 // reportsLoss ignores the names of files, which the job chose.
@@ -55,18 +49,18 @@ func reportsLoss(note string) bool {
 	return slices.ContainsFunc(lossPhrases, func(phrase string) bool { return strings.Contains(words, phrase) })
 }
 
-// firstTaskNotes stands in for the notes of an array, which has no log of its own. Its tasks run the same
+// firstTaskLosses stands in for the losses of an array, which has no log of its own. Its tasks run the same
 // command, so they usually lose the same files.
-func (v *visit) firstTaskNotes(array *pb.JobDescription) (workerNotes, error) {
+func (v *visit) firstTaskLosses(array *pb.JobDescription) (losses, error) {
 	number := firstNumber().FindString(array.GetSpec().GetArray())
 	if number == "" {
-		return workerNotes{}, nil
+		return losses{}, nil
 	}
 	task, err := v.job.Show(v.Context(), &pb.ShowJobRequest{Id: array.Id + ":" + number})
 	if isHidden(err) || isInvalid(err) { // it has not been created yet, or is no longer kept
-		return workerNotes{}, nil
+		return losses{}, nil
 	}
-	_, notes := splitTail(task.GetTail())
-	notes.Task = number
-	return notes, err
+	found := lossesIn(task.GetTail())
+	found.Task = number
+	return found, err
 }
