@@ -100,11 +100,7 @@ func TestResourcesSayHowToGetAccess(t *testing.T) {
 		form.want(t, 200, `/farm" selected`)
 		admin.submit(admin.get("/do/grant-allocation?project=/project/p"), "source", "farm", "amount", "100", "end", "2099-12-31").says(t, "for farm")
 		cluster.Clause("/queue", "Submit")
-		member.get("/claims/").says(t, "Use it in your project p . acquired job submit q", "per unit of amount p has no funds for it", "!--project")
-
-		second := &pb.CreateProjectRequest{Path: "/project/second", Manager: "/user/manager", Members: []string{"/user/member"}}
-		check(t)(cluster.Operator().Project.Create(t.Context(), second))
-		member.get("/claims/").says(t, "acquired job submit q --project p (plan basic)")
+		member.get("/claims/").says(t, "Use it in your project p . acquired job submit q --project p", "per unit of amount p has no funds for it")
 	})
 }
 
@@ -136,13 +132,13 @@ func TestResourcesSayThatFundsAreUsedUpOrFrozen(t *testing.T) {
 		member.get("/claims/").says(t, "p has used up its allocation", "!Use it")
 
 		second := grant()
-		member.get("/claims/").says(t, "Use it in your project p", "!used up", "!depends")
+		member.get("/claims/").says(t, "Use it in your project p", "!used up", "!limited by")
 
 		must(c.Ledger.ChangeAccount(ctx, &pb.ChangeAccountRequest{Path: second.Account, Frozen: new(true)}))
 		member.get("/claims/").says(t, "The allocation of p is frozen. Ask an administrator why.", "!Use it")
 
 		must(c.Ledger.OpenAccount(ctx, &pb.OpenAccountRequest{Path: "/account/euros", Asset: "EUR", Overdraft: "unlimited"}))
 		setPayer("/account/euros")
-		member.get("/claims/").says(t, "Use it in your project p . In p , that depends on the payer's balance", "!frozen")
+		member.get("/claims/").says(t, "Use it in your project p . Usage in p is limited by the payer's balance", "!frozen")
 	})
 }

@@ -30,7 +30,7 @@ type losses struct {
 	Task string
 }
 
-// lossesIn finds them in the end of a job's standard error. The page still shows that whole, because a job
+// lossesIn returns the worker's notes about lost files. The page still shows all of standard error, because a job
 // that runs acquired writes lines with the same prefix.
 func lossesIn(tail string) (found losses) {
 	for line := range strings.Lines(tail) {

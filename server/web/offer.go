@@ -53,7 +53,7 @@ type offeredPrice struct {
 
 type offeredQueue struct {
 	Path, Plan string
-	// Project is the value for --project. It is empty if the user has only one.
+	// Project is the value for --project, or empty.
 	Project   string
 	MaySubmit bool
 	// Request is the address of the form that asks for Submit, if the user lacks it and the cluster has grants.
@@ -214,7 +214,7 @@ func (c *catalogue) addQueues(v *visit, o *offer) (err error) {
 		if q.Resource != o.Path || q.Audit {
 			continue
 		}
-		queue := offeredQueue{Path: q.Path, Plan: q.Plan, Project: c.projectToName(o)}
+		queue := offeredQueue{Path: q.Path, Plan: q.Plan, Project: o.projectToName()}
 		if queue.MaySubmit, err = v.canAny(need{"Submit", q.Path}); err != nil {
 			return err
 		}
@@ -226,12 +226,12 @@ func (c *catalogue) addQueues(v *visit, o *offer) (err error) {
 	return nil
 }
 
-// projectToName returns the project for a command, or a placeholder if the user has to choose.
-func (c *catalogue) projectToName(o *offer) string {
-	switch {
-	case len(c.customers) < 2:
+// projectToName returns the value for --project: a placeholder if the user has to choose, or "" without funds.
+func (o *offer) projectToName() string {
+	switch len(o.Funded) {
+	case 0:
 		return ""
-	case len(o.Funded) == 1:
+	case 1:
 		return strings.TrimPrefix(o.Funded[0].Path, "/project/")
 	}
 	return "PROJECT"

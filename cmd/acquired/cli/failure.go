@@ -144,7 +144,7 @@ func HintOf(err error) string {
 	case isLeaderless(err):
 		return "check that a majority of the voters is running: acquired cluster status; see docs/runbooks/lost-quorum.md"
 	case errors.Is(err, fault.Unavailable):
-		return "is an agent running, and a majority of the voters? acquired cluster status"
+		return "check that an agent and a majority of the voters are running: acquired cluster status"
 	case isDisabled(err):
 		return "ask an administrator to enable the account"
 	case errors.Is(err, fault.Unauthenticated):

@@ -32,7 +32,7 @@ members, and changes or cancels allocations. You can repeat it at any time. Colu
   --members      project, user; optionally role, end, jobs_on
   --allocations  project, amount, end; optionally start, used, exported, resource, pool, asset, description
 
-A project is named by a short name without spaces, such as physics.
+Name a project by its path or a short name without spaces, such as physics.
 People are named by login, e-mail address or full name. Rows that have ended are skipped. In a file with
 a status column, so are rows with a status such as expired, and people who are no users here.
 The output names everybody who gains or loses access through a project.`,

@@ -33,7 +33,10 @@ func Find(ctx context.Context, c *client.Client, name string) (string, error) {
 			matching = append(matching, offered.Account)
 		}
 	}
-	if name == "" || len(matching) > 0 {
+	if name == "" && len(all) == 0 {
+		return "", cli.WithHint(noPool(), "to create a resource with a price and a pool: acquired slurm init NAME, or New resource in the console")
+	}
+	if len(matching) > 0 {
 		return onlyPool(name, matching, all)
 	}
 	if account := "/account/" + name; cli.IsAccount(ctx, c, account) {
@@ -49,12 +52,15 @@ func onlyPool(name string, matching, all []string) (string, error) {
 	case len(matching) == 1:
 		return matching[0], nil
 	case len(all) == 0:
-		err := cli.Usage("there is no pool to fund the allocation: name an account with --from /account/...")
-		return "", cli.WithHint(err, "to create a resource with a price and a pool: acquired slurm init NAME, or New resource in the console")
+		return "", noPool()
 	case name == "":
 		return "", cli.Usage("--from is missing: the pools are %s", strings.Join(all, ", "))
 	}
 	return "", cli.Usage("%q is not the name of one pool: the pools are %s", name, strings.Join(all, ", "))
+}
+
+func noPool() error {
+	return cli.Usage("there is no pool to fund the allocation: name an account with --from /account/...")
 }
 
 // Resolve makes a command look up its --from before it runs.

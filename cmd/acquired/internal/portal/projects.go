@@ -75,7 +75,7 @@ func parseProject(r row) (string, error) {
 	cell := r.Cells["project"]
 	name, err := pathBelow("/project", "project", cell)
 	if err != nil && strings.Contains(cell, " ") {
-		return "", fmt.Errorf("%w: give the project a short name, and put this one in the column title", err)
+		return "", fmt.Errorf("%w: the column project takes a short name; --projects has a column title for the long one", err)
 	}
 	return name, err
 }
