@@ -25,6 +25,9 @@ import (
 // todayFile has the commands that use what is newer than the last release.
 const todayFile = "testdata/today.session"
 
+// markArchive marks the clauses of /data/archive as defaults, as they are in the last release's data.
+const markArchive = "acquired acl mark-default /data/archive"
+
 // TestOlderCommandLines runs the command line of every release against a cluster of today's
 // program in which every feature is in use.
 func TestOlderCommandLines(t *testing.T) {
@@ -115,7 +118,12 @@ func testDumpAndLoad(t *testing.T, old, today terminal, format uint32) {
 	if restored.Version <= removed.Version {
 		t.Errorf("the restored clause has version %d, want more than %d", restored.Version, removed.Version)
 	}
-	removed.Version = restored.Version
+	// A dump from before format 7 has no default marks, so the clause returns as one that grants do not pass.
+	if got, want := restored.GetClause().GetIsDefault(), format >= 7; got != want {
+		t.Errorf("the restored clause is a default: %t, want %t", got, want)
+	}
+	today.must(t, markArchive)
+	removed.Version = archiveShareClause(t, exportTree(t, today)).Version
 	wantUnchanged("restoring a clause from a dump")
 }
 
@@ -143,6 +151,9 @@ func yesFlag(t *testing.T, x terminal) string {
 
 // testNewerClausesAreReplaced checks a command line that knows Share, although the cluster cannot tell that.
 func testNewerClausesAreReplaced(t *testing.T, old, today terminal) {
+	// This command line shows no default marks, so the two dumps are equal only without them.
+	today.must(t, markArchive+" --remove")
+	defer today.must(t, markArchive)
 	if diff := cmp.Diff(today.run(t, "acquired acl dump /data/archive"), old.run(t, "acquired acl dump /data/archive --read seen")); diff != "" {
 		t.Errorf("the dump with --read seen (-today +old):\n%s", diff)
 	}
