@@ -118,7 +118,7 @@ func testDumpAndLoad(t *testing.T, old, today terminal, format uint32) {
 	if restored.Version <= removed.Version {
 		t.Errorf("the restored clause has version %d, want more than %d", restored.Version, removed.Version)
 	}
-	// A dump from before format 7 has no default marks, so the clause returns as one that grants do not pass.
+	// A dump from before format 7 has no default marks, so the clause is restored without its mark.
 	if got, want := restored.GetClause().GetIsDefault(), format >= 7; got != want {
 		t.Errorf("the restored clause is a default: %t, want %t", got, want)
 	}
@@ -151,10 +151,11 @@ func yesFlag(t *testing.T, x terminal) string {
 
 // testNewerClausesAreReplaced checks a command line that knows Share, although the cluster cannot tell that.
 func testNewerClausesAreReplaced(t *testing.T, old, today terminal) {
-	// This command line shows no default marks, so the two dumps are equal only without them.
+	// This command line omits default marks, so its dump must equal today's dump of the unmarked clauses.
 	today.must(t, markArchive+" --remove")
-	defer today.must(t, markArchive)
-	if diff := cmp.Diff(today.run(t, "acquired acl dump /data/archive"), old.run(t, "acquired acl dump /data/archive --read seen")); diff != "" {
+	unmarked := today.run(t, "acquired acl dump /data/archive")
+	today.must(t, markArchive)
+	if diff := cmp.Diff(unmarked, old.run(t, "acquired acl dump /data/archive --read seen")); diff != "" {
 		t.Errorf("the dump with --read seen (-today +old):\n%s", diff)
 	}
 	// The tree has a clause for Audit, which this command line does not know.
@@ -171,6 +172,7 @@ func testNewerClausesAreReplaced(t *testing.T, old, today terminal) {
 		t.Errorf("got\n%s\nwant one clause for Publish, and none for Share", dump)
 	}
 	today.must(t, "acquired acl load data.json --replace --yes")
+	today.must(t, markArchive)
 }
 
 // testOtherCallers checks that a plain gRPC caller is not mistaken for an old command line, and

@@ -226,7 +226,7 @@ job_is_charged_once_with_the_factor_of_its_qos() {
 	cents=$((5 * $(sacct -nPX --jobs "$job" --format ElapsedRaw)))
 	want "$(acquired allocation list /project/rush -o json | jq '.. | .used? // empty | tonumber * 100 | round')" "$cents"
 }
-# Slurm can record the partition of a short job some seconds after its end, and the connector waits for it.
+# Slurm can record the partition of a short job some seconds after its end, and the connector delays the charge until then.
 is_recorded() { [[ $(sacct -nPX --jobs "$1" --format State,Partition) = 'COMPLETED|'?* ]]; }
 example job_is_charged_once_with_the_factor_of_its_qos
 
