@@ -28,7 +28,7 @@ const (
 
 // knownFormat is the newest cluster format that this client understands. It is sent with every call, so
 // that a newer cluster can respond compatibly.
-const knownFormat = "8"
+const knownFormat = "9"
 
 // maxRequestID is the maximum length of a request id or fingerprint, in bytes.
 const maxRequestID = 64

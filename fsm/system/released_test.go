@@ -25,6 +25,7 @@ func TestFormatOf(t *testing.T) {
 		"acquired.state.v1.Entry.entropy":    5,
 		"batch.transact":                     6,
 		"permission.grant":                   7,
+		"system.complete_backup":             8,
 		"acquired.v1.Issuer.never_released":  system.Format,
 	} {
 		if got := system.FormatOf(name); got != want {
