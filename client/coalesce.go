@@ -23,6 +23,26 @@ const (
 	maxWaitingBytes = 64 << 20
 )
 
+// A queueLimit caps the waiting calls. A call that would exceed its limit is not queued.
+type queueLimit struct{ calls, bytes int }
+
+var (
+	wholeQueue = queueLimit{maxWaitingCalls, maxWaitingBytes}
+	halfQueue  = queueLimit{maxWaitingCalls / 2, maxWaitingBytes / 2}
+)
+
+// detailClientQueue marks a refusal by the client's own queue. The cluster has not seen such a call.
+const detailClientQueue = "client_queue"
+
+func errQueueFull(format string, args ...any) error {
+	return fault.Exhausted.New(format, args...).With(detailClientQueue, "full")
+}
+
+func isQueueFull(err error) bool {
+	f, ok := errors.AsType[*fault.Fault](err)
+	return ok && f.Details[detailClientQueue] != ""
+}
+
 // A queue groups calls into batches. It needs no timer: a call is sent at once if fewer than maxInFlight
 // batches are in flight. Otherwise calls accumulate until a batch finishes, and form the next one.
 type queue struct {
@@ -61,26 +81,26 @@ type call struct {
 	err      error // until the call finishes, the error of the last attempt
 
 	superseded error // the last refusal by a cluster that a rebuilt one has replaced
-	// rejection is the refusal that finished the call, if it came before the command could run: from a
-	// full queue, from a node, or for the client's credential.
+	// rejection is the refusal that finished the call, if it came before the command could run: from the
+	// queue, from a node, or for the client's credential.
 	rejection error
 }
 
 // submit sends the message in a batch, and waits for its response or for ctx to end. ctx must have a
 // deadline. size is the message's encoded size within a batch.
 func (q *queue) submit(ctx context.Context, message *pb.BatchCall, size int) ([]byte, error) {
-	c := q.run(ctx, message, size)
+	c := q.run(ctx, message, size, wholeQueue)
 	return c.body, c.err
 }
 
-// run is like submit, but returns the finished call.
-func (q *queue) run(ctx context.Context, message *pb.BatchCall, size int) *call {
+// run is like submit, but takes a limit and returns the finished call.
+func (q *queue) run(ctx context.Context, message *pb.BatchCall, size int, limit queueLimit) *call {
 	if ctx.Err() != nil {
 		return &call{err: fault.Unserved(fault.Definite, "%s; the call was not sent", reasonOf(ctx.Err()))}
 	}
 	deadline, _ := ctx.Deadline()
 	c := &call{message: message, size: size, deadline: deadline, forward: isForwarding(ctx), done: make(chan struct{})}
-	inline, err := q.add(c)
+	inline, err := q.add(c, limit)
 	if err != nil {
 		return &call{err: err, rejection: err}
 	}
@@ -131,16 +151,16 @@ func (q *queue) startSender() {
 
 // add queues the call. If the queue was idle, it returns a batch of one for the caller to send inline,
 // which saves starting a goroutine and growing its stack.
-func (q *queue) add(c *call) (inline *batch, err error) {
+func (q *queue) add(c *call, limit queueLimit) (inline *batch, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch {
 	case q.closed:
 		return nil, errClosed()
-	case q.waiting.Len() >= maxWaitingCalls:
-		return nil, fault.Exhausted.New("%d calls wait to be sent: that is the limit", maxWaitingCalls)
-	case q.bytes+c.size > maxWaitingBytes:
-		return nil, fault.Exhausted.New("calls of %d bytes wait to be sent: with this one of %d they would be over the limit of %d", q.bytes, c.size, maxWaitingBytes)
+	case q.waiting.Len() >= limit.calls:
+		return nil, errQueueFull("%d calls wait to be sent: that is the limit", limit.calls)
+	case q.bytes+c.size > limit.bytes:
+		return nil, errQueueFull("calls of %d bytes wait to be sent: with this one of %d they would be over the limit of %d", q.bytes, c.size, limit.bytes)
 	}
 	c.element = q.waiting.PushBack(c)
 	q.bytes += c.size

@@ -24,6 +24,9 @@ func isReservation(m api.Call) bool {
 
 // reserve sends a reservation in a batch. The leader accepts it there only if it can authenticate the
 // user without waiting. Otherwise it is sent again on its own, with the same request id.
+//
+// It is also sent on its own once the queue is half full. New orders keep arriving during an outage,
+// and must leave room for the writes that record finished work.
 func (c *Client) reserve(ctx context.Context, m api.Call, body []byte, request, response any) error {
 	if len(body) > maxBatchedReservation || c.hasOlderLeader() {
 		return c.callUnbatched(ctx, m, request, response, nil)
@@ -38,7 +41,7 @@ func (c *Client) reserve(ctx context.Context, m api.Call, body []byte, request, 
 	}
 	// The batch names the method, because the command has another request type.
 	message := &pb.BatchCall{Command: m.Name, RequestId: id, Body: body}
-	batched := c.writes.run(ctx, message, sizeInBatch(message))
+	batched := c.writes.run(ctx, message, sizeInBatch(message), halfQueue)
 	if batched.err == nil {
 		return decodeAnswer(m, batched.body, answer)
 	}
@@ -50,6 +53,16 @@ func (c *Client) reserve(ctx context.Context, m api.Call, body []byte, request, 
 	}
 	inDoubt := fault.OutcomeOf(batched.err) == fault.Unknown
 	return c.continueUnbatched(WithRequestID(ctx, id), m, request, response, nil, inDoubt)
+}
+
+// finishSale sends Usage.Finish in a batch, or on its own if the queue is full. The work has already been
+// delivered, and a caller that took a full queue for the cluster's refusal would never charge it.
+func (c *Client) finishSale(ctx context.Context, m api.Call, body []byte, request, response any) error {
+	err := c.writeBatched(ctx, m, body, response)
+	if isQueueFull(err) {
+		return c.callUnbatched(ctx, m, request, response, nil)
+	}
+	return err
 }
 
 // hasOlderLeader reports whether the leader was recently too old for reservations in batches.
