@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"context"
+	"errors"
 	"runtime"
 	"slices"
 	"sync"
@@ -158,8 +159,8 @@ func (s *Store) leaderReadIndex(ctx context.Context, asker string, askerTerm uin
 	if at.Term != term {
 		return nil, call.LeaderChange(fault.Definite, "the leader has only just been elected")
 	}
-	if at.Index > committed { // Only a restore installs a state before it is committed.
-		return nil, fault.Unserved(fault.Definite, "a restored snapshot has not reached a majority yet")
+	if err := checkCommitted(at.Index, committed); err != nil {
+		return nil, err
 	}
 	index, err := s.newestCommand(at.Index, committed)
 	if err != nil {
@@ -180,7 +181,11 @@ func (s *Store) leaderReadIndex(ctx context.Context, asker string, askerTerm uin
 func (s *Store) newestCommand(applied, committed uint64) (uint64, error) {
 	for index := committed; index > applied; index-- {
 		var entry raft.Log
-		if err := s.logs.GetLog(index, &entry); err != nil {
+		err := s.logs.GetLog(index, &entry)
+		if errors.Is(err, raft.ErrLogNotFound) {
+			return s.indexAfterCompaction()
+		}
+		if err != nil {
 			return 0, fault.Unserved(fault.Definite, "log entry %d: %v", index, err)
 		}
 		if entry.Type == raft.LogCommand {
@@ -188,6 +193,25 @@ func (s *Store) newestCommand(applied, committed uint64) (uint64, error) {
 		}
 	}
 	return applied, nil
+}
+
+// indexAfterCompaction returns the read index once newestCommand has reached a compacted entry. The state
+// has every command up to that entry. Its index is read again, because commands may have been applied
+// and compacted since the read began.
+func (s *Store) indexAfterCompaction() (uint64, error) {
+	applied := s.machine.Position().Index
+	if err := checkCommitted(applied, s.commitIndex()); err != nil { // a restore also removes entries
+		return 0, err
+	}
+	return applied, nil
+}
+
+// checkCommitted refuses a state that is ahead of the commit index. Only a restore installs one.
+func checkCommitted(applied, committed uint64) error {
+	if applied > committed {
+		return fault.Unserved(fault.Definite, "a restored snapshot has not reached a majority yet")
+	}
+	return nil
 }
 
 // askOthersAfter is how long the leader waits for a minimal quorum before it asks all voters.

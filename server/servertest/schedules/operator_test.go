@@ -143,6 +143,10 @@ func (o *operator) grow() {
 	for i := 1; i < o.voters; i++ {
 		o.start(o.newDisk(nodeName(i), nodeName(i)))
 	}
+	// A node that joins with a snapshot starts at the index of one of Raft's own entries. Until the next
+	// write, the leader's state seems to lag behind it.
+	eventually(recoveryTimeout, func() bool { return o.listedVoters() == o.voters })
+	o.write(o.named("node1")[0], electionTime)
 	o.awaitVoters(o.voters)
 	o.noteJoins()
 }

@@ -100,18 +100,27 @@ func (r *room) leader() *machine {
 	return nil
 }
 
-// healthyVoters counts the voters that answer the leader and have caught up.
-func (r *room) healthyVoters() (count int) {
+// countVoters counts the voters in the leader's status that match.
+func (r *room) countVoters(matches func(*pb.NodeStatus) bool) (count int) {
 	leader := r.leader()
 	if leader == nil {
 		return 0
 	}
 	for _, node := range r.status(leader).GetNodes() {
-		if node.Suffrage == "voter" && node.Healthy && node.Lag == 0 {
+		if node.Suffrage == "voter" && matches(node) {
 			count++
 		}
 	}
 	return count
+}
+
+func (r *room) listedVoters() int {
+	return r.countVoters(func(*pb.NodeStatus) bool { return true })
+}
+
+// healthyVoters counts the voters that answer the leader and have caught up.
+func (r *room) healthyVoters() int {
+	return r.countVoters(func(node *pb.NodeStatus) bool { return node.Healthy && node.Lag == 0 })
 }
 
 func (r *room) awaitVoters(want int) {

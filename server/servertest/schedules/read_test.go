@@ -3,6 +3,7 @@ package schedules
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"acquired/client"
@@ -24,6 +25,28 @@ func TestLaggingFollowerAnswersNoLatestRead(t *testing.T) {
 		defer cancel()
 		if got, err := s.balance(ctx, follower, a, client.Latest); err == nil && got < a.acknowledged {
 			t.Errorf("a latest read at the follower shows %d, but %d was acknowledged", got, a.acknowledged)
+		}
+	})
+}
+
+// Raft's entries about new members do not advance the state. An idle leader can compact them, and
+// must still find the index for a read.
+func TestIdleLeaderServesReadsAfterCompaction(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const voters = 5
+		r := newRoom(t, 1, true)
+		paid, err := r.pay(r.leader(), electionTime)
+		r.must(err)
+		for i := 1; i < voters; i++ {
+			r.start(r.newDisk(nodeName(i), nodeName(i)))
+			time.Sleep(3 * discovery) // virtual, and enough to join and to compact
+			for _, m := range r.running() {
+				got, err := r.paymentsAt(m, client.Latest, time.Second)
+				if err != nil || got != paid {
+					t.Fatalf("with %d nodes, a latest read at %s got %s (%v), want %s", i+1, m, got, err, paid)
+				}
+			}
 		}
 	})
 }
