@@ -325,7 +325,11 @@ check-platforms: ## compile the quick tests for macOS and Linux on arm64
 	@echo linux/arm64 && GOOS=linux GOARCH=arm64 $(LINK_TESTS)
 
 ### Maintenance
-.PHONY: release programs playwright screens
+.PHONY: vulnerabilities release programs playwright screens
+
+VULNDB ?= https://vuln.go.dev
+vulnerabilities: ## fail if govulncheck finds a call of vulnerable code; skips without its database: VULNDB
+	.ci/vulnerabilities $(VULNDB)
 
 release: ## tag HEAD as a Go module: MODULE=example.org/team/acquired VERSION=v0.2.0
 	sh cmd/acquired/packaging/release.sh "$(MODULE)" "$(VERSION)"

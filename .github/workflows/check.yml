@@ -1,4 +1,4 @@
-# Every change gets the first tier of checks, and both tiers run each night. See CONTRIBUTING.md.
+# Every change gets the first tier of checks, and each night runs both tiers and govulncheck. See CONTRIBUTING.md.
 name: check
 
 on:
@@ -21,7 +21,7 @@ concurrency:
   cancel-in-progress: true
 
 env:
-  TARGETS: ${{ inputs.targets || (github.event_name == 'schedule' && 'test check check-full') || 'test check' }}
+  TARGETS: ${{ inputs.targets || (github.event_name == 'schedule' && 'test check check-full vulnerabilities') || 'test check' }}
 
 jobs:
   check:
