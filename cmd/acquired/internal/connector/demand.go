@@ -56,7 +56,7 @@ func (r *round) isUncharged(j *job) bool {
 
 // pendingAt returns a job that needs room in its gate, or nil.
 func (r *round) pendingAt(j *job, p *project, g *gate) *pendingJob {
-	if g == nil || !j.eligible() {
+	if g == nil || !j.eligible() && !j.sharesRoom() {
 		return nil
 	}
 	pending := &pendingJob{job: j, project: p.Path, gate: g, wanted: j.tasks, elsewhere: maxQuantity}
@@ -68,7 +68,9 @@ func (r *round) pendingAt(j *job, p *project, g *gate) *pendingJob {
 			return nil
 		case !known:
 		case ofSite.headroom() < j.costWithin(ofSite.headroom()):
-			r.layout.problem("jobs of %s wait for the site's own GrpTRESMins=billing=%d of %s, and not for money", p.Path, ofSite.limit, a.key)
+			if j.eligible() {
+				r.layout.problem("jobs of %s wait for the site's own GrpTRESMins=billing=%d of %s, and not for money", p.Path, ofSite.limit, a.key)
+			}
 			return nil
 		case a.key != g.key:
 			pending.elsewhere = min(pending.elsewhere, sh.headroom())
@@ -84,11 +86,12 @@ type cappedMember struct {
 }
 
 // cappedMembers adds up the jobs of each member who has a cap.
-func (r *round) cappedMembers() (capped []*cappedMember) {
+func (r *round) cappedMembers(current turn) (capped []*cappedMember) {
 	gates, byUser := make(map[associationKey]*gate), make(map[associationKey]*cappedMember)
 	for _, p := range r.layout.projects {
 		for m, associations := range r.layout.capGates(p) {
 			c := &cappedMember{member: m}
+			c.turn = turn{uncappedTurn, current.hour} // nobody else can use a member's cap
 			for _, a := range associations {
 				if g := r.newGate(a); g != nil {
 					gates[a.key], c.gates = g, append(c.gates, g)
@@ -113,7 +116,7 @@ func (r *round) cappedMembers() (capped []*cappedMember) {
 			c.running = add(c.running, j.cost)
 		default:
 			if pending := r.pendingAt(j, p, r.gateOf(j.key, gates)); pending != nil {
-				c.pending = append(c.pending, pending)
+				c.addJob(pending)
 			}
 		}
 	}
@@ -150,13 +153,13 @@ func (r *round) reportMembersRunning(ctx context.Context) error {
 
 // sizeCaps returns the limits that caps require. It takes the tasks that exceed a cap out of the jobs, so
 // that no money is reserved for them.
-func (r *round) sizeCaps() map[associationKey]limitRange {
+func (r *round) sizeCaps(current turn) map[associationKey]limitRange {
 	ranges := make(map[associationKey]limitRange)
-	for _, c := range r.cappedMembers() {
+	for _, c := range r.cappedMembers(current) {
 		left := min(c.member.GetCapLeft(), maxQuantity)
 		state := &pb.AllowanceState{Usable: left, Funds: left}
 		maps.Copy(ranges, newSizing("", &c.demand, state, 100).limits(state))
-		for _, j := range c.pending {
+		for _, j := range slices.Concat(c.pending, c.sharing) {
 			if j.waitsForFunds() {
 				j.shortOf = "member"
 			}
@@ -167,11 +170,11 @@ func (r *round) sizeCaps() map[associationKey]limitRange {
 }
 
 // payerDemands adds up the jobs of each payer.
-func (r *round) payerDemands() map[*project]*demand {
+func (r *round) payerDemands(current turn) map[*project]*demand {
 	demands := make(map[*project]*demand)
 	for _, p := range r.layout.projects {
 		if p.root == p || p.Allowance != nil {
-			demands[p] = &demand{}
+			demands[p] = &demand{turn: current}
 		}
 	}
 	gates := make(map[associationKey]*gate)
@@ -191,7 +194,7 @@ func (r *round) payerDemands() map[*project]*demand {
 		if r.isUncharged(j) {
 			d.running = add(d.running, j.cost)
 		} else if pending := r.pendingAt(j, p, r.gateOf(j.key, gates)); pending != nil && r.gates[pending.gate.key] == p.root {
-			d.pending = append(d.pending, pending)
+			d.addJob(pending)
 		}
 	}
 	return demands

@@ -23,8 +23,9 @@ type lastLimit struct {
 func (r *round) planLimits(ctx context.Context, c *changes) error {
 	limited := r.keepBillingLimits()
 	r.reportIgnoredCaps()
-	ranges := r.sizeCaps()
-	sizings, err := r.resizeAllowances(ctx)
+	current := turnAt(r.at, r.jobs)
+	ranges := r.sizeCaps(current)
+	sizings, err := r.resizeAllowances(ctx, current)
 	if err != nil {
 		return err
 	}
@@ -154,8 +155,8 @@ func (r *round) isHeldOpen(account string) bool {
 }
 
 // resizeAllowances sizes the allowance of each payer, and updates its project with the result.
-func (r *round) resizeAllowances(ctx context.Context) (map[*project]*sizing, error) {
-	demands, sizings := r.payerDemands(), make(map[*project]*sizing)
+func (r *round) resizeAllowances(ctx context.Context, current turn) (map[*project]*sizing, error) {
+	demands, sizings := r.payerDemands(current), make(map[*project]*sizing)
 	var resized []*project
 	var waiting uint64
 	for _, p := range r.layout.projects {
@@ -166,7 +167,8 @@ func (r *round) resizeAllowances(ctx context.Context) (map[*project]*sizing, err
 		if r.backlog {
 			s.size.Keep = maxQuantity
 		}
-		for _, j := range s.pending {
+		for _, j := range slices.Concat(s.pending, s.sharing) {
+			j.hasMoney = j.funded > 0
 			if j.waitsForFunds() {
 				j.shortOf = "project"
 			}
@@ -187,6 +189,7 @@ func (r *round) resizeAllowances(ctx context.Context) (map[*project]*sizing, err
 	if err := r.save(ctx); err != nil {
 		return nil, err
 	}
+	varyOrder(current, resized, func(p *project) string { return p.Path })
 	for batch := range slices.Chunk(resized, batchSize) {
 		req := &pb.AllowRequest{}
 		for _, p := range batch {

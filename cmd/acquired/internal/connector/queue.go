@@ -35,7 +35,12 @@ type job struct {
 	tres string
 	// behindRunning is set if it waits for a limit that running jobs fill: see running_limit.go.
 	behindRunning bool
-	// submit, start and end are in seconds since 1970, and limit is in seconds or 0.
+	// exceedsLimit is set if it waits for such a limit, and is too large for it on its own.
+	exceedsLimit bool
+	// held is set if its priority is 0. The reason of a held job can be any text.
+	held bool
+	// submit, start and end are in seconds since 1970, and limit is in seconds or 0. The start of a pending job is
+	// the expected one, or 0.
 	submit, start, end, limit int64
 	resources                 sacct.Resources
 	// allTasks is how many tasks it has, and tasks how many could start at once.
@@ -46,6 +51,8 @@ type job struct {
 	cheaper []int64
 	// shortOf is set by the round: see QueuedJob.
 	shortOf string
+	// hasMoney is set by the round if the payer's funds cover at least one pending task.
+	hasMoney bool
 }
 
 // setCosts prices the job in each QOS of a list. Since Slurm 24.11, a pending job can have several.
@@ -78,10 +85,10 @@ func (j *job) costWithin(amount int64) int64 {
 
 func (j *job) pending() bool { return j.state == "PENDING" }
 
-// eligible reports whether a pending job gets money, which it needs to keep its turn. With any other reason, it
-// may not start for weeks, or ever, and would keep the money from jobs that can.
+// eligible reports whether a pending job gets its own money, which it needs to keep its turn. Any other job may
+// not start for weeks, or ever, and would keep the money from jobs that can: see shared_room.go.
 func (j *job) eligible() bool {
-	return j.pending() && (j.couldStart() || j.waitsForCluster() || j.behindRunning)
+	return j.pending() && (j.couldStart() || j.waitsForCluster() || j.behindRunning || j.isScheduled())
 }
 
 // waitsForCluster reports whether a pending job waits for nodes, a partition or licences to become available.
@@ -124,7 +131,7 @@ func readQueue(ctx context.Context, d *database) ([]job, error) {
 func readJobs(ctx context.Context, d *database, wholeNodeField string, wholeNodeValues []string) ([]job, error) {
 	fields := []string{
 		"JobID", "JobArrayID", "ArrayTaskID", "Account", "UserName", "Partition", "State", "QOS", "SubmitTime", "StartTime", "EndTime",
-		"TimeLimit", "tres-alloc", wholeNodeField, "NumNodes", "Reason",
+		"TimeLimit", "tres-alloc", wholeNodeField, "NumNodes", "PriorityLong", "Reason",
 	}
 	rows, err := readTable(ctx, len(fields), "squeue", "--all", "--local", "--noheader", "--states=all", "--sort=-p,i",
 		"--Format="+strings.Join(fields, ":|,")+":|")
@@ -138,6 +145,7 @@ func readJobs(ctx context.Context, d *database, wholeNodeField string, wholeNode
 		j := job{
 			id: field("JobID"), shownID: field("JobArrayID"), key: associationKey{field("Account"), field("UserName"), field("Partition")},
 			state: field("State"), reason: strings.TrimSuffix(field("Reason"), "|"), qos: field("QOS"), tres: field("tres-alloc"),
+			held: field("PriorityLong") == "0",
 		}
 		j.allTasks, j.tasks = countTasks(field("ArrayTaskID"))
 		var badSubmit, badStart, badEnd error

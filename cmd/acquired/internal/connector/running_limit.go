@@ -8,8 +8,8 @@ import (
 // This file decides whether to reserve money for a job that is pending because of a limit on running jobs, such as
 // MaxJobs. The money must already be there when a running job ends, or a smaller job would take the room every time.
 //
-// No money is reserved if waiting cannot help. That is the case if the job exceeds the limit on its own, or if no
-// running job counts against the limit, for example because the limit is 0.
+// The job gets no money of its own if waiting cannot help. That is the case if it exceeds the limit on its own, or if
+// no running job counts against the limit, for example because the limit is 0.
 
 // A limitKind is a group of Slurm's limits that count the same running jobs. Most are named after the group's limit
 // on resources (TRES).
@@ -51,7 +51,8 @@ func limitKindOf(reason string) limitKind {
 	return notOnRunningJobs
 }
 
-// markJobsBehindRunning sets behindRunning for the pending jobs that only wait until running ones have ended.
+// markJobsBehindRunning sets behindRunning for the pending jobs that only wait until running ones have ended,
+// and exceedsLimit for those that would wait in vain.
 func (d *database) markJobsBehindRunning(jobs []job) {
 	inUse := make(map[limitScope]bool)
 	for i := range jobs {
@@ -69,8 +70,8 @@ func (d *database) markJobsBehindRunning(jobs []job) {
 		}
 		scopes := slices.DeleteFunc(d.scopesOf(j), func(scope limitScope) bool { return scope.kind != kind })
 		isFilled := slices.ContainsFunc(scopes, func(scope limitScope) bool { return inUse[scope] })
-		isTooLarge := slices.ContainsFunc(scopes, func(scope limitScope) bool { return d.exceedsAlone(j, scope) })
-		j.behindRunning = isFilled && !isTooLarge
+		j.exceedsLimit = slices.ContainsFunc(scopes, func(scope limitScope) bool { return d.exceedsAlone(j, scope) })
+		j.behindRunning = isFilled && !j.exceedsLimit
 	}
 }
 

@@ -33,6 +33,9 @@ type gate struct {
 	refused []*pendingJob
 	// hasFreeJob means that a job which costs nothing is pending.
 	hasFreeJob bool
+	// shared is the part of queued for the jobs that share room. hasSharingJob is set even if they get none.
+	shared        int64
+	hasSharingJob bool
 }
 
 // demand is what the jobs of one payer need.
@@ -40,8 +43,17 @@ type demand struct {
 	// running is the most that jobs can cost which have started and are not charged yet.
 	running int64
 	gates   []*gate
-	// pending are the eligible jobs, by priority.
-	pending []*pendingJob
+	// pending are the eligible jobs, and sharing those that share room, both by priority.
+	pending, sharing []*pendingJob
+	turn             turn
+}
+
+func (d *demand) addJob(j *pendingJob) {
+	if j.eligible() {
+		d.pending = append(d.pending, j)
+	} else {
+		d.sharing = append(d.sharing, j)
+	}
 }
 
 type pendingJob struct {
@@ -73,6 +85,7 @@ func newSizing(project string, d *demand, state *pb.AllowanceState, aheadPercent
 	s := &sizing{demand: d, size: &pb.AllowanceSize{Project: project, Running: uint64(d.running)}}
 	free := max(0, int64(state.GetFunds())-d.running)
 	s.fundPending(free)
+	s.fundSharedRoom((free - s.queued) * d.turn.percent / 100)
 	keep := d.running
 	for _, g := range d.gates {
 		g.ahead = (free - s.queued) * aheadPercent / 100 / int64(len(d.gates))
@@ -127,7 +140,7 @@ func (s *sizing) fundPending(free int64) {
 // the headroom, and keeps it until the job has started. A job that all the funds do not fit is unfunded.
 func (s *sizing) widen(g *gate, free, usable int64) {
 	room, most := min(g.share.headroom(), usable), free-(s.queued-g.queued)
-	if g.queued == 0 || room < g.queued {
+	if g.queued == g.shared || room < g.queued || s.releasesRoom(g) {
 		return
 	}
 	if g.settled && g.share.limit != unset && room >= most-most/64-120 { // limits are rounded, and usage decays

@@ -1,0 +1,137 @@
+package connector
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Slurm shows one reason for a pending job, and each partition, QOS or reservation that the job lists overwrites
+// it. So a job that is not eligible may need nothing but money to start, or it may never start. Funding all such
+// jobs would keep the money from others, so those of a gate share room for one of them.
+
+// Each hour has three turns, which begin at these times.
+const (
+	uncappedTurnBegins = 40 * time.Minute
+	releaseTurnBegins  = 50 * time.Minute
+)
+
+// The percentage of the free funds that the shared room can take in each turn.
+const (
+	cappedTurn   = 50
+	uncappedTurn = 100
+	releaseTurn  = 0
+)
+
+// turn is the part of the hour that a round is in.
+type turn struct {
+	percent int64
+	// hour is when the hour began, in seconds since 1970.
+	hour int64
+}
+
+// turnAt counts the hours from the submission of the oldest job that shares room. That needs no memory, so a
+// restart changes nothing. Jobs that wait for money count too: one that exceeds another limit of its account
+// shows the two reasons in alternate rounds, and would interrupt every turn.
+func turnAt(now time.Time, jobs []job) turn {
+	oldest := now.Unix()
+	for i := range jobs {
+		j := &jobs[i]
+		if j.sharesRoom() || j.pending() && j.reason == limitReason {
+			oldest = min(oldest, j.submit)
+		}
+	}
+	elapsed := now.Sub(time.Unix(oldest, 0)) % time.Hour
+	hour := now.Add(-elapsed).Unix()
+	switch {
+	case elapsed < uncappedTurnBegins:
+		return turn{cappedTurn, hour}
+	case elapsed < releaseTurnBegins:
+		return turn{uncappedTurn, hour}
+	}
+	return turn{releaseTurn, hour}
+}
+
+// varyOrder shuffles projects or gates in the uncapped turn, or the same one would get the funds every hour. The
+// order holds for the whole turn, because moving money takes several rounds.
+func varyOrder[T any](t turn, items []T, name func(T) string) {
+	if t.percent != uncappedTurn {
+		return
+	}
+	rank := func(item T) []byte {
+		sum := sha256.Sum256(fmt.Append(nil, t.hour, name(item)))
+		return sum[:]
+	}
+	slices.SortFunc(items, func(a, b T) int { return bytes.Compare(rank(a), rank(b)) })
+}
+
+// sharesRoom reports whether a job is not eligible, but might start if it had money.
+func (j *job) sharesRoom() bool { return j.mightStart() && !j.eligible() }
+
+// mightStart reports whether a job is pending, and nothing proves that it cannot start.
+func (j *job) mightStart() bool {
+	switch {
+	case !j.pending() || j.held || j.waitsForStartTime() || j.reason == "DependencyNeverSatisfied":
+		return false
+	case j.exceedsLimit:
+		return j.hasAlternatives() // another partition or QOS can have other limits
+	}
+	return true
+}
+
+// waitsForStartTime reports whether a job's --begin lies ahead. A dependency hides that reason, but Slurm shows no
+// other start time for a job that has one.
+func (j *job) waitsForStartTime() bool {
+	return j.reason == "BeginTime" || j.reason == "Dependency" && j.start > 0
+}
+
+// hasAlternatives reports whether a pending job lists several partitions or QOS.
+func (j *job) hasAlternatives() bool {
+	return strings.Contains(j.key.partition, ",") || strings.Contains(j.qos, ",")
+}
+
+// isScheduled reports whether Slurm shows an expected start for a job with alternatives, which then needs its own
+// money to keep its place. For other jobs that proves nothing: Slurm also schedules some that exceed a limit.
+func (j *job) isScheduled() bool { return j.start > 0 && j.hasAlternatives() && j.mightStart() }
+
+// fundSharedRoom gives each gate room for its most expensive sharing job, as far as an amount goes.
+func (s *sizing) fundSharedRoom(amount int64) {
+	var gates []*gate // by the priority of their first jobs
+	jobs := make(map[*gate][]*pendingJob)
+	for _, j := range s.sharing {
+		if jobs[j.gate] == nil {
+			gates = append(gates, j.gate)
+		}
+		jobs[j.gate] = append(jobs[j.gate], j)
+	}
+	varyOrder(s.turn, gates, func(g *gate) string { return g.key.String() })
+	for _, g := range gates {
+		g.shareRoom(jobs[g], amount/60*60)
+		s.queued += g.shared
+		amount -= g.shared
+	}
+}
+
+// shareRoom adds room for one task of the most expensive job that fits an amount. It funds all that fit.
+func (g *gate) shareRoom(jobs []*pendingJob, amount int64) {
+	g.hasSharingJob = true
+	for _, j := range jobs {
+		j.taskCost = j.costWithin(amount)
+		if j.taskCost == 0 {
+			j.funded, g.hasFreeJob = j.wanted, true
+		}
+		if j.wanted > 0 && j.minuteCost() <= amount {
+			j.funded = max(j.funded, 1)
+			g.shared = max(g.shared, j.minuteCost())
+		}
+	}
+	g.queued += g.shared
+}
+
+// releasesRoom reports whether a gate must give up the headroom that its eligible jobs do not need.
+func (s *sizing) releasesRoom(g *gate) bool {
+	return s.turn.percent == releaseTurn && g.hasSharingJob && len(g.refused) == 0
+}
