@@ -23,7 +23,8 @@ func planCommand(g *cli.Globals) *cobra.Command {
 		Short:       "Show what a round of the connector would change in Slurm",
 		Annotations: help.Everyday(),
 		Long: `plan reads the projects and Slurm, and prints the changes that "slurm run" would make with the same
-flags. It changes nothing, and can run beside the connector. Limits are estimates, because jobs start and
+flags. It also lists the pending jobs that get no money, and the privileges that new members lack.
+It changes nothing, and can run beside the connector. Limits are estimates, because jobs start and
 end meanwhile. It requires the permissions of "slurm run".`,
 		Example: "  acquired slurm plan /resource/hpc\n  acquired slurm plan /resource/hpc --top root",
 		Args:    cli.Arguments(1, 1, "RESOURCE"),
@@ -44,9 +45,22 @@ end meanwhile. It requires the permissions of "slurm run".`,
 
 type planReport connector.Plan
 
+func (p *planReport) listUnfundedJobs(w io.Writer) {
+	if len(p.UnfundedJobs) == 0 {
+		return
+	}
+	fmt.Fprintln(w, "No money is reserved for these pending jobs:")
+	cli.Row(w, "JOB", "ACCOUNT", "USER", "REASON")
+	for _, j := range p.UnfundedJobs {
+		cli.Row(w, cli.Printable(j.ID), cli.Printable(j.Account), cli.Printable(j.User), cli.Printable(j.Reason))
+	}
+	fmt.Fprintln(w)
+}
+
 func (p *planReport) Table(w io.Writer) {
 	held := 0
 	var releasedBy []string
+	p.listUnfundedJobs(w) // first, because there can be thousands
 	if len(p.Changes) > 0 {
 		cli.Row(w, "ACTION", "ACCOUNT", "USER", "PARTITION", "DETAIL")
 	}
@@ -63,6 +77,9 @@ func (p *planReport) Table(w io.Writer) {
 	}
 	for _, problem := range p.Problems {
 		fmt.Fprintln(w, "problem:", cli.Printable(problem))
+	}
+	for _, note := range p.Notes {
+		fmt.Fprintln(w, "note:", cli.Printable(note))
 	}
 	switch cluster := cli.Printable(p.Cluster); {
 	case len(p.Changes) == 0:

@@ -28,6 +28,7 @@ func siteRules(t *testing.T, _ *estate.Server) {
 
 	b.wantNoFreerMembers()
 	b.wantNoExceptionToSpread()
+	b.wantMissingPrivilegesToBeNamed()
 	b.wantMoneyReservedDuringMaintenance()
 	b.wantEndDatesToNeedNoConfirmation()
 	b.wantCoordinatorToFollowManager()
@@ -69,6 +70,24 @@ func (b *bank) wantNoExceptionToSpread() {
 	plan := b.do("slurm plan " + resource)
 	testutil.WantContains(b.t, plan, "list in head has Priority=100 and the QOS long, which an earlier connector may have copied")
 	wantEqual(b.t, "members whom the plan names", strings.Count(plan, "may have copied"), 1)
+}
+
+func (b *bank) wantMissingPrivilegesToBeNamed() {
+	b.sacctmgr("add account condo MaxWall=02:00:00")
+	b.sacctmgr("add user games,man account=condo MaxWall=14-00:00:00 QOS=long,normal,short DefaultQOS=long")
+	b.do("slurm import")
+	b.do("slurm enforce /project/condo --members-only")
+	b.do("project member add /project/condo /user/lp")
+	const note = "lp in condo lacks DefaultQOS=long MaxWall=14-00:00:00 QOS=long, which all other users of condo have. To grant that, run: "
+	testutil.WantContains(b.t, b.do("slurm plan "+resource), note)
+	wantEqual(b.t, "notes in the log", strings.Count(b.setUp("")+b.once(""), note), 1)
+
+	_, rest, isNamed := strings.Cut(b.do("slurm plan "+resource), note)
+	wantEqual(b.t, "the plan names the member who was added", isNamed, true)
+	command, _, _ := strings.Cut(rest, "\n")
+	b.run("sh", "-c", command+" --immediate")
+	wantEqual(b.t, "the member after the command", b.settingsOf("lp", "condo"), b.settingsOf("man", "condo"))
+	wantEqual(b.t, "the plan still names the member", strings.Contains(b.do("slurm plan "+resource), "lp in condo lacks"), false)
 }
 
 func (b *bank) wantMoneyReservedDuringMaintenance() {

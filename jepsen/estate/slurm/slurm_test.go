@@ -35,7 +35,7 @@ func TestConnector(t *testing.T) {
 		"23 fair share": fairShare, "24 members only": membersOnly, "25 Slurm 26.05": slurm2605, "26 faculty balance": facultyBalance,
 		"27 member dropped by a restore": memberDropped, "28 low disk": lowDisk, "29 changing labs": changingLabs, "30 last jobs": lastJobs,
 		"31 joining labs": joiningLabs, "32 no jobs": noJobs, "33 release flags": releaseFlags, "34 release without Read": releaseWithoutRead,
-		"35 release interrupted": releaseInterrupted, "36 site rules": siteRules,
+		"35 release interrupted": releaseInterrupted, "36 site rules": siteRules, "37 hidden reasons": hiddenReasons,
 	} {
 		cases.Go(func() { t.Run(name, func(t *testing.T) { test(t, shared) }) })
 	}

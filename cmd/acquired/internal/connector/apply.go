@@ -229,5 +229,8 @@ func (r *round) noteDone(ctx context.Context, call *toolCall) {
 			message = "set a limit"
 		}
 		r.log.InfoContext(ctx, message, "action", c.Action, "association", c.key().String(), "detail", c.Detail)
+		if c.note != "" {
+			r.log.WarnContext(ctx, c.note)
+		}
 	}
 }

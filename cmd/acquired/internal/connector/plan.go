@@ -37,6 +37,8 @@ type Change struct {
 	set []string
 	// jobs are those to cancel.
 	jobs []string
+	// note is for the administrator, and logged when the change is made. It can be empty.
+	note string
 	// done updates the saved settings once the change is made. It can be nil.
 	done func()
 }
@@ -60,6 +62,34 @@ type Plan struct {
 	Cluster  string    `json:"cluster"`
 	Changes  []*Change `json:"changes" csv:"rows"`
 	Problems []string  `json:"problems"`
+	// Notes name the privileges that new members lack.
+	Notes []string `json:"notes"`
+	// UnfundedJobs are in the order of their priority.
+	UnfundedJobs []UnfundedJob `json:"unfunded_jobs"`
+}
+
+// UnfundedJob is a pending job, or the pending tasks of an array, for which a round reserves no money.
+type UnfundedJob struct {
+	ID      string `json:"id"`
+	Account string `json:"account"`
+	User    string `json:"user"`
+	// Reason is the one that Slurm shows.
+	Reason string `json:"reason"`
+}
+
+// unfundedJobs must follow plan. It leaves out the projects whose jobs need no funds.
+func (r *round) unfundedJobs() []UnfundedJob {
+	unfunded := []UnfundedJob{}
+	for i := range r.jobs {
+		j := &r.jobs[i]
+		if !j.pending() || j.hasMoney {
+			continue
+		}
+		if p := r.layout.chargedFor(j.key.account); p != nil && p.limited {
+			unfunded = append(unfunded, UnfundedJob{ID: j.shownID, Account: j.key.account, User: j.key.user, Reason: j.reason})
+		}
+	}
+	return unfunded
 }
 
 // changes are those of a round, in the stages in which it makes them: whatever closes comes before

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -209,6 +210,7 @@ func (r *round) planAdditions(c *changes) {
 		if a.planned {
 			c.accounts = append(c.accounts, newChange(actionAddAccount, a.key, "below "+a.parent, append(firstLimit(&a.association), "parent="+a.parent)...))
 		}
+		others := sync.OnceValue(func() *peers { return r.layout.peersIn(a.key.account, "") })
 		for _, user := range a.userAssociations() {
 			if !user.planned {
 				continue
@@ -218,6 +220,7 @@ func (r *round) planAdditions(c *changes) {
 				detail += ", with " + strings.Join(copied.arguments(), " ")
 			}
 			add := newChange(actionAddMember, user.key, detail, firstLimit(user)...)
+			add.note = r.noteOnPrivileges(user, others())
 			if add.User = user.userName; add.Partition != "" {
 				add.set = append(add.set, "partition="+add.Partition)
 			}

@@ -68,7 +68,7 @@ func MakePlan(ctx context.Context, cluster *client.Client, config Config) (*Plan
 	if _, err := r.read(ctx); err != nil {
 		return nil, err
 	}
-	plan := &Plan{Cluster: r.cluster, Changes: []*Change{}}
+	plan := &Plan{Cluster: r.cluster, Changes: []*Change{}, Notes: []string{}, UnfundedJobs: []UnfundedJob{}}
 	if !r.layout.observing {
 		// First, because planning marks the accounts that are about to be managed.
 		if err := r.reportCopiedPrivileges(ctx); err != nil {
@@ -80,6 +80,17 @@ func MakePlan(ctx context.Context, cluster *client.Client, config Config) (*Plan
 			return nil, err
 		}
 		plan.Changes = append(plan.Changes, changes.all()...)
+		plan.UnfundedJobs = r.unfundedJobs()
+		notes, err := r.notesOnNewestMembers(ctx)
+		if err != nil {
+			return nil, err
+		}
+		plan.Notes = append(plan.Notes, notes...)
+		for _, c := range plan.Changes {
+			if c.note != "" {
+				plan.Notes = append(plan.Notes, c.note)
+			}
+		}
 	}
 	plan.Problems = append([]string{}, slices.Compact(slices.Sorted(slices.Values(r.layout.problems)))...)
 	return plan, nil
