@@ -137,7 +137,9 @@ func (p *Plan) add(m *pb.UsageMetric) (err error) {
 	if err := p.deriveAfter(m, nil); err != nil {
 		return err
 	}
-	if p.Version == 0 && len(p.Metrics) == 1 && p.reporter() == ownService {
+	// A metric such as core_hours also suits jobs, but until a queue uses the plan, it may be for a site's own records.
+	mayCountOwnTime := p.known == nil && parseMeasures([]string{m.Name}).time != nil
+	if p.Version == 0 && len(p.Metrics) == 1 && (p.reporter() == ownService || mayCountOwnTime) {
 		p.Digits = cmp.Or(p.Digits, defaultDigits)
 	}
 	if p.isNeverReported(m) {

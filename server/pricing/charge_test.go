@@ -105,3 +105,75 @@ func TestAMeteredDrivePaysTheListedPrice(t *testing.T) {
 	fsmtest.Must(c.ann, drive.Remove, &pb.RemoveDriveRequest{Path: data, Purge: true})
 	c.wantListedPricePaid()
 }
+
+// newPlan returns the plan that the first price of a resource creates.
+func newPlan(t *testing.T, r *reporter, metric, unitName string) *pb.UsagePlan {
+	t.Helper()
+	plan := Plan{UsagePlan: &pb.UsagePlan{Resource: "/resource/cluster", Name: "basic", Revenue: []string{revenue}, WithoutPrice: "fail"}, known: r}
+	if _, err := plan.SetPrice(sumOf(metric, unitName, listedPrice)); err != nil {
+		t.Fatal(err)
+	}
+	return plan.UsagePlan
+}
+
+func TestANewPlanAcceptsDecimalsOfATime(t *testing.T) {
+	for _, c := range []struct {
+		reporter     *reporter
+		metric, unit string
+		want         uint32
+	}{
+		{nil, "core_hours", "core-hour", 6}, {nil, "cpu_seconds", "core-hour", 6}, {nil, "gpu_hours", "GPU-day", 6}, {nil, "hours", "hour", 6},
+		{nil, "core", "core-hour", 0}, {nil, "cpu", "core-hour", 0}, {nil, "billing", "core-hour", 0}, {queueJobs, "core_hours", "core-hour", 0},
+	} {
+		if got := newPlan(t, c.reporter, c.metric, c.unit).Digits; got != c.want {
+			t.Errorf("%s per %s: got %d digits, want %d", c.metric, c.unit, got, c.want)
+		}
+	}
+	stored := Plan{UsagePlan: &pb.UsagePlan{Version: 1}}
+	if _, err := stored.SetPrice(sumOf("core_hours", "core-hour", listedPrice)); err != nil || stored.Digits != 0 {
+		t.Errorf("a stored plan got %d digits (%v), want 0", stored.Digits, err)
+	}
+}
+
+// chargeFor returns what a plan charges for one record.
+func chargeFor(t *testing.T, plan *pb.UsagePlan, measure, quantity string) string {
+	t.Helper()
+	c := newCentre(t)
+	fsmtest.Must(c.Operator, claim.PutResource, &pb.PutResourceRequest{Path: plan.Resource})
+	fsmtest.Must(c.Operator, usage.PutPlan, &pb.PutPlanRequest{Plan: plan})
+	fsmtest.Must(c.Operator, project.SetPayer, &pb.SetPayerRequest{Project: "/project/lab", Accounts: []string{"/account/bank"}, Resources: []string{plan.Resource}})
+	record := &pb.UsageRecord{
+		Id: "1", Project: "/project/lab", Resource: plan.Resource, Plan: plan.Name, Instance: "jobs", EndUnixNanos: c.Position().Time,
+		Measures: []*pb.UsageMeasure{{Name: measure, Quantity: quantity}},
+	}
+	result := fsmtest.Must(c.Operator, usage.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{record}}).Results[0]
+	if result.State != "counted" {
+		t.Fatalf("%s of %s: got %v, want it counted", quantity, measure, result)
+	}
+	c.passDays(3)
+	got, err := fsmtest.Ask(c.Operator, ledger.Balance, &pb.BalanceRequest{Path: revenue})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return got.Balance
+}
+
+func TestDecimalsDoNotChangeWhatWholeNumbersCost(t *testing.T) {
+	for _, c := range []struct{ measure, quantity, want string }{
+		{"core_hours", "1250", "90387.50"},
+		{"core_hours", "22000000000000", "1590820000000000.00"}, // nearly the most that a record can have
+		{"core", "1234567890", "24.79"},                         // millicore-milliseconds, as jobs report them
+		{"core", "2592000000000000000", "52063200000.00"},       // the largest job: a million cores for 30 days
+	} {
+		for _, digits := range []uint32{0, defaultDigits} {
+			plan := newPlan(t, nil, "core_hours", "core-hour")
+			plan.Digits = digits
+			if got := chargeFor(t, plan, c.measure, c.quantity); got != c.want {
+				t.Errorf("%s of %s with %d digits: got %s, want %s", c.quantity, c.measure, digits, got, c.want)
+			}
+		}
+	}
+	if got, want := chargeFor(t, newPlan(t, nil, "core_hours", "core-hour"), "core_hours", "1250.5"), "90423.65"; got != want {
+		t.Errorf("1250.5 core-hours: got %s, want %s", got, want)
+	}
+}
