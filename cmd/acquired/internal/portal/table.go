@@ -1,7 +1,6 @@
 package portal
 
 import (
-	"cmp"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 	"strings"
 
 	"acquired/client/sheet"
+	"acquired/cmd/acquired/internal/sheetdate"
 	"acquired/cmd/acquired/internal/sheetnumber"
 )
 
@@ -65,12 +65,28 @@ func (p *planner) read(file File, columns []sheet.Column) (rows []row, _ error) 
 		p.Warnings = append(p.Warnings, fmt.Sprintf("%s:%d: skipped a row of totals", file.Name, t.Rows[last].Line))
 		t.Rows = t.Rows[:last]
 	}
-	dateOrder := cmp.Or(p.DateOrder, t.DateOrder("start", "end"))
+	dateOrder := p.dateOrderOf(file.Name, t)
 	for _, r := range t.Rows {
 		clearNulls(r)
 		rows = append(rows, row{Row: r, file: file.Name, dateOrder: dateOrder, delimiter: t.Delimiter})
 	}
 	return rows, p.checkHeadings(file.Name, t)
+}
+
+// dateOrderOf returns the order of a file's dates, or "" if neither the flag nor the dates settle it.
+func (p *planner) dateOrderOf(file string, t *sheet.Table) string {
+	if p.DateOrder != "" {
+		return p.DateOrder
+	}
+	dated := make([]sheetdate.Row, len(t.Rows))
+	for i, r := range t.Rows {
+		dated[i] = sheetdate.Row{Line: r.Line, Dates: []string{r.Cells["start"], r.Cells["end"]}}
+	}
+	order, warning := sheetdate.Confirm(t.DateOrder("start", "end"), dated)
+	if warning != "" {
+		p.Warnings = append(p.Warnings, file+": "+warning)
+	}
+	return order
 }
 
 func (p *planner) endsInTotals(t *sheet.Table) bool {

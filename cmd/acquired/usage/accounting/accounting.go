@@ -45,6 +45,8 @@ type Options struct {
 	UsageFactors map[string]*big.Rat
 	// MissingBilling is one of sacct.MissingBillingPolicies. Without it, Slurm jobs without billing are refused.
 	MissingBilling string
+	// HasProject, if set, reports whether an account names a project. An account such as "Sum" is then no row of totals.
+	HasProject func(account string) bool
 	// Warn, if set, is told what concerns the whole file.
 	Warn func(string)
 }

@@ -1,16 +1,12 @@
 package accounting
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
-	"math/big"
 	"slices"
-	"strings"
 
 	"acquired/client/sheet"
 	"acquired/cmd/acquired/internal/lazyregexp"
-	"acquired/cmd/acquired/internal/sheetnumber"
+	"acquired/cmd/acquired/internal/sheetdate"
 )
 
 // Rows are charged while the file is read, so a later row must not turn out to contradict their order of dates.
@@ -24,8 +20,8 @@ const (
 type survey struct {
 	table
 	rows []row
-	// lastLine is where the last row begins.
-	lastLine int
+	// lines has the line in which each row begins.
+	lines []int
 	// mayHideRows is set if a quoted cell has a line that looks like a row.
 	mayHideRows bool
 }
@@ -42,7 +38,7 @@ func surveyOf(t *table) *survey {
 		}
 		if first.tooLong || !isEmptyRow(cells) && !s.isHeader(cells) {
 			s.rows = append(s.rows, row{s.index, cells})
-			s.lastLine = first.number
+			s.lines = append(s.lines, first.number)
 		}
 		s.checkForHiddenRows(s.in.ahead[:lines])
 		s.in.drop(lines)
@@ -76,62 +72,27 @@ func (s *survey) datesOf(r row) []string {
 }
 
 // dateOrder returns the order that the sheet's dates settle, or "". A row with surplus cells may have them in the
-// wrong columns, so it can only contradict an order.
+// wrong columns, so it can only contradict or confirm an order.
 func (s *survey) dateOrder() string {
 	var certain, doubtful []string
-	for _, r := range s.rows {
+	dated := make([]sheetdate.Row, len(s.rows))
+	for i, r := range s.rows {
+		dates := s.datesOf(r)
+		dated[i] = sheetdate.Row{Line: s.lines[i], Dates: dates}
 		surplus := r.cells[min(len(s.columns), len(r.cells)):]
 		if isEmptyRow(surplus) {
-			certain = append(certain, s.datesOf(r)...)
+			certain = append(certain, dates...)
 		} else {
-			doubtful = append(doubtful, s.datesOf(r)...)
+			doubtful = append(doubtful, dates...)
 		}
 	}
 	order := sheet.DateOrder(certain)
 	if s.mayHideRows || len(doubtful) > 0 && sheet.DateOrder(append(certain, doubtful...)) != order {
 		return ""
 	}
+	order, warning := sheetdate.Confirm(order, dated)
+	if warning != "" {
+		s.sheet.warnOnce("settling line", warning)
+	}
 	return order
-}
-
-// totalsLine returns the line of the sheet's totals, or 0.
-func (s *survey) totalsLine() int {
-	if len(s.rows) == 0 {
-		return 0
-	}
-	keys := make([][]string, len(s.rows))
-	for i, r := range s.rows {
-		when := cmp.Or(s.field(r, "end"), s.field(r, "start"))
-		keys[i] = []string{when, s.field(r, "id"), s.field(r, "account"), s.field(r, "consumer"), s.field(r, "instance")}
-		slices.Sort(keys[i])
-		keys[i] = slices.Compact(keys[i]) // several fields can use one column
-	}
-	addsUp := func() bool { return slices.ContainsFunc(slices.Collect(maps.Keys(s.sheet.Measures)), s.measureAddsUp) }
-	if !sheet.IsTotals(s.rows[len(s.rows)-1].cells, keys, addsUp) {
-		return 0
-	}
-	return s.lastLine
-}
-
-// measureAddsUp reports whether the last row has the sum of one of a measure's columns.
-func (s *survey) measureAddsUp(measure string) bool {
-	reader := *s.sheet
-	reader.marks = maps.Clone(reader.marks) // or later rows would change how earlier ones are read
-	for column := range strings.SplitSeq(strings.ToLower(reader.Measures[measure]), "*") {
-		quantityIn := func(r row) (*big.Rat, error) { return reader.quantity(r.get(column), measure) }
-		if sheetnumber.EndsInSum(s.rows, quantityIn) {
-			return true
-		}
-	}
-	return false
-}
-
-// skippingTotals returns a handler that skips a line instead of refusing it.
-func skippingTotals(line int, handle func(Line) error) func(Line) error {
-	return func(l Line) error {
-		if l.Number == line && l.Err != nil {
-			l.Err = Skip{Reason: "a row of totals"}
-		}
-		return handle(l)
-	}
 }

@@ -41,6 +41,7 @@ func randomBookings(random *rand.Rand) bookingSheet {
 
 	rows := [][]string{{"Lab", "Date", "Hours", "Note"}}
 	var needOrder []int
+	var days []time.Time
 	total, isSettled := 0, false
 	for i := range 1 + random.IntN(5) {
 		month, day, minutes := 1+random.IntN(12), 1+random.IntN(18), 1+random.IntN(600)
@@ -53,6 +54,7 @@ func randomBookings(random *rand.Rand) bookingSheet {
 		millionths := (minutes*1_000_000 + 30) / 60
 		s.want = append(s.want, fmt.Sprint("lab ", at.Format("01-02T15:04 "), float64(millionths)/1e6))
 		total += minutes
+		days = append(days, at)
 		isSettled = isSettled || day > 12
 		if day <= 12 && day != month {
 			needOrder = append(needOrder, i)
@@ -74,7 +76,7 @@ func randomBookings(random *rand.Rand) bookingSheet {
 		s.want = append(s.want, "lab 12-25T00:00 1", "lab 12-25T00:00 1")
 		isSettled = false
 	}
-	if !isSettled && s.options.DateOrder == "" {
+	if (!isSettled || looksMistyped(days)) && s.options.DateOrder == "" {
 		for _, i := range needOrder {
 			s.want[i] = "refuse"
 		}
@@ -134,7 +136,7 @@ func TestLastRows(t *testing.T) {
 		",,3,Ada stayed longer":          "refuse",
 		"Total Energies,,4,":             "refuse",
 		"Total,soon,3,":                  "refuse",
-		"Total,2026-03-02,3,":            "Total 03-02T00:00 3",
+		"Total,2026-03-02,3,":            "refuse",
 		"Total,,3,\na,2026-03-02,1,":     "refuse; a 03-02T00:00 1",
 		"sum,2026-03-02,1,\nsum,,4,":     "sum 03-02T00:00 1; refuse",
 		",2026-03-02,1,\n,,4,":           " 03-02T00:00 1; refuse",

@@ -51,9 +51,11 @@ func readTable(in *lineReader, o Options, handle func(Line) error) error {
 	if t.sheet != nil {
 		t.sheet.sample(t)
 		whole := surveyOf(t)
-		t.sheet.DateOrder = cmp.Or(o.DateOrder, whole.dateOrder())
+		if o.DateOrder == "" {
+			t.sheet.DateOrder = whole.dateOrder()
+		}
 		t.sheet.isOrderInferred = t.sheet.DateOrder != o.DateOrder
-		handle = skippingTotals(whole.totalsLine(), handle)
+		handle = whole.handlingTotals(handle)
 	}
 	format := rowFormat{parse: t.parse}
 	if t.isCSV() {

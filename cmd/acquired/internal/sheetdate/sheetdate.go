@@ -1,0 +1,83 @@
+// Package sheetdate keeps one mistyped date from deciding how an import reads all the others.
+package sheetdate
+
+import (
+	"fmt"
+
+	"acquired/client/sheet"
+)
+
+// A Row has the dates in one line of a sheet, without their times of day.
+type Row struct {
+	Line  int
+	Dates []string
+}
+
+// Confirm checks the order that [sheet.DateOrder] has inferred for some rows. If dates depend on an order that only
+// one line settles, the warning names that line. If the other order would also put all dates into that line's
+// month, the line may be mistyped, and the confirmed order is "".
+func Confirm(inferred string, rows []Row) (confirmed, warning string) {
+	if inferred == "" {
+		return "", ""
+	}
+	line := onlySettlingLine(rows)
+	if line == 0 {
+		return inferred, ""
+	}
+	months, isOrderNeeded := monthsIn(opposite(inferred), rows)
+	switch {
+	case !isOrderNeeded:
+		return inferred, ""
+	case months == 1:
+		return "", fmt.Sprintf("only line %d puts %s, and the other order would put all dates into its month: correct its date if it is mistyped, or give --date-order",
+			line, describe(inferred))
+	}
+	return inferred, fmt.Sprintf("only line %d puts %s, and the other dates are read in that order: check its date, or give --date-order", line, describe(inferred))
+}
+
+// onlySettlingLine returns the line whose dates can be read in only one order, or 0 unless there is exactly one.
+func onlySettlingLine(rows []Row) int {
+	line := 0
+	for _, r := range rows {
+		if sheet.DateOrder(r.Dates) == "" {
+			continue
+		}
+		if line != 0 {
+			return 0
+		}
+		line = r.Line
+	}
+	return line
+}
+
+// monthsIn counts the months of all dates, and reports whether any is ambiguous. Only those are read in the order.
+func monthsIn(order string, rows []Row) (count int, isOrderNeeded bool) {
+	months := make(map[string]bool)
+	for _, r := range rows {
+		for _, date := range r.Dates {
+			day, err := sheet.ParseDay(date, "")
+			if err != nil {
+				day, err = sheet.ParseDay(date, order)
+				isOrderNeeded = isOrderNeeded || err == nil
+			}
+			if err == nil {
+				months[day.Format("2006-01")] = true
+			}
+		}
+	}
+	return len(months), isOrderNeeded
+}
+
+func opposite(order string) string {
+	if order == "dmy" {
+		return "mdy"
+	}
+	return "dmy"
+}
+
+func describe(order string) string {
+	if order == "dmy" {
+		return "the day before the month"
+	}
+	return "the month before the day"
+}

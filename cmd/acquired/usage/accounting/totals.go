@@ -1,0 +1,132 @@
+package accounting
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math/big"
+	"slices"
+	"strings"
+
+	"acquired/client/sheet"
+	"acquired/cmd/acquired/internal/sheetnumber"
+)
+
+// handlingTotals returns a handler that skips a row of totals instead of refusing it, and that does not silently
+// charge one that has a date.
+func (s *survey) handlingTotals(handle func(Line) error) func(Line) error {
+	totalsLine := s.totalsLine()
+	return func(l Line) error {
+		if l.Err == nil {
+			if err := s.checkDatedRow(l); err != nil {
+				l = Line{Number: l.Number, Err: err}
+			}
+		} else if l.Number == totalsLine {
+			l.Err = Skip{Reason: "a row of totals"}
+		}
+		return handle(l)
+	}
+}
+
+// totalsLine returns the line of the sheet's totals if they have no date, or 0.
+func (s *survey) totalsLine() int {
+	if len(s.rows) == 0 {
+		return 0
+	}
+	keys := make([][]string, len(s.rows))
+	for i, r := range s.rows {
+		when := cmp.Or(s.field(r, "end"), s.field(r, "start"))
+		keys[i] = []string{when, s.field(r, "id"), s.field(r, "account"), s.field(r, "consumer"), s.field(r, "instance")}
+		slices.Sort(keys[i])
+		keys[i] = slices.Compact(keys[i]) // several fields can use one column
+	}
+	last := len(s.rows) - 1
+	if !sheet.IsTotals(s.rows[last].cells, keys, s.endsInSum) {
+		return 0
+	}
+	return s.lines[last]
+}
+
+// checkDatedRow refuses a valid row that is most likely the sheet's totals, and warns of one that may be.
+func (s *survey) checkDatedRow(l Line) error {
+	i, isSurveyed := slices.BinarySearch(s.lines, l.Number)
+	if !isSurveyed {
+		return nil
+	}
+	cells := s.rows[i].cells
+	labelAt := slices.IndexFunc(cells, isTotalsLabel)
+	if i < len(s.rows)-1 {
+		if labelAt >= 0 {
+			s.sheet.warnOnce("subtotals", fmt.Sprintf("line %d says %.60q, but is read as usage, like any further such rows: delete those that are totals", l.Number, cells[labelAt]))
+		}
+		return nil
+	}
+
+	isSum := i > 0 && s.endsInSum()
+	if isSum && i >= 2 { // two bookings in a row often have the same length
+		for column, cell := range cells {
+			if isTotalsLabel(cell) && !s.isNameInLastRow(column, l.Account) {
+				return fmt.Errorf("it says %.60q, and has the sum of the rows above: delete it, or move it up if it is usage", cell)
+			}
+		}
+	}
+	if isSum && labelAt < 0 {
+		labelAt = slices.IndexFunc(cells, containsTotalsLabel)
+	}
+	if labelAt >= 0 {
+		s.sheet.warnOnce("totals", fmt.Sprintf("line %d says %.60q, but is read as usage: delete it if it has totals", l.Number, cells[labelAt]))
+	}
+	return nil
+}
+
+// isTotalsLabel reports whether a cell has only a label such as "Total". Below a row without names, nothing else
+// marks a sum as totals.
+func isTotalsLabel(cell string) bool {
+	withoutNames := [][]string{nil, nil}
+	return sheet.IsTotals([]string{cell}, withoutNames, func() bool { return true })
+}
+
+func containsTotalsLabel(cell string) bool {
+	return slices.ContainsFunc(strings.Fields(cell), isTotalsLabel)
+}
+
+// isNameInLastRow reports whether a cell such as "Sum" is known to be a name: it is the account of a project, or a
+// row above has it in the same column.
+func (s *survey) isNameInLastRow(column int, account string) bool {
+	last := len(s.rows) - 1
+	name := strings.TrimSpace(s.rows[last].cells[column])
+	if name == account && s.sheet.HasProject != nil && s.sheet.HasProject(account) {
+		return true
+	}
+	hasName := func(r row) bool { return column < len(r.cells) && strings.TrimSpace(r.cells[column]) == name }
+	return slices.ContainsFunc(s.rows[:last], hasName)
+}
+
+// endsInSum reports whether the last row has the sum of a measure. An unused column has a sum of 0 in any row, so
+// that counts only if every measure adds up.
+func (s *survey) endsInSum() bool {
+	allAddUp := true
+	for measure := range s.sheet.Measures {
+		sums := s.sumsInLastRow(measure)
+		if slices.ContainsFunc(sums, func(sum *big.Rat) bool { return sum.Sign() != 0 }) {
+			return true
+		}
+		allAddUp = allAddUp && len(sums) > 0
+	}
+	return allAddUp
+}
+
+// sumsInLastRow returns the last row's numbers for those columns of a measure that add up.
+func (s *survey) sumsInLastRow(measure string) []*big.Rat {
+	reader := *s.sheet
+	reader.marks = maps.Clone(reader.marks) // or later rows would change how earlier ones are read
+	var sums []*big.Rat
+	for column := range strings.SplitSeq(strings.ToLower(reader.Measures[measure]), "*") {
+		quantityIn := func(r row) (*big.Rat, error) { return reader.quantity(r.get(column), measure) }
+		sum, err := quantityIn(s.rows[len(s.rows)-1])
+		if err == nil && sheetnumber.EndsInSum(s.rows, quantityIn) {
+			sums = append(sums, sum)
+		}
+	}
+	return sums
+}
