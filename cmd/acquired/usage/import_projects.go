@@ -75,6 +75,12 @@ func readProjectNames(ctx context.Context, c *client.Client) (map[string][]strin
 	return named, nil
 }
 
+// hasOwnProject reports whether an account has a project without the help of --project.
+func (f *projectFinder) hasOwnProject(account string) bool {
+	account = strings.ToLower(account)
+	return f.chosen[account] != "" || len(f.named[account]) > 0 || len(f.slurm.Projects(accountmap.AllClusters, account)) > 0
+}
+
 // find returns the project of a line, or several if its account is ambiguous.
 func (f *projectFinder) find(l *accounting.Line) []string {
 	account := strings.ToLower(l.Account)

@@ -96,7 +96,11 @@ func (im *importer) prepare(ctx context.Context, c *client.Client) error {
 		im.open = open.UnixNano()
 	}
 	im.projects, err = newProjectFinder(ctx, c, im.importFlags)
-	return err
+	if err != nil {
+		return err
+	}
+	im.HasProject = im.projects.hasOwnProject
+	return nil
 }
 
 // chooseLabel names the import, so that it can be undone. A cluster below format 4 takes no name.
@@ -214,7 +218,7 @@ func (im *importer) complete(l *accounting.Line) error {
 	}
 	for _, m := range r.Measures {
 		if _, fraction, _ := strings.Cut(m.Quantity, "."); len(fraction) > im.Digits {
-			return fmt.Errorf("%s is %s, and the plan %s allows %d digits after the point: round it, or use a new plan with more digits", m.Name, m.Quantity, im.plan, im.Digits)
+			return fmt.Errorf("%s is %s, and the plan %s allows %d digits after the point: round it, or %s", m.Name, m.Quantity, im.plan, im.Digits, moreDigitsAdvice)
 		}
 	}
 	return nil

@@ -105,7 +105,7 @@ func submitFile(cmd *cobra.Command, g *cli.Globals, name, format string, to *des
 		stopped = eachBatch(in, title, format, func(l inputLine) { done.refuse(l, l.err) }, func(batch []inputLine) error {
 			err := done.send(batch, func(records []*pb.UsageRecord) (*pb.SubmitUsageResponse, error) { return to.send(ctx, c, records) })
 			if err != nil {
-				return fmt.Errorf("%s, from line %d: %w", title, batch[0].number, cli.HintVisible(err))
+				return fmt.Errorf("%s, from line %d: %w", title, batch[0].number, hintDigits(cli.HintVisible(err)))
 			}
 			return nil
 		})
@@ -195,6 +195,9 @@ func (s submitted) Table(w io.Writer) {
 	}
 }
 
+// moreDigitsAdvice says how to allow fractions. A plan that has been used keeps its digits.
+const moreDigitsAdvice = `use a new plan: in the output of acquired price show -o yaml, change the name and set "digits: 6" (at most 9), then store it with acquired price put`
+
 // reasons explain the codes with which records fail.
 var reasons = map[string]string{
 	"no-project":  "the project does not exist",
@@ -202,7 +205,7 @@ var reasons = map[string]string{
 	"no-plan":     "the resource had no such plan when the usage ended",
 	"no-price":    "the plan has no price in the payer's asset",
 	"no-metric":   "the plan uses none of the record's measures",
-	"digits":      "a measure has more digits after the point than the plan's digits allow",
+	"digits":      "a measure has more digits after the point than the plan's digits allow: round it, or " + moreDigitsAdvice,
 	"negative":    "two negative measures would multiply to a charge",
 	"labels":      "the instance has too many combinations of plan, space and consumer",
 	"too-large":   "a quantity is 2^96 or more",
@@ -215,6 +218,15 @@ func explain(reason string) string {
 		return reason + " (" + text + ")"
 	}
 	return reason
+}
+
+// hintDigits adds advice if --only-if-funded has refused a quantity for its decimals.
+func hintDigits(err error) error {
+	f, ok := errors.AsType[*fault.Fault](err)
+	if ok && f.Details["reason"] == "digits" {
+		return cli.WithHint(err, "round it, or %s", moreDigitsAdvice)
+	}
+	return err
 }
 
 func (s submitted) total() int { return s.Counted + s.Duplicate + s.Failed + s.Refused }
