@@ -59,11 +59,12 @@ func TestCommandLinesShareAnAuditArchive(t *testing.T) {
 	format5 := terminal{cluster: today.cluster, program: programOf(t, releases(t)[4])}
 	format6 := terminal{cluster: today.cluster, program: programOf(t, releases(t)[5])}
 	format7 := terminal{cluster: today.cluster, program: programOf(t, releases(t)[6])}
+	format8 := terminal{cluster: today.cluster, program: programOf(t, releases(t)[7])}
 	const archive = "acquired audit archive archive --until -0s"
 	format3.must(t, archive)
 	today.restart()
 	today.must(t, "acquired cluster upgrade")
-	for i, archiver := range []terminal{format3, format3, format4, format5, format6, format7, today} {
+	for i, archiver := range []terminal{format3, format3, format4, format5, format6, format7, format8, today} {
 		value := strconv.Itoa(700100 + i)
 		today.must(t, "acquired user-limit set jobs --to "+value)
 		hash := today.run(t, `acquired audit --limit 0 -o json | sed -n 's/.*"hash": "\(.*\)".*/\1/p' | tail -n 1`)
@@ -73,7 +74,7 @@ func TestCommandLinesShareAnAuditArchive(t *testing.T) {
 			change = " -> .." + value
 		}
 		today.must(t, "zcat archive/* | grep '"+change+"' | grep "+strings.TrimSpace(hash))
-		for _, verifier := range []terminal{archiver, format4, format5, format6, format7, today} {
+		for _, verifier := range []terminal{archiver, format4, format5, format6, format7, format8, today} {
 			verifier.must(t, "acquired audit verify archive")
 		}
 	}
