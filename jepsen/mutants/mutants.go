@@ -116,7 +116,7 @@ var mutants = []mutant{
 	{"older-release-not-fenced", []edit{{"server/internal/datadir/identity.go",
 		"i.Node += fence",
 		"",
-	}}, test{"jepsen/released", "TestLastReleaseRefusesEncryptedData", ""}},
+	}}, test{"jepsen/released", "TestFormat7RefusesEncryptedData", ""}},
 
 	// Reads and writes.
 	{"follower-answers-latest", []edit{{store + "read.go",

@@ -128,6 +128,7 @@ func TestUpgradeCheckNamesSlurmAtFormat7(t *testing.T) {
 func TestUpgradeFromFormat5(t *testing.T) { testUpgradeKeepsSettings(t, 5, "defaults") }
 func TestUpgradeFromFormat6(t *testing.T) { testUpgradeKeepsSettings(t, 6, "defaults") }
 func TestUpgradeFromFormat7(t *testing.T) { testUpgradeKeepsSettings(t, 7) }
+func TestUpgradeFromFormat8(t *testing.T) { testUpgradeKeepsSettings(t, 8) }
 
 // testUpgradeKeepsSettings also checks that upgrade --check names these topics at each stage.
 func testUpgradeKeepsSettings(t *testing.T, format int, topics ...string) {
@@ -173,4 +174,23 @@ func TestUpgradeNamesNotesAndCertificates(t *testing.T) {
 	today.wantOutput(t, "acquired cluster upgrade --check", "  docs/upgrade/from-5.md\n  docs/upgrade/from-6.md\n  docs/upgrade/from-7.md")
 	today.restart()
 	today.wantOutput(t, "acquired cluster upgrade", "no longer work:\n  /workload/ci\n")
+}
+
+// TestDeletionsStayPausedFromFormat8 covers what a recording cannot have: the pause is in the node's own files.
+func TestDeletionsStayPausedFromFormat8(t *testing.T) {
+	t.Parallel()
+	const listPaused, deletions = "acquired cluster resume --dry-run -o json", `"kind": "deletions"`
+	old, today := startRelease(t, 8)
+	old.must(t, "acquired drive store put main --folder")
+	old.cluster.Node("node1").Stop()
+	old.cluster = cluster.Open(t, old.cluster.Dir) // with new addresses
+	today.cluster = old.cluster
+	old.start(old.cluster.Node("node1"))
+	old.wantOutput(t, listPaused, deletions)
+
+	today.restart()
+	today.must(t, "acquired cluster upgrade")
+	today.wantOutput(t, listPaused, deletions)
+	old.must(t, "acquired cluster resume --yes")
+	today.wantOutput(t, listPaused, `"paused": []`)
 }
