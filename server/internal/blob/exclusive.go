@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"io"
 	"io/fs"
 	"net/http"
 	"os"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"acquired/internal/hardlink"
 	"acquired/proto/fault"
 	"acquired/server/durable"
 )
@@ -79,19 +81,13 @@ func (f *Folder) publishFile(key, temporary, file, label string) error {
 
 // linkNew gives a file a name that is not in use. That is atomic unless the file system lacks hard links.
 func linkNew(from, to string) error {
-	if os.Link(from, to) == nil || isSameFile(from, to) { // NFS can report an error for a link that it has made
+	if hardlink.Publish(from, to) == nil {
 		return nil
 	}
 	if err := checkAbsent(to); err != nil {
 		return err
 	}
 	return os.Rename(from, to)
-}
-
-func isSameFile(a, b string) bool {
-	first, errFirst := os.Stat(a)
-	second, errSecond := os.Stat(b)
-	return errFirst == nil && errSecond == nil && os.SameFile(first, second)
 }
 
 // publishParts gives the directory of a multipart upload the object's name. It fails if the object already exists.
@@ -118,15 +114,26 @@ func (s *S3) enforcesConditions(ctx context.Context) (bool, error) {
 	if known := s.conditions.Load(); known != nil {
 		return *known, nil
 	}
-	key := ProbePrefix + rand.Text()
+	key := uploadProbePrefix + rand.Text()
 	options := s.putOptions(Options{})
 	options.SetMatchETagExcept("*")
 	put := func() error {
 		_, err := s.core.PutObject(ctx, s.config.Bucket, s.config.Prefix+key, bytes.NewReader([]byte(key)), int64(len(key)), "", "", options)
 		return err
 	}
-	defer func() { _ = s.Delete(ctx, key) }() // a leftover test object does no harm
+	defer func() { _ = deleteProbe(ctx, s, key) }() // a leftover test object does no harm
 	err := put()
+	if mayMeanOccupied(err) { // the library's own retry causes that too
+		found := s.checkAbsent(ctx, key)
+		if found == nil {
+			s.conditions.Store(new(false))
+			return false, nil
+		}
+		if !errors.Is(found, fault.Exists) {
+			return false, found
+		}
+		err = nil
+	}
 	if err == nil {
 		err = put()
 	}
@@ -138,6 +145,16 @@ func (s *S3) enforcesConditions(ctx context.Context) (bool, error) {
 	return enforces, nil
 }
 
+// mayMeanOccupied reports whether a conditional write got 412 or 404. Some services give either answer for a
+// key that is free, so only looking for the object can tell.
+func mayMeanOccupied(err error) bool {
+	response := minio.ToErrorResponse(err)
+	if response.Code == "NoSuchBucket" {
+		return false
+	}
+	return response.StatusCode == http.StatusPreconditionFailed || response.StatusCode == http.StatusNotFound
+}
+
 func refusesCondition(err error) bool {
 	response := minio.ToErrorResponse(err)
 	switch response.Code {
@@ -147,17 +164,43 @@ func refusesCondition(err error) bool {
 	return response.StatusCode == http.StatusNotImplemented || response.StatusCode == http.StatusBadRequest
 }
 
-// requireAbsent adds the condition to a write or, if the service does not enforce it, checks it now.
-func (s *S3) requireAbsent(ctx context.Context, key string, write *minio.PutObjectOptions) error {
+// putExclusive sends a write with the condition or, if the service does not enforce it, checks it first.
+func (s *S3) putExclusive(ctx context.Context, key string, body io.Reader, content Content, options Options) error {
 	enforces, err := s.enforcesConditions(ctx)
 	if err != nil {
 		return err
 	}
-	if !enforces {
-		return s.checkAbsent(ctx, key)
+	put := s.putOptions(options)
+	if enforces {
+		put.SetMatchETagExcept("*")
+	} else if err := s.checkAbsent(ctx, key); err != nil {
+		return err
 	}
-	write.SetMatchETagExcept("*")
-	return nil
+	var again io.Reader
+	if inMemory, ok := body.(*bytes.Reader); ok {
+		again = new(*inMemory)
+	}
+	checked := newHeldBackReader(body, content)
+	err = s.putObject(ctx, key, checked, content, put)
+	isRefused := enforces && mayMeanOccupied(err)
+	// A store that refuses a long body may close the connection before its response is read.
+	isUnanswered := err != nil && minio.ToErrorResponse(err).StatusCode == 0
+	if !isRefused && !isUnanswered {
+		return checked.explain(s.translate(key, err))
+	}
+	found := s.checkAbsent(ctx, key)
+	if found != nil {
+		return checked.explain(found)
+	}
+	s.conditions.Store(nil) // the key is free, so the service may have changed since it was tested
+	switch {
+	case isUnanswered:
+		return checked.explain(s.translate(key, err))
+	case again == nil:
+		return checked.explain(unavailable(s.config.Name, errors.New("it refused a conditional write to a free key: try again")))
+	}
+	options.Exclusive = false
+	return s.Put(ctx, key, again, content, options)
 }
 
 func (s *S3) checkAbsent(ctx context.Context, key string) error {

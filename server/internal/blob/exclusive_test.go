@@ -4,9 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 
@@ -66,6 +70,31 @@ func TestFolderReplacesNothing(t *testing.T) {
 	}
 }
 
+func TestFolderKeepsAFileBehindASymbolicLink(t *testing.T) {
+	dir := t.TempDir()
+	temporary, file := filepath.Join(dir, "temporary"), filepath.Join(dir, "object")
+	wantKind(t, "write", os.WriteFile(temporary, []byte("content"), 0o600), "")
+	wantKind(t, "link as BeeGFS can", os.Symlink(temporary, file), "")
+	wantKind(t, "publish", linkNew(temporary, file), "")
+	_ = os.Remove(temporary)
+	wantContent(t, &Folder{Name: "local", Dir: dir}, "object", []byte("content"))
+}
+
+func TestUploadProbeRemovesOnlyItsLeftovers(t *testing.T) {
+	folder := encryptedFolder(t)
+	const abandoned, running, foreign = uploadProbePrefix + "abandoned", uploadProbePrefix + "running", ProbePrefix + "data"
+	for _, key := range []string{abandoned, running, foreign} {
+		put(t, folder, key, []byte(key))
+	}
+	for _, key := range []string{abandoned, foreign} {
+		wantKind(t, "backdate", os.Chtimes(filepath.Join(folder.Dir, key), time.Time{}, time.Unix(1, 0)), "")
+	}
+	wantKind(t, "probe", ProbeUpload(t.Context(), folder), "")
+	if got, want := keysOf(t, folder, ProbePrefix, ""), []string{running, foreign}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 // withoutConditions makes a service answer conditional writes with a status, as some do.
 type withoutConditions struct {
 	http.RoundTripper
@@ -81,7 +110,7 @@ func (w withoutConditions) RoundTrip(req *http.Request) (*http.Response, error) 
 
 func TestS3ReplacesNothing(t *testing.T) {
 	server := estate.StartStore(t, "minio")
-	for _, status := range []int{0, http.StatusNotImplemented, http.StatusBadRequest} {
+	for _, status := range []int{0, http.StatusNotImplemented, http.StatusBadRequest, http.StatusNotFound, http.StatusPreconditionFailed} {
 		bucket := fmt.Sprint("status-", status)
 		s := must(NewS3(S3Config{
 			Name: bucket, Endpoint: server.Getenv("S3"), PublicEndpoint: server.Getenv("S3"), Region: "us-east-1", Bucket: bucket,
@@ -93,6 +122,10 @@ func TestS3ReplacesNothing(t *testing.T) {
 		if got, want := must(s.enforcesConditions(t.Context())), status == 0; got != want {
 			t.Errorf("%s enforces conditions: got %t, want %t", bucket, got, want)
 		}
+		if status == http.StatusNotFound || status == http.StatusPreconditionFailed {
+			s.conditions.Store(new(true)) // as if the service had changed since it was tested
+		}
+		wantKind(t, "a test upload to "+bucket, ProbeUpload(t.Context(), s), "")
 		if left := keysOf(t, s, ProbePrefix, ""); left != nil {
 			t.Errorf("%s still has %q", bucket, left)
 		}

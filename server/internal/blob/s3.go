@@ -115,22 +115,19 @@ func (s *S3) putOptions(options Options) minio.PutObjectOptions {
 
 // Put implements Store.
 func (s *S3) Put(ctx context.Context, key string, body io.Reader, content Content, options Options) error {
-	put := s.putOptions(options)
 	if options.Exclusive {
-		if err := s.requireAbsent(ctx, key, &put); err != nil {
-			return err
-		}
+		return s.putExclusive(ctx, key, body, content, options)
 	}
 	checked := newHeldBackReader(body, content)
-	_, err := s.core.PutObject(ctx, s.config.Bucket, s.config.Prefix+key, checked, content.Size,
-		base64.StdEncoding.EncodeToString(content.MD5), hex.EncodeToString(content.SHA256), put)
-	if err != nil && options.Exclusive && minio.ToErrorResponse(err).StatusCode == 0 {
-		// A store that refuses a long body may close the connection before its response is read.
-		if found := s.checkAbsent(ctx, key); errors.Is(found, fault.Exists) {
-			return checked.explain(found)
-		}
-	}
+	err := s.putObject(ctx, key, checked, content, s.putOptions(options))
 	return checked.explain(s.translate(key, err))
+}
+
+// putObject returns the library's error.
+func (s *S3) putObject(ctx context.Context, key string, body *heldBackReader, content Content, options minio.PutObjectOptions) error {
+	_, err := s.core.PutObject(ctx, s.config.Bucket, s.config.Prefix+key, body, content.Size,
+		base64.StdEncoding.EncodeToString(content.MD5), hex.EncodeToString(content.SHA256), options)
+	return err
 }
 
 // Get implements Store.
@@ -259,7 +256,12 @@ func (s *S3) Complete(ctx context.Context, key, id string, parts []Part) error {
 	var ifAbsent minio.PutObjectOptions
 	ifAbsent.SetMatchETagExcept("*")
 	_, err := s.core.CompleteMultipartUpload(ctx, s.config.Bucket, s.config.Prefix+key, id, list, ifAbsent)
-	if refusesCondition(err) {
+	if mayMeanOccupied(err) {
+		if found := s.checkAbsent(ctx, key); found != nil {
+			return found
+		}
+	}
+	if mayMeanOccupied(err) || refusesCondition(err) {
 		_, err = s.core.CompleteMultipartUpload(ctx, s.config.Bucket, s.config.Prefix+key, id, list, minio.PutObjectOptions{})
 	}
 	return s.translate(key, err)

@@ -1,0 +1,73 @@
+package blob
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"slices"
+	"time"
+
+	"acquired/proto/fault"
+)
+
+const (
+	uploadProbePrefix = ProbePrefix + "acquired-upload-"
+	// uploadProbeLifetime is the age at which a test object counts as left behind by an interrupted test.
+	uploadProbeLifetime = 10 * time.Minute
+	// maxListedProbes bounds the leftovers that one test removes.
+	maxListedProbes = 100
+	cleanupTimeout  = 5 * time.Second
+)
+
+// ProbeUpload writes a small object in the way that uploads do, reads it back and deletes it.
+func ProbeUpload(ctx context.Context, s Store) (err error) {
+	key := uploadProbePrefix + rand.Text()
+	body := []byte("acquired wrote this object to test uploads. You can delete it.\n")
+	defer func() { err = cmp.Or(err, deleteProbe(ctx, s, key)) }()
+	err = s.Put(ctx, key, bytes.NewReader(body), ContentOf(body), Options{Label: key, Exclusive: true})
+	if err != nil {
+		return err
+	}
+	stored, err := ReadRange(ctx, s, key, 0, -1)
+	if err != nil {
+		return err
+	}
+	if !bytes.Equal(stored, body) {
+		return fault.Conflict.New("the store returned other bytes than were written to %s", key)
+	}
+	deleteProbesOlderThan(ctx, s, key)
+	return nil
+}
+
+// deleteProbe deletes a test object, even if the test has run out of time.
+func deleteProbe(ctx context.Context, s Store, key string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	defer cancel()
+	return s.Delete(ctx, key)
+}
+
+// deleteProbesOlderThan measures ages against a new object, because the store's clock may differ from the
+// node's. It ignores errors: other nodes are removing the same objects, and the next test tries again.
+func deleteProbesOlderThan(ctx context.Context, s Store, newKey string) {
+	var listed []Object
+	for object, err := range s.List(ctx, uploadProbePrefix, "") {
+		if err != nil || len(listed) == maxListedProbes {
+			break
+		}
+		listed = append(listed, object)
+	}
+	listed = slices.DeleteFunc(listed, func(o Object) bool { return o.Key == newKey || o.Size < 0 })
+	if len(listed) == 0 {
+		return
+	}
+	newest, err := s.Stat(ctx, newKey)
+	if err != nil {
+		return
+	}
+	for _, object := range listed {
+		if newest.Modified.Sub(object.Modified) > uploadProbeLifetime {
+			_ = s.Delete(ctx, object.Key)
+		}
+	}
+}
