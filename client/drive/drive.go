@@ -262,6 +262,10 @@ func refusal(req *http.Request, res *http.Response, body []byte) error {
 	if req.Method == http.MethodPut && (res.StatusCode == http.StatusPreconditionFailed || problem.Kind == fault.Exists) {
 		return fault.Conflict.New("%s already has the object", host).With(detailOccupied, "true")
 	}
+	if res.StatusCode == http.StatusNotFound && problem.Kind == "" && req.Header.Get("If-None-Match") != "" {
+		// Some S3 servers refuse the condition like this. The cluster can look whether the key is free.
+		return fault.Conflict.New("%s refused a conditional write", host).With(detailOccupied, "true")
+	}
 	reason := strings.TrimSuffix(res.Status+": "+cmp.Or(problem.Detail, problem.Message), ": ")
 	switch res.StatusCode {
 	case http.StatusNotFound, http.StatusRequestedRangeNotSatisfiable:

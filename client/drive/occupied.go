@@ -12,7 +12,7 @@ import (
 // that condition itself, because a signed one would make the retries of older clients fail.
 
 const (
-	// detailOccupied marks the refusal of a PUT whose object exists.
+	// detailOccupied marks the refusal of a PUT whose object may exist.
 	detailOccupied = "occupied"
 	// detailStatus is the HTTP status of another refusal that the condition may have caused.
 	detailStatus = "status"
@@ -21,7 +21,7 @@ const (
 )
 
 // beginAndSend sends the files. If the object of one exists, the cluster either finds that an earlier
-// attempt has stored it, or gives the file a new upload.
+// attempt has stored it, or gives the file a new upload. If it returns the same upload, the store was wrong.
 func (c *putter) beginAndSend(ctx context.Context, files []*source) error {
 	for range maxUploadAttempts {
 		if err := c.callForAll(ctx, files, c.begin); err != nil {
@@ -41,7 +41,8 @@ func (c *putter) beginAndSend(ctx context.Context, files []*source) error {
 // sendUnlessOccupied makes the PUT of a whole object conditional, until the store has refused that.
 func (c *putter) sendUnlessOccupied(req *http.Request, p *part) (*http.Response, error) {
 	_, lacksConditions := c.unconditionalHosts.Load(req.URL.Host)
-	if p.size <= singlePart && !lacksConditions && !p.omitsCondition {
+	isKeyFree := p.refusedUpload == p.begun.Id
+	if p.size <= singlePart && !lacksConditions && !p.omitsCondition && !isKeyFree {
 		req.Header.Set("If-None-Match", "*")
 		// A store that refuses a large body may close the connection before its answer is read.
 		if p.wasSent && p.length > 0 {

@@ -54,6 +54,9 @@ func (c *putter) sendParts(ctx context.Context, files []*source) error {
 		err := c.sendPart(ctx, p)
 		if detailOf(err, detailOccupied) != "" {
 			p.occupied.Store(true)
+			if p.size <= singlePart { // the parts of a larger file have no condition, and share their source
+				p.refusedUpload = p.begun.Id
+			}
 			return nil
 		}
 		return c.setAside(p.source, err)

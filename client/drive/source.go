@@ -40,6 +40,9 @@ type source struct {
 
 	// occupied is set if the store already had an object when the file was last sent.
 	occupied atomic.Bool
+	// refusedUpload is the id of the upload that the store has refused as occupied. The cluster resumes it
+	// only if it finds no object at its key.
+	refusedUpload string
 }
 
 type checksums struct{ sha256, md5 string }
