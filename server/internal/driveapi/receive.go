@@ -1,6 +1,7 @@
 package driveapi
 
 import (
+	"bytes"
 	"context"
 	"crypto/md5"
 	"crypto/sha256"
@@ -10,6 +11,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"unicode/utf8"
 
 	"acquired/fsm/command"
@@ -67,7 +69,13 @@ func (a *API) receive(w http.ResponseWriter, r *http.Request, find func(*command
 	if checksMD5 {
 		body = io.TeeReader(body, weakHash)
 	}
-	switch err := store(r.Context(), tier, &u, body); {
+	sent := &countingReader{body: body}
+	err = store(r.Context(), tier, &u, sent)
+	if errors.Is(err, fault.Exists) && sent.count.Load() == u.Size {
+		// The object is this upload's own if only the store's response was lost.
+		err = compareStored(r.Context(), transfer, tier, &u, hash.Sum(nil))
+	}
+	switch {
 	case errors.Is(err, fault.Exists): // the caller would take that for a file with this name
 		return errKeyInUse
 	case err != nil:
@@ -86,6 +94,39 @@ func (a *API) receive(w http.ResponseWriter, r *http.Request, find func(*command
 	}
 	return a.server.ForwardSystem(r.Context(), drive.Arrived.Name,
 		&statev1.UploadsArrivedRequest{Uploads: []*statev1.ArrivedUpload{{Upload: u.ID.String(), Sha256: sum}}})
+}
+
+// countingReader can be asked for its count while the request to the store is still reading it.
+type countingReader struct {
+	body  io.Reader
+	count atomic.Uint64
+}
+
+func (r *countingReader) Read(p []byte) (int, error) {
+	n, err := r.body.Read(p)
+	r.count.Add(uint64(n))
+	return n, err
+}
+
+// compareStored reads the object at the key of an upload, and returns errKeyInUse unless it has the SHA-256.
+// A clone's object can have the same size and label.
+func compareStored(ctx context.Context, transfer *filestore.Transfer, tier *filestore.Tier, u *drive.Upload, want []byte) error {
+	sum := sha256.New()
+	object, err := tier.Get(ctx, drive.ObjectKey(u.Object), 0, -1)
+	if err == nil {
+		defer object.Close()
+		// Reading through the transfer extends the request's deadlines.
+		_, err = io.Copy(sum, transfer.Reader(io.LimitReader(object, int64(u.Size)+1)))
+	}
+	switch {
+	case blob.IsDamaged(err): // another cluster's key makes an object look damaged
+		return errKeyInUse
+	case err != nil:
+		return fault.Unserved(fault.Definite, "the upload could not be compared with the object in its place: upload it again: %v", err)
+	case !bytes.Equal(sum.Sum(nil), want):
+		return errKeyInUse
+	}
+	return nil
 }
 
 // checkMD5 also accepts the hexadecimal of md5sum, although the standard has base64.

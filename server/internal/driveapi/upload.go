@@ -301,10 +301,27 @@ func completeUpload(ctx context.Context, tier *filestore.Tier, u *drive.Upload) 
 		parts, err := storedParts(ctx, tier, u)
 		if err == nil && len(parts) == u.Parts() {
 			err = tier.Complete(ctx, drive.ObjectKey(u.Object), u.Multipart, parts)
+			if err == nil {
+				return hasJoinedObject(ctx, tier, u)
+			}
 		}
 		if err != nil && !errors.Is(err, fault.NotFound) && !errors.Is(err, fault.Exists) { // an earlier attempt may have joined them
 			return false, err
 		}
 	}
 	return isStored(ctx, tier, u)
+}
+
+// hasJoinedObject checks only the size, because the store has just created the object from the upload's own parts.
+func hasJoinedObject(ctx context.Context, tier *filestore.Tier, u *drive.Upload) (bool, error) {
+	object, err := tier.Stat(ctx, drive.ObjectKey(u.Object))
+	switch {
+	case errors.Is(err, fault.NotFound):
+		return false, nil
+	case err != nil:
+		return false, err
+	case uint64(object.Size) != u.Size:
+		return false, errKeyInUse
+	}
+	return true, nil
 }

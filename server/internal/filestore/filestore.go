@@ -69,6 +69,7 @@ type Opened struct {
 	version    version
 	health     health
 	retrievals retrievals
+	hashes     objectHashes
 }
 
 // version changes whenever a store must be opened again.

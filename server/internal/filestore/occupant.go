@@ -23,10 +23,11 @@ const (
 	OtherContent
 )
 
-// maxCompared is the size up to which an object is read if its label has no hash.
-const maxCompared = 16 << 20
+// maxSmallObject is the size up to which an object is read in one piece.
+const maxSmallObject = 16 << 20
 
-// OccupantOf compares the object at a key with the file that is to be stored there.
+// OccupantOf compares the object at a key with the file that is to be stored there. It reads the object
+// unless its size or label decides. If it runs out of time for a large one, the next call continues.
 func (o *Opened) OccupantOf(ctx context.Context, key, path string, want blob.Content) (Occupant, error) {
 	object, err := o.Stat(ctx, key)
 	if errors.Is(err, fault.NotFound) {
@@ -47,13 +48,19 @@ func (o *Opened) OccupantOf(ctx context.Context, key, path string, want blob.Con
 
 func (o *Opened) hasContent(ctx context.Context, object blob.Object, path string, want blob.Content) (bool, error) {
 	label := ParseLabel(object.Label)
+	mayBeOurs := label.Path == "" || label.Path == path
 	switch {
 	case object.Size != want.Size:
 		return false, nil
 	case label.SHA256 != nil:
 		return bytes.Equal(label.SHA256, want.SHA256), nil
-	case object.Size > maxCompared || object.Archived:
-		return label.Path == "" || label.Path == path, nil
+	case object.Archived: // it cannot be read
+		return mayBeOurs, nil
+	case object.Size > maxSmallObject && !mayBeOurs:
+		return false, nil
+	case object.Size > maxSmallObject:
+		sum, err := o.hashes.of(ctx, o, object)
+		return err == nil && bytes.Equal(sum, want.SHA256), err
 	}
 	content := make([]byte, object.Size)
 	if err := blob.ReadAt(ctx, o, object.Key, content, 0); err != nil {
