@@ -1863,7 +1863,8 @@ class FolderProbe:
     """A random number other than 0, which is the same in all steps of a test."""
     step: str = ""
     """"write" creates a small hidden file in each folder store, "find" looks for the files of other nodes,
-    and "remove" deletes the node's own.
+    and "remove" deletes the node's own. "upload" needs no other step: it writes, reads and deletes an
+    object as uploads do, in S3 stores too. Nodes before v0.9.0 refuse it as invalid.
     """
     nodes: t.List[str] = dc.field(default_factory=builtins.list)
     """For "find": the nodes whose files to look for, at most 256."""
@@ -1874,7 +1875,7 @@ class ProbedFolder:
     """ProbedFolder is the result of a FolderProbe for one store."""
     store: str = ""
     directory: str = ""
-    """The store's directory on this node."""
+    """The store's directory on this node; empty for an S3 store."""
     error: str = ""
     """Why the step failed; empty if it succeeded."""
     not_owned: bool = False

@@ -133,7 +133,8 @@ func doctorCommand(g *cli.Globals) *cobra.Command {
 		Long: `doctor checks each node's clock, certificate, disk, release, keys, state and connections to the other
 nodes. It also names whatever is paused or read-only after a restore, and a kept log that does not
 reach the last backup. With a temporary file, it tests that all nodes but standbys can write to the
-same folder stores, except in a drill. It exits with status 1 if it finds a problem.
+same folder stores, and upload to every store of drives, except in a drill. It exits with status 1
+if it finds a problem.
 
 If nodes are encrypted, it shows their disk keys, and says when an old key can be destroyed.
 

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -11,6 +12,7 @@ import (
 
 	"acquired/client"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 const (
@@ -36,8 +38,8 @@ type folderTest struct {
 	unanswered []finding
 }
 
-// findFolderProblems tests that the nodes can write to their folder stores, and that they share them.
-// paused are the findings of findPaused, which it does not repeat.
+// findFolderProblems tests that the nodes can write to their folder stores, that they share them, and that
+// uploads work in all stores. paused are the findings of findPaused, which it does not repeat.
 func findFolderProblems(ctx context.Context, c *client.Client, nodes []examinedNode, paused []finding) (found []finding) {
 	test := folderTest{client: c, id: max(1, rand.Uint64())}
 	for _, n := range nodes {
@@ -45,17 +47,31 @@ func findFolderProblems(ctx context.Context, c *client.Client, nodes []examinedN
 			test.nodes = append(test.nodes, n)
 		}
 	}
+	// This step runs beside the others, so that a store that hangs does not delay doctor further.
+	uploadTest := test
+	var uploaded map[string][]nodeFolder
+	var uploading sync.WaitGroup
+	uploading.Go(func() { uploaded = uploadTest.runStep(ctx, uploadStep) })
 	written := test.runStep(ctx, "write")
 	searched := test.runStep(ctx, "find")
 	removed := test.runStep(context.WithoutCancel(ctx), "remove")
+	uploading.Wait()
+
+	hasProblem := make(map[string]bool)
 	for _, store := range slices.Sorted(maps.Keys(written)) {
 		isPaused := slices.ContainsFunc(paused, func(f finding) bool { return strings.HasPrefix(f.Problem, "store "+store+" is read-only") })
 		isOwned := slices.ContainsFunc(written[store], func(f nodeFolder) bool { return !f.NotOwned })
 		if isOwned || !isPaused {
-			found = append(found, diagnoseFolder(written[store], searched[store], removed[store])...)
+			problems := diagnoseFolder(written[store], searched[store], removed[store])
+			hasProblem[store] = len(problems) > 0
+			found = append(found, problems...)
 		}
 	}
-	return append(found, test.unanswered...)
+	found = append(found, diagnoseUploads(uploaded, paused, hasProblem)...)
+	if len(test.unanswered) > 0 {
+		return append(found, test.unanswered...)
+	}
+	return append(found, uploadTest.unanswered...)
 }
 
 // runStep returns the results by store. A node of an older release ignores the probe, and has none.
@@ -79,8 +95,11 @@ func (t *folderTest) runStep(ctx context.Context, step string) map[string][]node
 	results := make(map[string][]nodeFolder)
 	var remaining []examinedNode
 	for i, n := range t.nodes {
+		if step == uploadStep && errors.Is(failures[i], fault.Invalid) { // a node of format 8 has only the other steps
+			continue
+		}
 		if failures[i] != nil {
-			t.unanswered = append(t.unanswered, finding{n.ID, "answer", "it did not finish the test of folder stores: " + failures[i].Error(), "run doctor again"})
+			t.unanswered = append(t.unanswered, finding{n.ID, "answer", "it did not finish the test of stores: " + failures[i].Error(), "run doctor again"})
 			continue
 		}
 		for _, folder := range answers[i].Folders {

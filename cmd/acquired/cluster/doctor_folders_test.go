@@ -113,6 +113,22 @@ func TestDoctorComparesFolders(t *testing.T) {
 	})
 }
 
+func TestDoctorTestsUploads(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := startFolderSite(t, 1)
+		s.wantFindings("")
+		left, err := os.ReadDir(s.path("shared/main/probe"))
+		s.check(err)
+		s.wantEqual("objects left", len(left), 0)
+
+		// Only uploads need this directory.
+		s.check(os.RemoveAll(s.path("shared/main/.uploads")))
+		s.write("shared/main/.uploads", "")
+		s.wantFindings("node1: its test upload to store main failed: store main is unavailable: not a directory")
+	})
+}
+
 func TestDoctorLeavesAForeignFolderAlone(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -2603,7 +2603,8 @@ type FolderProbe struct {
 	// A random number other than 0, which is the same in all steps of a test.
 	Id uint64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	// "write" creates a small hidden file in each folder store, "find" looks for the files of other nodes,
-	// and "remove" deletes the node's own.
+	// and "remove" deletes the node's own. "upload" needs no other step: it writes, reads and deletes an object
+	// as uploads do, in S3 stores too. Nodes before v0.9.0 refuse it as invalid.
 	Step string `protobuf:"bytes,2,opt,name=step,proto3" json:"step,omitempty"`
 	// For "find": the nodes whose files to look for, at most 256.
 	Nodes         []string `protobuf:"bytes,3,rep,name=nodes,proto3" json:"nodes,omitempty"`
@@ -2666,7 +2667,7 @@ func (x *FolderProbe) GetNodes() []string {
 type ProbedFolder struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Store string                 `protobuf:"bytes,1,opt,name=store,proto3" json:"store,omitempty"`
-	// The store's directory on this node.
+	// The store's directory on this node; empty for an S3 store.
 	Directory string `protobuf:"bytes,2,opt,name=directory,proto3" json:"directory,omitempty"`
 	// Why the step failed; empty if it succeeded.
 	Error string `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`

@@ -139,10 +139,24 @@ func (a *api) probe(ctx context.Context, s *filestore.Opened, c claim, record *s
 			return err
 		}
 	}
-	if err := blob.Probe(ctx, s.Store); err != nil || found.Owner == record.Owner {
+	if err := blob.Probe(ctx, s.Store); err != nil {
 		return err
 	}
+	record.Features.Warnings = append(record.Features.Warnings, testUpload(ctx, s)...)
+	if found.Owner == record.Owner {
+		return nil
+	}
 	return s.WriteMarker(ctx, record.Owner)
+}
+
+// testUpload only warns, because a store that fails it may still serve its files and take direct uploads.
+func testUpload(ctx context.Context, s *filestore.Opened) (warnings []string) {
+	ctx, cancel := context.WithTimeout(ctx, 2*filestore.Timeout)
+	defer cancel()
+	if err := blob.ProbeUpload(ctx, s.Store); err != nil {
+		return []string{"a test upload failed, so uploads through the nodes may fail too: " + err.Error()}
+	}
+	return nil
 }
 
 // RotateKey creates one more key if it is retried, which does no harm.

@@ -51,13 +51,14 @@ func NewProber(registry *Registry, node string) *Prober {
 	return &Prober{registry: registry, node: node}
 }
 
-// Probe runs a step in every folder store, and returns within Timeout. It does nothing in a drill.
+// Probe runs a step in every folder store, and the step upload also in buckets. It returns within Timeout, and
+// does nothing in a drill.
 func (p *Prober) Probe(ctx context.Context, probe *pb.FolderProbe) ([]*pb.ProbedFolder, error) {
 	if err := validateProbe(probe); err != nil {
 		return nil, fault.In("folder_probe", err)
 	}
 	v := p.registry.backend.View(command.Caller{})
-	stores := slices.DeleteFunc(bucket.Stores(v), func(s bucket.Store) bool { return !s.Folder || len(s.Tiers) == 0 })
+	stores := slices.DeleteFunc(bucket.Stores(v), func(s bucket.Store) bool { return len(s.Tiers) == 0 })
 	v.Close()
 	if rpc.InDrill(p.registry.backend) {
 		return nil, nil
@@ -65,6 +66,9 @@ func (p *Prober) Probe(ctx context.Context, probe *pb.FolderProbe) ([]*pb.Probed
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	running := p.semaphores(stores)
+	if probe.Step != "upload" {
+		stores = slices.DeleteFunc(stores, func(s bucket.Store) bool { return !s.Folder })
+	}
 	results := make([]*pb.ProbedFolder, len(stores))
 	var probing sync.WaitGroup
 	for i, store := range stores {
@@ -78,8 +82,8 @@ func validateProbe(probe *pb.FolderProbe) error {
 	switch {
 	case probe.Id == 0:
 		return fault.Invalid.New("id must be a random number other than 0")
-	case !slices.Contains([]string{"write", "find", "remove"}, probe.Step):
-		return fault.Invalid.New("step is %s: it must be write, find or remove", fault.Quote(probe.Step))
+	case !slices.Contains([]string{"write", "find", "remove", "upload"}, probe.Step):
+		return fault.Invalid.New("step is %s: it must be write, find, remove or upload", fault.Quote(probe.Step))
 	case len(probe.Nodes) > maxProbedNodes:
 		return fault.Invalid.New("it names %d nodes, and the limit is %d", len(probe.Nodes), maxProbedNodes)
 	}
@@ -109,7 +113,10 @@ func (p *Prober) semaphores(stores []bucket.Store) map[string]chan struct{} {
 
 // awaitStep runs the step in the background, because a call to a hung mount cannot be interrupted.
 func (p *Prober) awaitStep(ctx context.Context, store bucket.Store, probe *pb.FolderProbe, running chan struct{}) *pb.ProbedFolder {
-	dir := filepath.Join(p.registry.config.Folder, store.Name)
+	dir, silent := "", "the store"
+	if store.Folder {
+		dir, silent = filepath.Join(p.registry.config.Folder, store.Name), "the file system"
+	}
 	done := make(chan *pb.ProbedFolder, 1)
 	select {
 	case running <- struct{}{}:
@@ -123,7 +130,7 @@ func (p *Prober) awaitStep(ctx context.Context, store bucket.Store, probe *pb.Fo
 	case result := <-done:
 		return result
 	case <-ctx.Done():
-		return &pb.ProbedFolder{Store: store.Name, Directory: dir, Error: "the file system did not answer within " + Timeout.String()}
+		return &pb.ProbedFolder{Store: store.Name, Directory: dir, Error: silent + " did not answer within " + Timeout.String()}
 	}
 }
 
@@ -141,6 +148,8 @@ func (p *Prober) runStep(ctx context.Context, store bucket.Store, dir string, pr
 		result.Found, err = findProbes(dir, probe)
 	case "remove":
 		err = os.RemoveAll(probeFile(dir, probe.Id, p.node)) // which succeeds if there is none
+	case "upload":
+		err = p.upload(ctx, store)
 	}
 	if pathError, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pathError.Err
@@ -149,6 +158,20 @@ func (p *Prober) runStep(ctx context.Context, store bucket.Store, dir string, pr
 		result.Error = err.Error()
 	}
 	return result
+}
+
+// upload writes nothing to a store that is not the cluster's.
+func (p *Prober) upload(ctx context.Context, store bucket.Store) error {
+	v := p.registry.backend.View(command.Caller{})
+	opened, err := p.registry.Open(v, store)
+	v.Close()
+	if err != nil {
+		return err
+	}
+	if err := opened.Writable(ctx); err != nil {
+		return err
+	}
+	return blob.ProbeUpload(ctx, opened)
 }
 
 var (

@@ -1,0 +1,29 @@
+package cluster
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+const (
+	uploadStep   = "upload"
+	uploadAdvice = "check that the node can create, read and delete objects in the store; see docs/connect/buckets.md#test-uploads"
+)
+
+// diagnoseUploads reports the failed test uploads, except in stores that already have a finding.
+func diagnoseUploads(uploaded map[string][]nodeFolder, paused []finding, hasFolderProblem map[string]bool) (found []finding) {
+	for _, store := range slices.Sorted(maps.Keys(uploaded)) {
+		isPaused := slices.ContainsFunc(paused, func(f finding) bool { return strings.HasPrefix(f.Problem, "store "+store+" ") })
+		if isPaused || hasFolderProblem[store] {
+			continue
+		}
+		for _, result := range uploaded[store] {
+			if result.Error != "" {
+				found = append(found, finding{result.node, "store", fmt.Sprintf("its test upload to store %s failed: %s", store, result.Error), uploadAdvice})
+			}
+		}
+	}
+	return found
+}
