@@ -116,6 +116,18 @@ visitors_date_is_corrected_and_imported_again() {
 }
 example visitors_date_is_corrected_and_imported_again
 
+# A check on the 3rd of each month, and a booking on 31 March. The manager adds the flag if the import asks
+# for it, and no row counts twice: 60 in January and in February, and (1 + 2) × 60 in March.
+date_flag_is_added_on_request() {
+	set_price '60 EUR per hour' hours
+	if ! import_hours berg,03/01/YYYY,1 berg,03/02/YYYY,1 berg,03/03/YYYY,1 berg,31/03/YYYY,2 2>refusal; then
+		grep -e --date-order refusal
+		import_sheet --measure hours=Hours --date-order dmy
+	fi
+	want "$(charges)" '01=60 02=60 03=180'
+}
+example date_flag_is_added_on_request
+
 # Long decimals
 
 long_decimal() {

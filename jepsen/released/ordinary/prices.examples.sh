@@ -71,6 +71,10 @@ instrument_hour         | 40 USD per instrument hour | minutes=90         | 60.0
 half_an_hour_is_billed  | 40 USD per hour            | hours=1.5          | 60.00
 gpu_day_from_seconds    | 48 USD per GPU-day         | gpu_seconds=172800 | 96.00
 week_from_days          | 70 USD per week            | days=21            | 210.00
+# Measures that a queue could also use: 7.25 hours at 2, 900 million hours at 0.01, and 256 GiB for 720 hours at 0.005.
+quarter_of_a_gpu_hour   | 2 USD per GPU-hour         | gpu_hours=7.25       | 14.50
+year_of_a_supercomputer | 0.01 USD per core-hour     | core_hours=900000000 | 9000000.00
+month_of_byte_seconds   | 0.005 USD per GiB-hour     | memory_byte_seconds=712483534798848000 | 921.60
 # 100 hours at 0.04.
 slash_and_abbreviation  | 0.04 USD/CPU-hr            | core_seconds=360000 | 4.00
 # Half a year at 1200; a whole year at 730; 2 TB-years at 60.
@@ -253,3 +257,45 @@ external_customer_pays_more() {
 	want_cost 170.00
 }
 example external_customer_pays_more
+
+# 12 hours at 2.50. Programs that read the report and the export get a whole quantity without decimals.
+whole_gpu_hours_are_printed_whole() {
+	first_price '2.50 USD per GPU-hour' --metric gpu_hours
+	use gpu_hours=12
+	acquired usage report --resource "/resource/$EXAMPLE" --month "${day:0:7}" -o csv >report.csv
+	acquired usage export /project/lab --format focus --month "${day:0:7}" >focus.csv
+	want "$(grep -c ',12,GPU-hour,' report.csv)" 1
+	want "$(grep "/resource/$EXAMPLE," focus.csv | grep -c '^30\.00,.*,12,GPU-hour,')" 1
+}
+example whole_gpu_hours_are_printed_whole
+
+# A set-up script runs again after usage, and adds no version: 100 + 200 hours at 0.03.
+script_sets_the_same_price_again() {
+	first_price '0.03 USD per core-hour' --metric core_hours
+	use core_hours=100
+	set_price '0.03 USD per core-hour' --metric core_hours --revenue /account/revenue
+	use core_hours=200
+	want_cost 9.00
+	want "$(acquired price show "$EXAMPLE" -o json | jq '.plans | length')" 1
+}
+example script_sets_the_same_price_again
+
+# The price comes before the queue: 16 cores for 5 hours at 0.03.
+queue_uses_a_plan_for_core_hours() {
+	first_price '0.03 USD per core-hour' --metric core_hours
+	want_quote 2.40 --cores 16 --time 5h
+}
+example queue_uses_a_plan_for_core_hours
+
+# A used plan refuses a fraction, and the admin does what the refusal says: 10 + 2.5 hours at 2.
+refused_fraction_moves_to_a_new_plan() {
+	first_plan '{name: gpu_hours, unit: GPU-hour, function: sum, prices: {USD: 2}}'
+	use gpu_hours=10
+	want_refusal 'digits: 6' use gpu_hours=2.5
+	acquired price show "$EXAMPLE" -o yaml | sed 's/name: basic/name: exact/; s/digits: 0/digits: 6/' >plan.yaml
+	acquired price put plan.yaml
+	sed -i 's/"basic"/"exact"/' records.jsonl
+	acquired usage submit records.jsonl
+	want_cost 25.00
+}
+example refused_fraction_moves_to_a_new_plan

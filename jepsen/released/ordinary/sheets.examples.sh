@@ -184,6 +184,14 @@ three_decimals_of_a_program  | 75.00  | lab,YYYY-03-02,1.250
 # 1250 hours, and 1250.5.
 german_thousands             | 75000.00 | lab;YYYY-03-02;1.250 | --decimal=comma
 english_thousands            | 75030.00 | lab,YYYY-03-02,"1,250.5"
+# One line settles the order of dates. Start and end of one booking have the same order: 3 February to 31 March in the third.
+only_booking_is_american     | 120.00 | lab,3/17/YYYY 2:30 PM,2
+only_booking_runs_overnight  | 480.00 | Lab,From,Date,Hours\nlab,12/03/YYYY 22:00,13/03/YYYY 06:00,8 | --map=start=From
+only_booking_spans_months    | 600.00 | Lab,From,Date,Hours\nlab,03/02/YYYY,31/03/YYYY,10 | --map=start=From
+# 1 + 2 + 4 hours in March, and 8 on 3 April.
+late_february_settles_march  | 420.00 | lab,2/27/YYYY,16\nlab,3/2/YYYY,1\nlab,3/9/YYYY,2\nlab,3/12/YYYY,4\nlab,4/3/YYYY,8
+# The last booking happens to be the sum of the others: 1 + 2 + 3 hours.
+last_sample_is_total_rna     | 360.00 | Lab,Date,Hours,Sample\nlab,YYYY-03-02,1,mRNA\nlab,YYYY-03-03,2,DNA\nlab,YYYY-03-04,3,Total RNA
 END
 
 # hours_are_billed AMOUNT ROWS sets the price without a file, and checks the bill, which has whole cents.
@@ -210,6 +218,8 @@ rows_contradict_the_order    | 2 | lab,04/03/YYYY,2\nlab,25/03/YYYY,1\nlab,03/26
 last_booking_lacks_its_date  | 4 | lab,YYYY-03-02,1\nlab,YYYY-03-03,1\nlab,,2
 thousands_or_decimals        | 2 | lab;YYYY-03-02;1.000
 hours_are_not_seconds        | 2 | lab,YYYY-03-02,03:30:00
+american_date_among_british  | 2 | lab,02/03/YYYY,2\nlab,03/17/YYYY,1\nlab,09/03/YYYY,1
+german_totals_have_a_date    | 4 | Lab;Date;Hours;Text\nlab;02.03.YYYY;2;\nlab;04.03.YYYY;1,5;\nlab;31.03.YYYY;3,5;Gesamt
 END
 
 # second_import_costs AMOUNT ROWS ROWS FLAG...
@@ -225,6 +235,23 @@ sheet_has_grown              | 180.00 | lab,YYYY-03-02,2 | lab,YYYY-03-02,2\nlab
 sheet_grows_above_its_totals | 180.00 | lab,25/03/YYYY,2\nTotal,,2 | lab,25/03/YYYY,2\nlab,04/03/YYYY,1\nTotal,,3
 saved_again_in_another_style | 180.00 | lab,YYYY-03-04,2\nlab,YYYY-03-25,1 | lab;25.03.YYYY;1\nlab;04.03.YYYY;2
 note_is_added_under_an_id    | 180.00 | Id,Lab,Date,Hours\n1,lab,YYYY-03-02,2 | Id,Lab,Date,Hours,Note\n1,lab,YYYY-03-02,2,paid\n2,lab,YYYY-03-02,1, | --map=id=Id
+END
+
+# hours_and_help_cost AMOUNT ROWS FLAG... An hour costs 60, and a minute of help 2.
+hours_and_help_cost() {
+	first_price "$EXAMPLE" '60 USD per hour' --metric hours
+	acquired price set "$EXAMPLE" '2 USD per minute' --metric staff_minutes
+	import_hours "Lab,Date,Hours,Help,Machine\n$2" --measure staff_minutes=Help "${@:3}"
+	want_cost "$EXAMPLE" "$1"
+}
+table hours_and_help_cost <<'END'
+# Nobody needed help. 2 + 1.5 hours, and a month in which both bookings were cancelled.
+totals_of_an_unused_column   | 210.00 | lab,YYYY-03-02,2,0,Laser\nlab,YYYY-03-03,1.5,0,Lathe\nTotal,,3.5,0,
+totals_of_an_idle_month      | 0.00   | lab,YYYY-03-02,0,0,Laser\nlab,YYYY-03-03,0,0,Lathe\nTotal,,0,0,
+# The spreadsheet adds up thirds of an hour, but saves two decimals: 0.33 + 1.33 hours.
+totals_of_rounded_hours      | 99.60  | lab,YYYY-03-02,0.33,0,Laser\nlab,YYYY-03-03,1.33,0,Lathe\nTotal,,1.67,0,
+# Summa makes vinyl cutters. Only the help adds up: 4 hours, and 30 minutes.
+last_machine_is_a_summa      | 300.00 | lab,YYYY-03-02,1.5,0,Laser\nlab,YYYY-03-03,2,15,Lathe\nlab,YYYY-03-04,0.5,15,Summa
 END
 
 # saved_through COMMAND...: 2 hours cost 120 in any encoding.
@@ -287,6 +314,24 @@ award_is_a_third_of_1000     | 333.33 2091-01-01  | Project,Amount,End\n@,333.33
 awards_settle_their_order    | 100.00 2090-03-05, 200.00 2091-01-01 | Project,Amount,End\n@,100,04/03/2090\n@,200,31/12/2090
 awards_end_in_totals         | 100.00 2090-07-01, 200.00 2091-01-01 | Project,Amount,End\n@,100,2090-06-30\n@,200,2090-12-31\n,300,
 END
+
+# periods_are PERIODS ROWS checks the first day of each allocation, and the day after its last.
+periods_are() {
+	import_project --allocations "Project,Amount,Start,End\n$2"
+	acquired allocation list "/project/$EXAMPLE" -o json >awards.json
+	want "$(jq -r '[.allocations[] | "\(.start[:10]) \(.end[:10])"] | sort | join(", ")' awards.json)" "$1"
+}
+table periods_are <<'END'
+# One line settles the order of dates. Start and end of one award have the same order.
+only_award_is_a_fiscal_year  | 2090-04-01 2091-04-01 | @,100,01/04/2090,31/03/2091
+only_award_is_for_one_month  | 2090-06-01 2090-07-01 | @,100,6/1/2090,6/30/2090
+only_award_is_a_fall_term    | 2090-09-12 2090-12-21 | @,100,09/12/2090,12/20/2090
+first_award_settles_the_next | 2090-10-01 2091-10-01, 2091-10-01 2092-04-06 | @,100,01/10/2090,30/09/2091\n@,200,01/10/2091,05/04/2092
+END
+
+# Three awards end in September, and the last was typed with the month first.
+example american_end_among_british want_refusal 'sheet.csv:2 +error' \
+	import_project --allocations 'Project,Amount,End\n@,100,01/09/2090\n@,200,08/09/2090\n@,300,09/15/2090'
 
 example last_award_lacks_its_end want_refusal 'sheet.csv:3 +error' import_project --allocations 'Project,Amount,End\n@,100,2090-12-31\n@,100,'
 
