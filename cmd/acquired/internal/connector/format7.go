@@ -19,11 +19,7 @@ import (
 // record of that, so these functions infer it from the order of Slurm's association ids.
 
 // reportCopiedPrivileges names the members who may have such a copy. It leaves out those whom an import found in Slurm.
-func (r *round) reportCopiedPrivileges(ctx context.Context) error {
-	ids, err := ReadAssociationIDs(ctx, r.cluster)
-	if err != nil {
-		return err
-	}
+func (r *round) reportCopiedPrivileges(ctx context.Context, ids AssociationIDs) error {
 	for _, p := range r.layout.projects {
 		if !r.saved.isManaged(p.account) {
 			continue

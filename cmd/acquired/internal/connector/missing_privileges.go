@@ -1,7 +1,6 @@
 package connector
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -134,18 +133,14 @@ func (r *round) noteOnPrivileges(user *association, p *peers) string {
 		where += ` partition='""'` // see modifyCalls
 	}
 	set := strings.Join(missing, " ")
-	return fmt.Sprintf("%s lacks %s, which all other users of %s have. To grant that, run: sacctmgr modify user where %s set %s",
+	return fmt.Sprintf("%s lacks %s, which all other users of %s have. Set that on the account, or grant it to this user with: sacctmgr modify user where %s set %s",
 		user.key, strings.Replace(set, "QOS+=", "QOS=", 1), p.account, where, set)
 }
 
 // notesOnNewestMembers returns the notes on the user whom each account got last. A running connector adds a
-// member within seconds, so a plan would otherwise hardly ever have the note.
-func (r *round) notesOnNewestMembers(ctx context.Context) ([]string, error) {
-	ids, err := ReadAssociationIDs(ctx, r.cluster)
-	if err != nil {
-		return nil, err
-	}
-	var notes []string
+// member within seconds, so a plan would otherwise hardly ever have the note. It looks no further back:
+// the ids do not tell members who joined together from all the students who came after a professor.
+func (r *round) notesOnNewestMembers(ids AssociationIDs) (notes []string) {
 	for _, p := range r.layout.projects {
 		users := r.accounts.usersByAge(p.account, ids)
 		if len(users) == 0 {
@@ -162,5 +157,5 @@ func (r *round) notesOnNewestMembers(ctx context.Context) ([]string, error) {
 			}
 		}
 	}
-	return notes, nil
+	return notes
 }

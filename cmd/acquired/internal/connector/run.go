@@ -70,8 +70,12 @@ func MakePlan(ctx context.Context, cluster *client.Client, config Config) (*Plan
 	}
 	plan := &Plan{Cluster: r.cluster, Changes: []*Change{}, Notes: []string{}, UnfundedJobs: []UnfundedJob{}}
 	if !r.layout.observing {
+		ids, err := ReadAssociationIDs(ctx, r.cluster)
+		if err != nil {
+			return nil, err
+		}
 		// First, because planning marks the accounts that are about to be managed.
-		if err := r.reportCopiedPrivileges(ctx); err != nil {
+		if err := r.reportCopiedPrivileges(ctx, ids); err != nil {
 			return nil, err
 		}
 		r.recent = time.Unix(0, r.position.UntilUnixNanos) // jobs that ended earlier are charged
@@ -81,11 +85,7 @@ func MakePlan(ctx context.Context, cluster *client.Client, config Config) (*Plan
 		}
 		plan.Changes = append(plan.Changes, changes.all()...)
 		plan.UnfundedJobs = r.unfundedJobs()
-		notes, err := r.notesOnNewestMembers(ctx)
-		if err != nil {
-			return nil, err
-		}
-		plan.Notes = append(plan.Notes, notes...)
+		plan.Notes = append(plan.Notes, r.notesOnNewestMembers(ids)...)
 		for _, c := range plan.Changes {
 			if c.note != "" {
 				plan.Notes = append(plan.Notes, c.note)
