@@ -22,8 +22,8 @@ import (
 // Measure is the measure that the plan charges for.
 const Measure = provision.SlurmMeasure
 
-// connector keeps one Slurm cluster in step with acquired. All it remembers only saves work or
-// log lines: it can be killed at any time.
+// connector keeps one Slurm cluster in step with acquired. All it remembers only saves work,
+// waiting time or log lines: it can be killed at any time.
 type connector struct {
 	Config
 	client  *client.Client
@@ -42,6 +42,10 @@ type connector struct {
 	rescanAt time.Time
 	// lastLimits has the gates after the last round.
 	lastLimits map[associationKey]lastLimit
+	// lastGates has the latest sizing of each gate.
+	lastGates map[gateID]*gate
+	// turnsStart is the time from which turnAt counts, in seconds since 1970, or 0.
+	turnsStart int64
 	// noCoordinators has the blocked users who are known not to coordinate their accounts.
 	noCoordinators map[associationKey]bool
 	// problems are those of the last round, which have been logged.
@@ -54,7 +58,7 @@ func newConnector(config Config, c *client.Client, log *slog.Logger) (*connector
 	host, err := os.Hostname()
 	return &connector{
 		Config: config, client: c, log: log, metrics: newMetrics(), name: host + "/" + strconv.Itoa(os.Getpid()),
-		reported: make(map[string]reported), lastLimits: make(map[associationKey]lastLimit),
+		reported: make(map[string]reported), lastLimits: make(map[associationKey]lastLimit), lastGates: make(map[gateID]*gate),
 	}, err
 }
 

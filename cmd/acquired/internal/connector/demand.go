@@ -13,8 +13,14 @@ import (
 // settleTime is how long Slurm can take to try a job against a new limit.
 const settleTime = 2 * time.Minute
 
+// gateID tells apart the two gates that an association can be: of its payer, and of a member's cap.
+type gateID struct {
+	key   associationKey
+	ofCap bool
+}
+
 // newGate returns nil for an association that slurmctld does not know yet.
-func (r *round) newGate(a *association) *gate {
+func (r *round) newGate(a *association, ofCap bool) *gate {
 	sh, known := r.shares[a.key]
 	if !known || a.planned {
 		return nil
@@ -22,7 +28,15 @@ func (r *round) newGate(a *association) *gate {
 	if sh.limit != unset && (a.billing == unset || a.billing > sh.limit) {
 		sh.limit = min(a.billing, maxQuantity) // slurmctld is about to get it
 	}
-	return &gate{key: a.key, share: sh, settled: time.Since(r.lastLimits[a.key].setAt) > settleTime}
+	g := &gate{key: a.key, share: sh, settled: time.Since(r.lastLimits[a.key].setAt) > settleTime}
+	id := gateID{a.key, ofCap}
+	if r.Once || r.dryRun {
+		g.widened = unknownRoom
+	} else if last := r.lastGates[id]; last != nil {
+		g.widened = last.widened
+	}
+	r.lastGates[id] = g
+	return g
 }
 
 // gateOf returns the gate through which the jobs of an association pass, or nil.
@@ -91,9 +105,9 @@ func (r *round) cappedMembers(current turn) (capped []*cappedMember) {
 	for _, p := range r.layout.projects {
 		for m, associations := range r.layout.capGates(p) {
 			c := &cappedMember{member: m}
-			c.turn = turn{uncappedTurn, current.hour} // nobody else can use a member's cap
+			c.turn = current.forCap()
 			for _, a := range associations {
-				if g := r.newGate(a); g != nil {
+				if g := r.newGate(a, true); g != nil {
 					gates[a.key], c.gates = g, append(c.gates, g)
 				}
 			}
@@ -179,7 +193,7 @@ func (r *round) payerDemands(current turn) map[*project]*demand {
 	}
 	gates := make(map[associationKey]*gate)
 	for _, key := range slices.SortedFunc(maps.Keys(r.gates), compareKeys) {
-		if g, d := r.newGate(r.accounts.find(key)), demands[r.gates[key]]; g != nil && d != nil {
+		if g, d := r.newGate(r.accounts.find(key), false), demands[r.gates[key]]; g != nil && d != nil {
 			gates[key], d.gates = g, append(d.gates, g)
 		}
 	}

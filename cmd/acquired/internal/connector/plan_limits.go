@@ -23,7 +23,7 @@ type lastLimit struct {
 func (r *round) planLimits(ctx context.Context, c *changes) error {
 	limited := r.keepBillingLimits()
 	r.reportIgnoredCaps()
-	current := turnAt(r.at, r.jobs)
+	current := r.turnAt(r.at, r.jobs)
 	ranges := r.sizeCaps(current)
 	sizings, err := r.resizeAllowances(ctx, current)
 	if err != nil {
@@ -236,6 +236,7 @@ func (r *round) wasTamperedWith(ctx context.Context, key associationKey) bool {
 // planLimitsBack puts back the billing limits of the associations that are no gates any more.
 func (r *round) planLimitsBack(c *changes, limited map[associationKey]bool) {
 	maps.DeleteFunc(r.lastLimits, func(key associationKey, _ lastLimit) bool { return !limited[key] })
+	maps.DeleteFunc(r.lastGates, func(id gateID, _ *gate) bool { return !limited[id.key] })
 	for _, key := range r.saved.keys() {
 		o := r.saved.originals[key]
 		if limited[key] || !o.has(billingLimit) {

@@ -2,6 +2,7 @@ package connector
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
@@ -33,18 +34,39 @@ type turn struct {
 	hour int64
 }
 
-// turnAt counts the hours from the submission of the oldest job that shares room. That needs no memory, so a
-// restart changes nothing. Jobs that wait for money count too: one that exceeds another limit of its account
-// shows the two reasons in alternate rounds, and would interrupt every turn.
-func turnAt(now time.Time, jobs []job) turn {
-	oldest := now.Unix()
+// forCap returns the turn under a member's cap. Nobody else can use it, so no half is left for others. But her own
+// jobs may need the release.
+func (t turn) forCap() turn {
+	if t.percent == cappedTurn {
+		t.percent = uncappedTurn
+	}
+	return t
+}
+
+// takesTurns reports whether a job keeps the hours running. One that waits for money counts too: if it exceeds
+// another limit of its account, it shows the two reasons in alternate rounds, and would interrupt every turn.
+func (j *job) takesTurns() bool { return j.sharesRoom() || j.pending() && j.reason == limitReason }
+
+// firstSubmission returns when the oldest of some jobs was submitted, or 0 if there are none.
+func firstSubmission(jobs []job, counts func(*job) bool) (first int64) {
 	for i := range jobs {
-		j := &jobs[i]
-		if j.sharesRoom() || j.pending() && j.reason == limitReason {
-			oldest = min(oldest, j.submit)
+		if j := &jobs[i]; counts(j) && (first == 0 || j.submit < first) {
+			first = j.submit
 		}
 	}
-	elapsed := now.Sub(time.Unix(oldest, 0)) % time.Hour
+	return first
+}
+
+// turnAt counts the hours from the submission of the oldest job that takes turns. It keeps that start while there
+// is any such job, because on a busy cluster the oldest one always has about the same age. If there is none, it
+// counts from the oldest eligible job, so that unknownRoom is still released.
+func (c *connector) turnAt(now time.Time, jobs []job) turn {
+	oldest := firstSubmission(jobs, (*job).takesTurns)
+	if oldest == 0 || c.turnsStart == 0 {
+		c.turnsStart = oldest
+	}
+	start := cmp.Or(c.turnsStart, firstSubmission(jobs, (*job).eligible), now.Unix())
+	elapsed := now.Sub(time.Unix(start, 0)) % time.Hour
 	hour := now.Add(-elapsed).Unix()
 	switch {
 	case elapsed < uncappedTurnBegins:
@@ -116,22 +138,14 @@ func (s *sizing) fundSharedRoom(amount int64) {
 }
 
 // shareRoom adds room for one task of the most expensive job that fits an amount. It funds all that fit.
+// A free job needs a minute too: gate.hasFreeJob would open a limit that has no money behind it.
 func (g *gate) shareRoom(jobs []*pendingJob, amount int64) {
-	g.hasSharingJob = true
 	for _, j := range jobs {
 		j.taskCost = j.costWithin(amount)
-		if j.taskCost == 0 {
-			j.funded, g.hasFreeJob = j.wanted, true
-		}
 		if j.wanted > 0 && j.minuteCost() <= amount {
-			j.funded = max(j.funded, 1)
+			j.funded = 1
 			g.shared = max(g.shared, j.minuteCost())
 		}
 	}
 	g.queued += g.shared
-}
-
-// releasesRoom reports whether a gate must give up the headroom that its eligible jobs do not need.
-func (s *sizing) releasesRoom(g *gate) bool {
-	return s.turn.percent == releaseTurn && g.hasSharingJob && len(g.refused) == 0
 }

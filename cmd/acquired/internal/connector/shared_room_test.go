@@ -13,14 +13,18 @@ import (
 // modelFunds are the funds that all projects of a model share. Like the costs of its jobs, they are in minutes.
 const modelFunds = 100
 
-// fundsModel runs a round each minute, with Slurm's rule for starting a job. Rounds remember nothing, as after a
-// restart. A job that starts ends at once and is refunded, so the funds never change.
+// fundsModel runs a round each minute, with Slurm's rule for starting a job. A job that starts ends at once
+// and is refunded, so the funds never change.
 type fundsModel struct {
 	t        *testing.T
 	now      time.Time
 	ahead    int64
 	projects []*modelProject
 	jobs     []*modelJob
+	// connector is a running one, or one for each round as with --once.
+	connector *connector
+	// ofCap makes the funds a member's cap.
+	ofCap bool
 }
 
 type modelProject struct {
@@ -35,19 +39,34 @@ type modelJob struct {
 	gate    int
 	// canStart means that it needs only money, whatever its reason says.
 	canStart bool
+	// realCost is what Slurm takes it to cost, if that is more than squeue says.
+	realCost int64
 }
 
 func newFundsModel(t *testing.T, random *rand.Rand, projects, gates int) *fundsModel {
 	m := &fundsModel{t: t, now: time.Unix(1_800_000_000+random.Int64N(1e6), 0)}
+	m.restart(random.IntN(2) == 0)
 	for i := range projects {
 		m.projects = append(m.projects, &modelProject{name: strconv.Itoa(i), shares: make([]share, gates)})
 	}
 	return m
 }
 
+func (m *fundsModel) restart(once bool) {
+	c, err := newConnector(Config{Once: once}, nil, nil)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	m.connector = c
+}
+
+func (m *fundsModel) cancel(j *modelJob) {
+	m.jobs = slices.DeleteFunc(m.jobs, func(other *modelJob) bool { return other == j })
+}
+
 func (m *fundsModel) submit(project, gate int, reason string, cost int64, canStart bool) *modelJob {
 	queued := job{state: "PENDING", reason: reason, cost: 60 * cost, submit: m.now.Unix()}
-	j := &modelJob{queued, m.projects[project], gate, canStart}
+	j := &modelJob{job: queued, project: m.projects[project], gate: gate, canStart: canStart}
 	m.jobs = append(m.jobs, j)
 	return j
 }
@@ -67,7 +86,9 @@ func (m *fundsModel) stateOf(p *modelProject) *pb.AllowanceState {
 func (m *fundsModel) size(p *modelProject, current turn) *sizing {
 	d := &demand{turn: current}
 	for i, sh := range p.shares {
-		d.gates = append(d.gates, &gate{key: associationKey{user: strconv.Itoa(i)}, share: sh})
+		a := &association{key: associationKey{account: p.name, user: strconv.Itoa(i)}, billing: sh.limit}
+		r := &round{connector: m.connector, snapshot: &snapshot{shares: map[associationKey]share{a.key: sh}}}
+		d.gates = append(d.gates, r.newGate(a, m.ofCap))
 	}
 	for _, j := range m.jobs {
 		if j.project == p {
@@ -82,7 +103,13 @@ func (m *fundsModel) round() {
 	for _, j := range m.jobs {
 		queue = append(queue, j.job)
 	}
-	current := turnAt(m.now, queue)
+	if m.connector.Once {
+		m.restart(true)
+	}
+	current := m.connector.turnAt(m.now, queue)
+	if m.ofCap {
+		current = current.forCap()
+	}
 	sizings := make(map[*modelProject]*sizing)
 	for _, p := range m.projects {
 		sizings[p] = m.size(p, current)
@@ -104,7 +131,16 @@ func (m *fundsModel) round() {
 			m.t.Fatalf("jobs can start that cost %d, and %d is held", widest, p.held)
 		}
 	}
-	m.jobs = slices.DeleteFunc(m.jobs, func(j *modelJob) bool { return j.canStart && j.cost <= j.project.shares[j.gate].headroom() })
+	m.jobs = slices.DeleteFunc(m.jobs, func(j *modelJob) bool {
+		fits := max(j.cost, j.realCost, 60) <= j.project.shares[j.gate].headroom()
+		if j.realCost > 0 {
+			j.reason = limitReason
+			if fits {
+				j.reason = "Resources"
+			}
+		}
+		return j.canStart && fits
+	})
 	m.now = m.now.Add(time.Minute)
 }
 
@@ -138,6 +174,7 @@ func TestAJobWithAHiddenReasonStarts(t *testing.T) {
 			m.submit(0, 0, "Dependency", 1+random.Int64N(2*modelFunds), false)
 		}
 		m.wantStart(m.submit(0, 0, "PartitionConfig", 1+random.Int64N(modelFunds/2), true), 1)
+		m.wantStart(m.submit(0, 0, "PartitionConfig", 0, true), 1)
 		m.run(random.IntN(120))
 		m.wantStart(m.submit(0, 0, "PartitionConfig", 1+random.Int64N(modelFunds), true), 51)
 	})
@@ -148,13 +185,112 @@ func TestStuckJobsDelayAnotherProjectByLessThanAnHour(t *testing.T) {
 	forEachSeed(t, func(t *testing.T, random *rand.Rand) {
 		gates := 1 + random.IntN(3)
 		m := newFundsModel(t, random, 4, gates)
-		m.submit(1, random.IntN(gates), "PartitionDown", 5, false) // sizing.widen keeps the room of its gate
+		m.submit(1, random.IntN(gates), "PartitionDown", 5, false) // sizing.widen could keep the room of its gate
 		for range 1 + random.IntN(10) {
-			m.submit(1+random.IntN(3), random.IntN(gates), "PartitionTimeLimit", 1+random.Int64N(modelFunds), false)
+			cost := random.Int64N(modelFunds+1) * min(1, random.Int64N(4)) // some are free
+			stuck := m.submit(1+random.IntN(3), random.IntN(gates), "PartitionTimeLimit", cost, false)
 			m.run(random.IntN(30))
+			if random.IntN(2) == 0 {
+				m.cancel(stuck)
+			}
+			if random.IntN(4) == 0 {
+				m.restart(m.connector.Once)
+			}
 		}
 		m.wantStart(m.submit(0, random.IntN(gates), "None", 1+random.Int64N(modelFunds-5), true), 54)
 	})
+}
+
+func TestTheRoomOfACancelledJobIsReleased(t *testing.T) {
+	forEachSeed(t, func(t *testing.T, random *rand.Rand) {
+		m := newFundsModel(t, random, 1, 1)
+		m.ahead = 10
+		m.submit(0, 0, "Priority", 5, false)
+		sharing := m.submit(0, 0, "Dependency", 45, false)
+		m.run(1 + random.IntN(120))
+		m.cancel(sharing)
+		if random.IntN(2) == 0 {
+			m.restart(m.connector.Once)
+		}
+		m.run(2)
+		for i := 0; m.connector.Once && i < 50 && m.projects[0].held > 60*15; i++ {
+			m.round()
+		}
+		if held := m.projects[0].held; held > 60*15 {
+			t.Errorf("%d minutes are held, want the other job's 5 and a tenth of the rest", held/60)
+		}
+	})
+}
+
+func TestAWidenedJobKeepsItsRoom(t *testing.T) {
+	forEachSeed(t, func(t *testing.T, random *rand.Rand) {
+		m := newFundsModel(t, random, 1, 1)
+		m.ahead = 10 * random.Int64N(2)
+		wide := m.submit(0, 0, limitReason, 5, false)
+		wide.realCost = 60 * (20 + random.Int64N(60))
+		m.run(6)
+		m.submit(0, 0, "Dependency", 1+random.Int64N(modelFunds), false)
+		minutes := 180
+		if m.connector.Once {
+			minutes = 44 // until the release
+		}
+		for minute := range minutes {
+			if m.round(); wide.reason != "Resources" {
+				t.Fatalf("after %d minutes, a job of %d has the limit %d", minute, wide.realCost/60, m.projects[0].shares[0].limit)
+			}
+		}
+	})
+}
+
+func TestAStuckJobDoesNotFillAMembersCapForGood(t *testing.T) {
+	forEachSeed(t, func(t *testing.T, random *rand.Rand) {
+		m := newFundsModel(t, random, 1, 2)
+		m.ofCap, m.ahead = true, 100
+		m.submit(0, 0, "PartitionTimeLimit", 80, false)
+		m.run(random.IntN(120))
+		wide := m.submit(0, 1, limitReason, 5, true)
+		wide.realCost = 60 * (21 + random.Int64N(70))
+		m.wantStart(wide, 60)
+	})
+}
+
+func TestTurnsAdvanceOnABusyCluster(t *testing.T) {
+	forEachSeed(t, func(t *testing.T, random *rand.Rand) {
+		m := newFundsModel(t, random, 2, 1)
+		m.restart(false)
+		sharing := m.submit(0, 0, "Dependency", 45, false)
+		m.round()
+		waiting := m.submit(1, 0, "None", 70, true)
+		for range 51 { // the oldest sharing job never gets older
+			m.cancel(sharing)
+			sharing = m.submit(0, 0, "Dependency", 45, false)
+			m.round()
+		}
+		m.wantStart(waiting, 1)
+	})
+}
+
+func TestAFreeSharingJobOpensNoLimitWithoutFunds(t *testing.T) {
+	for _, percent := range []int64{cappedTurn, uncappedTurn, releaseTurn} {
+		g := &gate{share: share{used: 10_000_000}}
+		d := &demand{gates: []*gate{g}, turn: turn{percent: percent}}
+		d.addJob(&pendingJob{job: &job{state: "PENDING", reason: "PartitionTimeLimit"}, gate: g, wanted: 1})
+		state := &pb.AllowanceState{}
+		if got := newSizing("", d, state, 10).limits(state)[g.key]; got != (limitRange{}) {
+			t.Errorf("%d%%: got %+v, want the limit 0", percent, got)
+		}
+	}
+}
+
+func TestTurnsStartAgainOnceNoJobTakesThem(t *testing.T) {
+	c, start := &connector{}, time.Unix(1_800_000_123, 0)
+	c.turnAt(start, []job{{state: "PENDING", reason: "Dependency", submit: start.Unix()}})
+	c.turnAt(start.Add(time.Minute), nil)
+	later := start.Add(55 * time.Minute)
+	got := c.turnAt(later, []job{{state: "PENDING", reason: "Dependency", submit: later.Unix()}})
+	if want := (turn{cappedTurn, later.Unix()}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
 }
 
 func TestProjectsAndGatesTakeTurnsWithExpensiveJobs(t *testing.T) {
@@ -199,7 +335,7 @@ func TestTurnsCountFromTheOldestJob(t *testing.T) {
 			{state: "PENDING", reason: reason, submit: submitted},
 		}
 		for age, want := range map[int64]int64{-5: 50, 0: 50, 2399: 50, 2400: 100, 2999: 100, 3000: 0, 3599: 0, 3600: 50, 86400 + 2400: 100} {
-			if got := turnAt(time.Unix(submitted+age, 0), jobs); got.percent != want {
+			if got := new(connector).turnAt(time.Unix(submitted+age, 0), jobs); got.percent != want {
 				t.Errorf("%s, after %d s: got %d%%, want %d%%", reason, age, got.percent, want)
 			}
 		}

@@ -18,6 +18,9 @@ import (
 // maxListed is how many waiting jobs of a payer the cluster stores.
 const maxListed = 20
 
+// unknownRoom is gate.widened for a process that runs only once, and so cannot tell what a gate's headroom is for.
+const unknownRoom = maxQuantity
+
 // gate is the state of a gate in one sizing.
 type gate struct {
 	key   associationKey
@@ -33,9 +36,10 @@ type gate struct {
 	refused []*pendingJob
 	// hasFreeJob means that a job which costs nothing is pending.
 	hasFreeJob bool
-	// shared is the part of queued for the jobs that share room. hasSharingJob is set even if they get none.
-	shared        int64
-	hasSharingJob bool
+	// shared is the part of queued for the jobs that share room.
+	shared int64
+	// widened is the headroom that widen has found the eligible jobs to need, or 0. It begins with the last round's.
+	widened int64
 }
 
 // demand is what the jobs of one payer need.
@@ -138,9 +142,13 @@ func (s *sizing) fundPending(free int64) {
 
 // widen handles jobs that cost more than squeue says. If Slurm refuses one that seems to fit, it doubles
 // the headroom, and keeps it until the job has started. A job that all the funds do not fit is unfunded.
+// It keeps only the headroom that it has added itself, or that of a sharing job would outlast the job.
 func (s *sizing) widen(g *gate, free, usable int64) {
 	room, most := min(g.share.headroom(), usable), free-(s.queued-g.queued)
-	if g.queued == g.shared || room < g.queued || s.releasesRoom(g) {
+	own, widened := g.queued-g.shared, g.widened
+	g.widened = 0
+	releases := widened == unknownRoom && s.turn.percent == releaseTurn && len(g.refused) == 0
+	if own == 0 || room < own || releases {
 		return
 	}
 	if g.settled && g.share.limit != unset && room >= most-most/64-120 { // limits are rounded, and usage decays
@@ -148,10 +156,15 @@ func (s *sizing) widen(g *gate, free, usable int64) {
 			j.funded = 0
 		}
 	}
+	room = min(room, max(widened, own+g.ahead))
 	if len(g.refused) > 0 {
 		room *= 2
 	}
-	if room = min(room, most); room > g.queued+g.ahead {
+	room = min(room, most)
+	if room > own+g.ahead {
+		g.widened = room
+	}
+	if room > g.queued+g.ahead {
 		s.queued, s.ahead = s.queued+room-g.queued, s.ahead-g.ahead
 		g.queued, g.ahead = room, 0
 	}

@@ -104,12 +104,13 @@ func TestLimitsStayWithinTheAllowance(t *testing.T) {
 
 func TestHeadroomGrowsForAJobThatCostsMoreThanItSays(t *testing.T) {
 	var sh share
+	var widened int64
 	state := &pb.AllowanceState{Funds: 6000}
 	for round, want := range []int64{10, 20, 40, 80, 100, 100} {
-		g := &gate{share: sh, settled: true}
+		g := &gate{share: sh, settled: true, widened: widened}
 		j := &pendingJob{job: &job{cost: 600, reason: limitReason}, gate: g, wanted: 1, elsewhere: maxQuantity}
 		s := newSizing("", &demand{gates: []*gate{g}, pending: []*pendingJob{j}}, state, 0)
-		state.Held, state.Usable = s.size.Want, s.size.Want
+		state.Held, state.Usable, widened = s.size.Want, s.size.Want, g.widened
 		if sh.limit = s.limits(state)[g.key].least; sh.limit != want {
 			t.Fatalf("got the limit %d, want %d", sh.limit, want)
 		}
