@@ -40,6 +40,8 @@ type place struct {
 	given []string
 	// storesOnly is set in the output folder of a run whose submitter has left the project: see former_member.go.
 	storesOnly bool
+	// formerMembersRun is the share of that run.
+	formerMembersRun *command.RunShare
 }
 
 // locate resolves a path, and requires permissions on it.

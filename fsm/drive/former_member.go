@@ -8,6 +8,9 @@ import (
 // A run whose submitter has left a project can still store files in its output folder. It cannot read, list, move
 // or remove any.
 
+// ownFilesOnlyFormat is the first format in which some of these runs can replace only their own job's files.
+const ownFilesOnlyFormat = 9
+
 // locateAsFormerMember finds the output folder of a run as if its submitter still had the roles with which it
 // started. The present clauses, grants and denials decide.
 func (a *Access) locateAsFormerMember(run command.RunShare) (place, error) {
@@ -30,6 +33,34 @@ func (a *Access) hasStoredResult(p *place) bool {
 	}
 	c, ok := p.findFile(a.r)
 	return ok && a.is(c.last().current.by)
+}
+
+// checkMayReplace lets a former member's run replace a file that its job did not store only if the project still
+// wants its results. That is not so once the job is cancelled. Nor is it known for a job of another project, which
+// the drive's managers can neither see nor cancel.
+//
+// The detail own_files_only makes a worker store the results in a subfolder. A worker of format 8 skips the file
+// that the detail path names, and fails the job.
+func (e *edit) checkMayReplace(p *place) error {
+	run := p.formerMembersRun
+	if run == nil || e.tx.Format < ownFilesOnlyFormat {
+		return nil
+	}
+	var cause, explanation string
+	switch {
+	case !p.drive.project.Covers(run.Project):
+		cause, explanation = "other_project", "does not belong to that project"
+	case run.IsCancelled:
+		cause, explanation = "cancelled", "was cancelled"
+	default:
+		return nil
+	}
+	c, isTaken := p.findFile(e.tx)
+	if !isTaken || run.HasStored(c.last().current.id) {
+		return nil
+	}
+	const refusal = "%s exists, and the job can replace only files that it stored itself: its submitter has left the drive's project, and the job %s"
+	return fault.Exists.New(refusal, p.text, explanation).With("path", p.text).With("own_files_only", cause)
 }
 
 func errStoresOnly() error {

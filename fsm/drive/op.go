@@ -123,6 +123,9 @@ func (e *edit) put(req *pb.PutFile) (command.ID, error) {
 	if err := to.checkFileName(); err != nil {
 		return none, err
 	}
+	if err := e.checkMayReplace(&to); err != nil {
+		return none, err
+	}
 	if to.drive.root != u.drive {
 		if err := e.checkLeaving(u.drive, &to); err != nil {
 			return none, err

@@ -49,7 +49,7 @@ func (a *Access) enterRunShare(p *place, run command.RunShare) error {
 	at, err := (&Access{r: a.r, now: a.now, caller: &run.Submitter}).locateForJob(run.Path, run.Write)
 	if err != nil && len(run.StartRoles) > 0 {
 		at, err = a.locateAsFormerMember(run)
-		p.storesOnly = true
+		p.storesOnly, p.formerMembersRun = true, &run
 	}
 	if err == nil {
 		p.base, err = at.find(a.r)

@@ -178,6 +178,9 @@ func (e *edit) begin(asked *pb.NewUpload, key string) (*pb.BegunUpload, error) {
 			return &pb.BegunUpload{}, nil
 		}
 	}
+	if err := e.checkMayReplace(&to); err != nil {
+		return nil, err
+	}
 	if err := cmp.Or(to.checkNotArchived(e.tx), e.checkPaid(&to.drive), to.drive.checkTier(e.tx, e.now, to.drive.tier)); err != nil {
 		return nil, err
 	}

@@ -158,6 +158,8 @@ func runShare(r kv.Reader, caller *command.Caller, now int64, id command.ID) (s 
 		s.Path, s.Write = o.output, true
 		if len(j.startRoles) > 0 && o.hasOutputDrive(r) {
 			s.StartRoles = j.startRoles
+			s.Project, s.IsCancelled = o.project, activeRun.stopping
+			s.HasStored = func(version command.ID) bool { return hasStored(r, activeRun.job, version) }
 		}
 	case shareNumber == imageShare:
 		s.Path = o.image

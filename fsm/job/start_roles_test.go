@@ -87,13 +87,13 @@ func refusalOf[T any](_ T, err error) error { return err }
 func TestAFormerMembersRunStoresItsResults(t *testing.T) {
 	t.Parallel()
 	for way, end := range waysToEnd {
-		for _, of := range []string{institute, ""} {
+		for of, names := range map[string][]string{institute: {"answer", "deep/new"}, "": {"new", "deep/new"}} {
 			spec := instituteJob(free, "")
 			spec.Project = of
 			r := startLeaversRun(t, newDeparture(t, way == "directory"), spec)
 			end(r.departure)
 			r.tick(2 * second)
-			for _, name := range []string{"answer", "deep/new"} {
+			for _, name := range names {
 				version, err := r.store(name, "42")
 				stored, _ := fsmtest.Ask(r.Operator, drive.Stat, &pb.StatFileRequest{Path: resultsFolder + "/" + name})
 				if err != nil || version == "" || stored.GetVersion() != version {
@@ -144,9 +144,8 @@ func TestAFormerMembersReclaimedRunStores(t *testing.T) {
 	if err := r.one.reclaim(r.run); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.store("answer", "42"); err != nil {
-		t.Error(err)
-	}
+	r.expectProtected("a new file", r.storeResult("new", "42"), "new", "")
+	r.expectProtected("the file of another", r.storeResult("answer", "42"), "answer", "other_project")
 }
 
 func TestAFormerMembersRunOnlyStores(t *testing.T) {

@@ -198,3 +198,14 @@ func earlierResults(r kv.Reader, id command.ID) (ranges []*pb.VersionRange) {
 	}
 	return ranges
 }
+
+// hasStored reports whether a run of a job has stored a file version. A version that is older than the job is not
+// its own, whatever a worker has reported.
+func hasStored(r kv.Reader, job, version command.ID) bool {
+	if version.Before(job) {
+		return false
+	}
+	return slices.ContainsFunc(transfersOf(r, job).versions, func(v versionRange) bool {
+		return v.index == version.Index && v.first <= version.Counter && version.Counter <= v.last
+	})
+}
