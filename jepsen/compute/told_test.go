@@ -89,7 +89,7 @@ func testFormerMember(s *site) {
 if test $ACQUIRED_RUN = 1; then echo half >out/partial; exit 1; fi
 touch %s/begun; until test -e %[1]s/go; do sleep 0.05; done
 echo new >out/table`, control)
-	id := s.submitAs("bo", script, "--in", folder+"/table", "--out", folder)
+	id := s.submitAs("bo", script, "--project", "lab", "--in", folder+"/table", "--out", folder)
 	s.wantEnd(id, "failed", "")
 	paid := s.paidRuns()
 	s.Run("job", "retry", id)

@@ -36,8 +36,8 @@ func TestWorkerAndFiles(t *testing.T) {
 		{"retry keeps its out", testRetryKeepsItsOut}, {"cancelled while storing", testCancelledWhileStoring},
 		{"around out", testAroundKeptOut}, {"blocked takeover", testBlockedTakeover}, {"full directory", testFullDirectory},
 		{"limits", testLimits}, {"free failures", testFreeFailures}, {"full disk", testFullDisk},
-		{"replaced inputs", testReplacedInputs}, {"former member", testFormerMember}, {"out is a link", testOutIsALink},
-		{"as submitter", testAsSubmitter}, {"uid range", testUIDRange},
+		{"replaced inputs", testReplacedInputs}, {"former member", testFormerMember}, {"diverted results", testDivertedResults},
+		{"out is a link", testOutIsALink}, {"as submitter", testAsSubmitter}, {"uid range", testUIDRange},
 	} {
 		t.Run(part.name, func(t *testing.T) {
 			own := *s

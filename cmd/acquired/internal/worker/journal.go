@@ -37,6 +37,8 @@ type journal struct {
 	Undoable map[string]bool
 	// Replaceable are the run's inputs in its output folder.
 	Replaceable replaceableInputs
+	// Diversion is set once the results go to a subfolder of the output folder.
+	Diversion *diversion
 
 	// Collected is set once the results have been moved out of the job's reach. There are then Files of them.
 	Collected bool
@@ -86,6 +88,19 @@ func (j *journal) failForGood() {
 	if j.result() == nil {
 		j.Failure = &work.Failure{Status: statusIO, Final: true}
 	}
+}
+
+// failWithoutRetry is failForGood that also keeps a failed run from being retried.
+func (j *journal) failWithoutRetry() {
+	j.failForGood()
+	if j.Failure == nil || j.Failure.Final {
+		return
+	}
+	status := j.Failure.Status
+	if status == work.StatusTime { // with Final, it would mean that the run reached its time limit
+		status = statusIO
+	}
+	j.Failure = &work.Failure{Status: status, Final: true}
 }
 
 // isIntact reports whether the results can be trusted: a crash of the machine loses what was not synced.

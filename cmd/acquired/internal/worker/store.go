@@ -161,7 +161,7 @@ func (r *runner) upload(ctx context.Context, api pb.DriveClient, t *work.Task, w
 	keepsEarlierFiles := isStoreOnly(err)
 	var refused []string
 	if err == nil || keepsEarlierFiles {
-		refused, err = r.put(ctx, api, t, w, j, names)
+		refused, err = r.putOrDivert(ctx, api, t, w, j, names)
 	}
 	if _, isLocal := errors.AsType[*fs.PathError](err); isLocal && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EIO)) {
 		return fmt.Errorf("%w: %w", errDamaged, err)
@@ -172,6 +172,9 @@ func (r *runner) upload(ctx context.Context, api pb.DriveClient, t *work.Task, w
 	}
 	if err == nil && keepsEarlierFiles {
 		j.Tail = withNotes(j.Tail, "the submitter has left the project, so any files that earlier runs stored stay in the output folder, unless this run replaced them")
+	}
+	if err == nil && j.Diversion != nil {
+		j.Tail = withNotes(j.Tail, j.Diversion.notes(t)...)
 	}
 	if err == nil && len(refused) > 0 {
 		j.Tail = withNotes(j.Tail, fmt.Sprintf("%d files were not stored, the first because of this: %s", len(refused), refused[0]))
@@ -196,7 +199,7 @@ func (r *runner) put(ctx context.Context, api pb.DriveClient, t *work.Task, w *w
 	defer files.Close()
 	var uploads []drive.Upload
 	for _, name := range names {
-		uploads = append(uploads, drive.Upload{Source: filepath.Join(w.collected(), name), Path: top + name})
+		uploads = append(uploads, drive.Upload{Source: filepath.Join(w.collected(), name), Path: top + j.destinationOf(t, name)})
 	}
 	_, err = files.Put(ctx, drive.Each(uploads...))
 	return refused, err
