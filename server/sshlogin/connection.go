@@ -47,6 +47,8 @@ type login struct {
 	server *Server
 	conn   *pacedConn
 	named  string // the principal that the client named last, for the log
+	// refusedKeys counts the keys that the client has offered in vain.
+	refusedKeys int
 }
 
 func (s *Server) serve(conn net.Conn) {
@@ -81,7 +83,15 @@ func (l *login) prove() (*ssh.ServerConn, <-chan ssh.NewChannel, <-chan *ssh.Req
 		ServerVersion:           serverVersion,
 		PublicKeyCallback: func(client ssh.ConnMetadata, key ssh.PublicKey) (*ssh.Permissions, error) {
 			l.named = client.User()
-			return l.offered(ctx, client.User(), key)
+			// MaxAuthTries does not count the first keys that a client only asks about.
+			if l.refusedKeys >= l.server.limits.KeysTried {
+				return nil, errRefused
+			}
+			permissions, err := l.offered(ctx, client.User(), key)
+			if err != nil {
+				l.refusedKeys++
+			}
+			return permissions, err
 		},
 		AuthLogCallback: func(client ssh.ConnMetadata, _ string, _ error) { l.named = client.User() },
 	}

@@ -45,7 +45,7 @@ func TestParseAuthorizedKeyRefuses(t *testing.T) {
 	t.Parallel()
 	signer := newSigner(t, ssh.KeyAlgoED25519)
 	good := FormatAuthorizedKey(signer.PublicKey())
-	certificate := &ssh.Certificate{Key: signer.PublicKey(), CertType: ssh.UserCert, ValidBefore: ssh.CertTimeInfinity}
+	certificate := &ssh.Certificate{Key: signer.PublicKey(), CertType: ssh.UserCert, ValidPrincipals: []string{"alice"}, ValidBefore: ssh.CertTimeInfinity}
 	if err := certificate.SignCert(bytes.NewReader(make([]byte, 64)), signer); err != nil {
 		t.Fatalf("sign certificate: %v", err)
 	}

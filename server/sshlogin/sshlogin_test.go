@@ -418,7 +418,7 @@ func TestWeakAlgorithmsAreRefused(t *testing.T) {
 				t.Errorf("login with %s: got %v, want an error: %v", c.signature, err, c.wantErr)
 			}
 		}
-		certificate := &ssh.Certificate{Key: key.PublicKey(), CertType: ssh.UserCert, ValidBefore: ssh.CertTimeInfinity}
+		certificate := &ssh.Certificate{Key: key.PublicKey(), CertType: ssh.UserCert, ValidPrincipals: []string{"alice"}, ValidBefore: ssh.CertTimeInfinity}
 		if err := certificate.SignCert(rand.Reader, key); err != nil {
 			t.Fatalf("sign certificate: %v", err)
 		}
