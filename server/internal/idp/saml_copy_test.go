@@ -97,3 +97,19 @@ func TestSearchOfProviders(t *testing.T) {
 		}
 	}
 }
+
+func TestFaultsInUnusedMetadataKeepTheProvider(t *testing.T) {
+	const endpoint = `Binding="urn:oasis:names:tc:SAML:2.0:bindings:SOAP" Location="https://idp.example.org/soap"`
+	for name, end := range map[string]string{
+		"artifact resolution": `<ArtifactResolutionService ` + endpoint + `/></IDPSSODescriptor>`,
+		"assertion consumer":  `</IDPSSODescriptor><SPSSODescriptor><AssertionConsumerService ` + endpoint + `/></SPSSODescriptor>`,
+		"requested attribute": `</IDPSSODescriptor><SPSSODescriptor><AttributeConsumingService index="1">
+			<RequestedAttribute Name="mail"><Remark/></RequestedAttribute></AttributeConsumingService></SPSSODescriptor>`,
+	} {
+		f := &Federation{config: &pb.SourceConfig{}}
+		err := f.parse([]byte(strings.Replace(testEntity("first", "Uni"), "</IDPSSODescriptor>", end, 1)))
+		if err != nil || len(f.Providers) != 1 {
+			t.Errorf("%s: got %d providers (%v), want 1", name, len(f.Providers), err)
+		}
+	}
+}

@@ -172,6 +172,10 @@ func (t *tokens) Token() (token xml.Token, err error) {
 	return token, nil
 }
 
+// unusedElements play no part in a login. The library rejects a whole entity if one of them lacks its index.
+var unusedElements = []string{"ArtifactResolutionService", "AssertionConsumerService", "AttributeConsumingService"}
+
+// readElement returns the element that begins with start, without the unusedElements in it.
 func readElement(d *xml.Decoder, start xml.StartElement) (tokens, error) {
 	element := tokens{start.Copy()}
 	for depth := 1; depth > 0; {
@@ -179,8 +183,14 @@ func readElement(d *xml.Decoder, start xml.StartElement) (tokens, error) {
 		if err != nil {
 			return nil, err
 		}
-		switch token.(type) {
+		switch token := token.(type) {
 		case xml.StartElement:
+			if slices.Contains(unusedElements, token.Name.Local) {
+				if err := d.Skip(); err != nil {
+					return nil, err
+				}
+				continue
+			}
 			depth++
 		case xml.EndElement:
 			depth--
