@@ -162,7 +162,7 @@ func (s *Store) leaderReadIndex(ctx context.Context, asker string, askerTerm uin
 	if err := checkCommitted(at.Index, committed); err != nil {
 		return nil, err
 	}
-	index, err := s.newestCommand(at.Index, committed)
+	index, err := s.newestCommand(at.Index, committed, term)
 	if err != nil {
 		return nil, err
 	}
@@ -178,12 +178,12 @@ func (s *Store) leaderReadIndex(ctx context.Context, asker string, askerTerm uin
 
 // newestCommand returns the index of the newest committed entry that holds commands. Raft's own entries
 // never advance the state's index, so a read must not wait for one of those.
-func (s *Store) newestCommand(applied, committed uint64) (uint64, error) {
+func (s *Store) newestCommand(applied, committed, term uint64) (uint64, error) {
 	for index := committed; index > applied; index-- {
 		var entry raft.Log
 		err := s.logs.GetLog(index, &entry)
 		if errors.Is(err, raft.ErrLogNotFound) {
-			return s.indexAfterCompaction()
+			return s.indexAfterCompaction(term)
 		}
 		if err != nil {
 			return 0, fault.Unserved(fault.Definite, "log entry %d: %v", index, err)
@@ -198,12 +198,15 @@ func (s *Store) newestCommand(applied, committed uint64) (uint64, error) {
 // indexAfterCompaction returns the read index once newestCommand has reached a compacted entry. The state
 // has every command up to that entry. Its index is read again, because commands may have been applied
 // and compacted since the read began.
-func (s *Store) indexAfterCompaction() (uint64, error) {
-	applied := s.machine.Position().Index
-	if err := checkCommitted(applied, s.commitIndex()); err != nil { // a restore also removes entries
+func (s *Store) indexAfterCompaction(term uint64) (uint64, error) {
+	at := s.machine.Position()
+	if at.Term != term {
+		return 0, call.LeaderChange(fault.Definite, "the leader has just been replaced")
+	}
+	if err := checkCommitted(at.Index, s.commitIndex()); err != nil { // a restore also removes entries
 		return 0, err
 	}
-	return applied, nil
+	return at.Index, nil
 }
 
 // checkCommitted refuses a state that is ahead of the commit index. Only a restore installs one.
