@@ -190,3 +190,21 @@ func TestDatedRowsWithALabel(t *testing.T) {
 		}
 	}
 }
+
+func TestNumbersInAMeasureDoNotDecideOnTotals(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name, rows, wantLast string
+		measures             map[string]string
+	}{
+		{"a month without usage", "a,2026-03-02,0\na,2026-03-03,0\nTotal,,0", "skip", map[string]string{"hours": "Hours", "sessions": "1"}},
+		{"a booking without a date", "a,2026-03-02,1\na,2026-03-03,1\n,,3", "refuse", map[string]string{"minutes": "Hours*60"}},
+	} {
+		o := bookingOptions()
+		o.Measures = c.measures
+		got, _ := readWithWarnings(t, "Lab,Date,Hours\n"+c.rows, o)
+		if got[len(got)-1] != c.wantLast {
+			t.Errorf("%s: got %q, want last %q", c.name, got, c.wantLast)
+		}
+	}
+}

@@ -103,17 +103,24 @@ func (s *survey) isNameInLastRow(column int, account string) bool {
 }
 
 // endsInSum reports whether the last row has the sum of a measure. An unused column has a sum of 0 in any row, so
-// that counts only if every measure adds up.
+// that counts only if every measure adds up, apart from constant ones such as sessions=1.
 func (s *survey) endsInSum() bool {
-	allAddUp := true
-	for measure := range s.sheet.Measures {
+	fromColumns, addingUp := 0, 0
+	for measure, formula := range s.sheet.Measures {
+		isConstant := len(s.sheet.numbersOf(measure)) == strings.Count(formula, "*")+1
+		if isConstant {
+			continue
+		}
+		fromColumns++
 		sums := s.sumsInLastRow(measure)
 		if slices.ContainsFunc(sums, func(sum *big.Rat) bool { return sum.Sign() != 0 }) {
 			return true
 		}
-		allAddUp = allAddUp && len(sums) > 0
+		if len(sums) > 0 {
+			addingUp++
+		}
 	}
-	return allAddUp
+	return addingUp > 0 && addingUp == fromColumns
 }
 
 // sumsInLastRow returns the last row's numbers for those columns of a measure that add up.
