@@ -14,6 +14,8 @@ const (
 	// MaxAuthorizedKey is how many bytes a line of authorized_keys may have.
 	MaxAuthorizedKey = 8 << 10
 	minRSABits       = 2048
+	// dsaKeyType is unknown to the library, whose error would not say what is wrong with such a key.
+	dsaKeyType = "ssh-dss"
 )
 
 var (
@@ -44,6 +46,9 @@ func ParseAuthorizedKey(line string) (ssh.PublicKey, error) {
 	if strings.ContainsAny(line, "\r\n") {
 		return nil, fault.Invalid.New("ssh key has more than one line")
 	}
+	if strings.HasPrefix(line, dsaKeyType+" ") {
+		return nil, errKeyType(dsaKeyType)
+	}
 	key, _, options, _, err := ssh.ParseAuthorizedKey([]byte(line))
 	if err != nil {
 		return nil, fault.Invalid.New("ssh key is not a line of authorized_keys: type, key in base64, comment")
@@ -63,10 +68,14 @@ func FormatAuthorizedKey(key ssh.PublicKey) string {
 	return strings.TrimSuffix(string(ssh.MarshalAuthorizedKey(key)), "\n")
 }
 
+func errKeyType(keyType string) error {
+	return fault.Invalid.New("ssh key is of type %q: it must be one of %s", keyType, strings.Join(keyTypes, ", "))
+}
+
 // checkKey answers whether the key is of a sort that may log in.
 func checkKey(key ssh.PublicKey) error {
 	if !slices.Contains(keyTypes, key.Type()) {
-		return fault.Invalid.New("ssh key is of type %q: it must be one of %s", key.Type(), strings.Join(keyTypes, ", "))
+		return errKeyType(key.Type())
 	}
 	with, ok := key.(ssh.CryptoPublicKey)
 	if !ok {

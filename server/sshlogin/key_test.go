@@ -3,6 +3,7 @@ package sshlogin
 import (
 	"bytes"
 	"crypto/rsa"
+	"encoding/base64"
 	"errors"
 	"math/big"
 	"strings"
@@ -53,10 +54,6 @@ func TestParseAuthorizedKeyRefuses(t *testing.T) {
 		Name       string
 		P, Q, G, Y *big.Int
 	}{"ssh-dss", new(big.Int).Lsh(big.NewInt(1), 1023), new(big.Int).Lsh(big.NewInt(1), 159), big.NewInt(2), big.NewInt(3)}
-	dsaKey, err := ssh.ParsePublicKey(ssh.Marshal(dsa))
-	if err != nil {
-		t.Fatalf("DSA key: %v", err)
-	}
 	for name, c := range map[string]struct{ line, want string }{
 		"nothing":           {"", "authorized_keys"},
 		"comment":           {"# " + good, "authorized_keys"},
@@ -69,7 +66,7 @@ func TestParseAuthorizedKeyRefuses(t *testing.T) {
 		"cut":               {good[:len(good)-8], "authorized_keys"},
 		"private key":       {"-----BEGIN OPENSSH PRIVATE KEY-----", "authorized_keys"},
 		"certificate":       {FormatAuthorizedKey(certificate), "type"},
-		"DSA":               {FormatAuthorizedKey(dsaKey), "type"},
+		"DSA":               {"ssh-dss " + base64.StdEncoding.EncodeToString(ssh.Marshal(dsa)), `of type "ssh-dss"`},
 		"RSA of 1024 bits":  {rsaLine(t, 1024), "2048"},
 		"RSA of 2047 bits":  {rsaLine(t, 2047), "2048"},
 		"too long":          {good + " " + strings.Repeat("x", MaxAuthorizedKey), "8192"},
