@@ -15,6 +15,7 @@ func TestADateThatSettlesTheOrderAlone(t *testing.T) {
 		{"one mistyped date", "", []string{",06/01/2030", ",06/02/2030", ",14/06/2030"}, []string{"refused", "refused", "Jun 14"}, "f: only line 4 "},
 		{"a correct date", "", []string{",04/03/2030", ",25/03/2030"}, []string{"Mar 4", "Mar 25"}, "f: only line 3 "},
 		{"a single award", "", []string{"01/07/2030,31/12/2030"}, []string{"Dec 31"}, "f: only line 2 "},
+		{"a single award that could be for one month", "", []string{"09/12/2030,12/20/2030"}, []string{"Dec 20"}, "f: only line 2 "},
 		{"two lines", "", []string{",06/01/2030", ",14/06/2030", ",14/06/2030"}, []string{"Jan 6", "Jun 14", "Jun 14"}, ""},
 		{"no date depends on it", "", []string{",2030-06-01", ",06/06/2030", ",14/06/2030"}, []string{"Jun 1", "Jun 6", "Jun 14"}, ""},
 		{"the flag", "dmy", []string{",25/03/2030", ",03/04/2030"}, []string{"Mar 25", "Apr 3"}, ""},

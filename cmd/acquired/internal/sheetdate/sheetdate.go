@@ -3,6 +3,7 @@ package sheetdate
 
 import (
 	"fmt"
+	"slices"
 
 	"acquired/client/sheet"
 )
@@ -14,8 +15,8 @@ type Row struct {
 }
 
 // Confirm checks the order that [sheet.DateOrder] has inferred for some rows. If dates depend on an order that only
-// one line settles, the warning names that line. If the other order would also put all dates into that line's
-// month, the line may be mistyped, and the confirmed order is "".
+// one line settles, the warning names that line. If other lines depend on it, and the other order would put all
+// dates into that line's month, the line may be mistyped, and the confirmed order is "".
 func Confirm(inferred string, rows []Row) (confirmed, warning string) {
 	if inferred == "" {
 		return "", ""
@@ -24,11 +25,12 @@ func Confirm(inferred string, rows []Row) (confirmed, warning string) {
 	if line == 0 {
 		return inferred, ""
 	}
-	months, isOrderNeeded := monthsIn(opposite(inferred), rows)
+	months, dependentLines := monthsIn(opposite(inferred), rows)
+	decidesOtherLines := slices.ContainsFunc(dependentLines, func(dependent int) bool { return dependent != line })
 	switch {
-	case !isOrderNeeded:
+	case len(dependentLines) == 0:
 		return inferred, ""
-	case months == 1:
+	case months == 1 && decidesOtherLines:
 		return "", fmt.Sprintf("only line %d puts %s, and the other order would put all dates into its month: correct its date if it is mistyped, or give --date-order",
 			line, describe(inferred))
 	}
@@ -50,22 +52,24 @@ func onlySettlingLine(rows []Row) int {
 	return line
 }
 
-// monthsIn counts the months of all dates, and reports whether any is ambiguous. Only those are read in the order.
-func monthsIn(order string, rows []Row) (count int, isOrderNeeded bool) {
+// monthsIn counts the months of all dates, and returns the lines of the ambiguous ones. Only those are read in the order.
+func monthsIn(order string, rows []Row) (count int, dependentLines []int) {
 	months := make(map[string]bool)
 	for _, r := range rows {
 		for _, date := range r.Dates {
 			day, err := sheet.ParseDay(date, "")
 			if err != nil {
 				day, err = sheet.ParseDay(date, order)
-				isOrderNeeded = isOrderNeeded || err == nil
+				if err == nil {
+					dependentLines = append(dependentLines, r.Line)
+				}
 			}
 			if err == nil {
 				months[day.Format("2006-01")] = true
 			}
 		}
 	}
-	return len(months), isOrderNeeded
+	return len(months), dependentLines
 }
 
 func opposite(order string) string {

@@ -208,3 +208,24 @@ func TestNumbersInAMeasureDoNotDecideOnTotals(t *testing.T) {
 		}
 	}
 }
+
+func TestLastRowsWithTwoMeasures(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ name, rows, wantLast string }{
+		{"a rounded total", "a,2026-03-02,0.33,0\na,2026-03-03,1.33,0\nTotal,,1.67,0", "skip"},
+		{"a total with a unit", "a,2026-03-02,1,0\na,2026-03-03,2.5,0\nTotal,,3.5 h,0", "skip"},
+		{"a total of 0 and a blank", "a,2026-03-02,2,0\na,2026-03-03,-2,0\nTotal,,0,", "skip"},
+		{"a booking without a date", "a,2026-03-02,1,0\na,2026-03-03,1,0\nSuma,,3,0", "refuse"},
+		{"one measure adds up by chance", "a,2026-03-02,1,5\na,2026-03-03,2,10\nSuma,2026-03-04,1,15", "Suma 03-04T00:00 15 1"},
+		{"the sum of one row and a zero", "a,2026-03-02,0,0\na,2026-03-03,2,0\nSuma,2026-03-04,2,0", "Suma 03-04T00:00 0 2"},
+		{"a dated total with a blank", "a,2026-03-02,1,5\na,2026-03-03,2,10\nTotal,2026-03-31,3,", "refuse"},
+		{"a dated total that is rounded", "a,2026-03-02,0.33,5\na,2026-03-03,1.33,10\nTotal,2026-03-31,1.67,15", "refuse"},
+	} {
+		o := bookingOptions()
+		o.Measures["help"] = "Help"
+		got, _ := readWithWarnings(t, "Lab,Date,Hours,Help\n"+c.rows, o)
+		if got[len(got)-1] != c.wantLast {
+			t.Errorf("%s: got %q, want last %q", c.name, got, c.wantLast)
+		}
+	}
+}

@@ -3,13 +3,10 @@ package accounting
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"math/big"
 	"slices"
 	"strings"
 
 	"acquired/client/sheet"
-	"acquired/cmd/acquired/internal/sheetnumber"
 )
 
 // handlingTotals returns a handler that skips a row of totals instead of refusing it, and that does not silently
@@ -62,15 +59,14 @@ func (s *survey) checkDatedRow(l Line) error {
 		return nil
 	}
 
-	isSum := i > 0 && s.endsInSum()
-	if isSum && i >= 2 { // two bookings in a row often have the same length
+	if s.endsInSumOfSeveral() {
 		for column, cell := range cells {
 			if isTotalsLabel(cell) && !s.isNameInLastRow(column, l.Account) {
 				return fmt.Errorf("it says %.60q, and has the sum of the rows above: delete it, or move it up if it is usage", cell)
 			}
 		}
 	}
-	if isSum && labelAt < 0 {
+	if labelAt < 0 && i > 0 && s.endsInSum() {
 		labelAt = slices.IndexFunc(cells, containsTotalsLabel)
 	}
 	if labelAt >= 0 {
@@ -103,37 +99,23 @@ func (s *survey) isNameInLastRow(column int, account string) bool {
 }
 
 // endsInSum reports whether the last row has the sum of a measure. An unused column has a sum of 0 in any row, so
-// that counts only if every measure adds up, apart from constant ones such as sessions=1.
+// that counts only if the other measures agree. Beside a label such as "Total", they may be rounded or missing.
 func (s *survey) endsInSum() bool {
-	fromColumns, addingUp := 0, 0
-	for measure, formula := range s.sheet.Measures {
-		isConstant := len(s.sheet.numbersOf(measure)) == strings.Count(formula, "*")+1
-		if isConstant {
-			continue
-		}
-		fromColumns++
-		sums := s.sumsInLastRow(measure)
-		if slices.ContainsFunc(sums, func(sum *big.Rat) bool { return sum.Sign() != 0 }) {
-			return true
-		}
-		if len(sums) > 0 {
-			addingUp++
-		}
+	sums := s.columnSums()
+	switch {
+	case sums.anyColumn(func(c columnSum) bool { return c.isExact && c.last.Sign() != 0 }):
+		return true
+	case !sums.anyColumn(columnSum.addsUp):
+		return false
+	case slices.ContainsFunc(s.rows[len(s.rows)-1].cells, isTotalsLabel):
+		return !sums.isContradicted()
 	}
-	return addingUp > 0 && addingUp == fromColumns
+	return sums.allAddUp()
 }
 
-// sumsInLastRow returns the last row's numbers for those columns of a measure that add up.
-func (s *survey) sumsInLastRow(measure string) []*big.Rat {
-	reader := *s.sheet
-	reader.marks = maps.Clone(reader.marks) // or later rows would change how earlier ones are read
-	var sums []*big.Rat
-	for column := range strings.SplitSeq(strings.ToLower(reader.Measures[measure]), "*") {
-		quantityIn := func(r row) (*big.Rat, error) { return reader.quantity(r.get(column), measure) }
-		sum, err := quantityIn(s.rows[len(s.rows)-1])
-		if err == nil && sheetnumber.EndsInSum(s.rows, quantityIn) {
-			sums = append(sums, sum)
-		}
-	}
-	return sums
+// endsInSumOfSeveral is endsInSum for a row that can be charged, and so requires more evidence. Two bookings in a
+// row often have the same length, and one of several measures can add up by chance.
+func (s *survey) endsInSumOfSeveral() bool {
+	sums := s.columnSums()
+	return sums.anyColumn(func(c columnSum) bool { return c.isExact && c.usedRows >= 2 }) && !sums.isContradicted()
 }
