@@ -229,7 +229,6 @@ var layers = []struct{ of, may, instead string }{
 	{"fsm/internal/replaytest", "", "it has only tests"},
 	{"fsm/visittest", "proto/... fsm/...", "it is a domain for tests"},
 	{"fsm", base + "fsm/internal/logged fsm/internal/repeat fsm/internal/erasure fsm/internal/history fsm/internal/people fsm/internal/userlimit/manage fsm/system fsm/source fsm/tree fsm/identity fsm/acl fsm/notify fsm/audit fsm/ledger fsm/project fsm/claim fsm/usage fsm/bucket fsm/job fsm/drive fsm/request", "the server imports fsm, not the other way"},
-	{"internal/hardlink", "", "the server and the command line both import it"},
 	{"server/internal/limit", "", "it only counts"},
 	{"server/internal/proxy", "server/internal/limit", "it knows connections, and no calls"},
 	{"server/internal/call", "proto/... fsm/command", "every part of a node imports it"},
@@ -241,7 +240,7 @@ var layers = []struct{ of, may, instead string }{
 	{"server/internal/atrest/atresttest", "server/internal/atrest", "only tests import it"},
 	{"server/internal/datadir", "proto/fault server/durable", "it knows where files are, and the store opens them"},
 	{"server/internal/store", nodeBase + "server/internal/atrest server/internal/batcher server/internal/datadir server/internal/limit server/archive server/durable server/engine server/gossip server/logstore server/pki", "the store knows no domain: add a store.Hooks function"},
-	{"server/internal/blob", "proto/... internal/hardlink server/durable", "it knows objects, and no state"},
+	{"server/internal/blob", "proto/... server/durable", "it knows objects, and no state"},
 	{"server/internal/filestore", nodeBase + "fsm/bucket fsm/identity server/rest server/internal/blob server/internal/secrets server/internal/rpc", "it knows stores, and no drives"},
 	{"server/internal/secrets", nodeBase + "fsm/bucket fsm/identity fsm/ledger server/engine server/seal server/token server/internal/limit server/internal/store", "it is below authentication"},
 	{"server/internal/authn", nodeBase + "fsm/identity fsm/tree server/pki server/token server/internal/idp server/internal/store server/internal/secrets", "it is below the calls that it authenticates"},
@@ -250,7 +249,7 @@ var layers = []struct{ of, may, instead string }{
 	{"server/internal/...", nodeBase + "fsm/... client server/password server/pki server/signature server/sshlogin server/textfile server/token " +
 		"server/rest server/internal/invitation server/internal/dav server/internal/formfile server/internal/blob server/internal/filestore server/internal/upkeep server/internal/idp server/internal/limit server/internal/secrets server/internal/authn server/internal/rpc", "a service uses rpc.Backend, not the store or another service"},
 	{"server/servertest", "proto/... fsm/... client client/service server/... cmd/acquired/access/universe", "only tests import it; it loads the starter tree, and runs no command"},
-	{"server/...", "proto/... fsm/... internal/hardlink client client/drive client/history client/person server/...", "what the command line and the server share goes into the server"},
+	{"server/...", "proto/... fsm/... client client/drive client/history client/person server/...", "what the command line and the server share goes into the server"},
 }
 
 const domainRule = "domains import one way: tree, identity, acl, ledger, project, claim, usage, and then job or drive; " +

@@ -61,7 +61,7 @@ var build = sync.OnceValues(func() (binary string, err error) {
 })
 
 // programFolders hold the sources of the program and of the runner.
-var programFolders = []string{"client", "cmd", "fsm", "internal", "jepsen", "proto", "server"}
+var programFolders = []string{"client", "cmd", "fsm", "jepsen", "proto", "server"}
 
 // noteSources looks at the folders with the sources of the program. The tests do
 // not import them, and go test would repeat a result that it has kept although

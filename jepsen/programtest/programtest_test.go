@@ -36,7 +36,7 @@ func TestMissingProgram(t *testing.T) {
 func readSources(t *testing.T, suffix string) map[string]string {
 	t.Helper()
 	sources := make(map[string]string)
-	for _, top := range []string{"client", "cmd", "fsm", "internal", "jepsen", "proto", "server"} {
+	for _, top := range []string{"client", "cmd", "fsm", "jepsen", "proto", "server"} {
 		err := filepath.WalkDir(filepath.Join("../..", top), func(path string, _ fs.DirEntry, err error) error {
 			if os.IsNotExist(err) {
 				return nil // another test's temporary directory

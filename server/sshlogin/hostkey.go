@@ -12,7 +12,6 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"acquired/internal/hardlink"
 	"acquired/proto/fault"
 	"acquired/server/durable"
 	"acquired/server/pki"
@@ -79,7 +78,7 @@ func createHostKey(path string) error {
 		return err
 	}
 	// Unlike a rename, a link does not replace the key that another made.
-	if err := hardlink.Publish(file.Name(), path); err != nil {
+	if err := durable.LinkNew(file.Name(), path); err != nil {
 		return err
 	}
 	return durable.SyncFolder(folder)

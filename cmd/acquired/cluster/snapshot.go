@@ -17,7 +17,6 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster/backup"
 	"acquired/cmd/acquired/internal/help"
-	"acquired/internal/hardlink"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/archive"
@@ -220,7 +219,7 @@ func writeSnapshot(path string, recipients []age.Recipient, write func(io.Writer
 	s, err := writeAndVerify(file, recipients, write)
 	if err == nil {
 		// A link, unlike a rename, does not replace a file that came to be meanwhile.
-		err = hardlink.Publish(file.Name(), path)
+		err = durable.LinkNew(file.Name(), path)
 	}
 	if err != nil && cli.FileExists(path) {
 		err = fault.Exists.New("%s exists", path)

@@ -15,7 +15,6 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"acquired/internal/hardlink"
 	"acquired/proto/fault"
 	"acquired/server/durable"
 )
@@ -81,7 +80,7 @@ func (f *Folder) publishFile(key, temporary, file, label string) error {
 
 // linkNew gives a file a name that is not in use. That is atomic unless the file system lacks hard links.
 func linkNew(from, to string) error {
-	if hardlink.Publish(from, to) == nil {
+	if durable.LinkNew(from, to) == nil {
 		return nil
 	}
 	if err := checkAbsent(to); err != nil {

@@ -1,4 +1,4 @@
-package hardlink
+package durable
 
 import (
 	"errors"
@@ -33,7 +33,7 @@ func TestFirstFileOutlivesItsTemporaryName(t *testing.T) {
 			if err := os.WriteFile(temporary, []byte(write.content), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if err := publish(link, temporary, name); !errors.Is(err, write.want) {
+			if err := linkNew(link, temporary, name); !errors.Is(err, write.want) {
 				t.Errorf("%s: publishing the %s file: got %v, want %v", kind, write.content, err, write.want)
 			}
 			_ = os.Remove(temporary)

@@ -1,5 +1,4 @@
-// Package hardlink gives a temporary file its final name, without replacing another file.
-package hardlink
+package durable
 
 import (
 	"errors"
@@ -7,13 +6,13 @@ import (
 	"os"
 )
 
-// Publish links a regular file to a new name, and fails if that name is in use. Afterwards the caller
-// removes the temporary name, which may already be gone.
-func Publish(temporary, name string) error {
-	return publish(os.Link, temporary, name)
+// LinkNew links a regular file to a new name, and fails if that name is in use. Afterwards the caller
+// removes the temporary name, which may already be gone, and syncs the directory.
+func LinkNew(temporary, name string) error {
+	return linkNew(os.Link, temporary, name)
 }
 
-func publish(link func(from, to string) error, temporary, name string) error {
+func linkNew(link func(from, to string) error, temporary, name string) error {
 	err := link(temporary, name)
 	if err != nil && !isSameFile(temporary, name) { // NFS can report an error for a link that it has made
 		return err
