@@ -23,14 +23,6 @@ const (
 	maxWaitingBytes = 64 << 20
 )
 
-// A queueLimit caps the waiting calls. A call that would exceed its limit is not queued.
-type queueLimit struct{ calls, bytes int }
-
-var (
-	wholeQueue = queueLimit{maxWaitingCalls, maxWaitingBytes}
-	halfQueue  = queueLimit{maxWaitingCalls / 2, maxWaitingBytes / 2}
-)
-
 // detailClientQueue marks a refusal by the client's own queue. The cluster has not seen such a call.
 const detailClientQueue = "client_queue"
 
@@ -57,6 +49,8 @@ type queue struct {
 	bytes    int        // total size of the waiting calls
 	inFlight int        // batches and bypassing calls in progress
 	closed   bool
+	// reservations and reservationBytes are the part of the waiting calls that are reservations of sales.
+	reservations, reservationBytes int
 }
 
 func newQueue(ctx context.Context, writes bool, send func(*batch)) *queue {
@@ -81,26 +75,26 @@ type call struct {
 	err      error // until the call finishes, the error of the last attempt
 
 	superseded error // the last refusal by a cluster that a rebuilt one has replaced
-	// rejection is the refusal that finished the call, if it came before the command could run: from the
-	// queue, from a node, or for the client's credential.
+	// rejection is the refusal that finished the call, if it came before the command could run: from a
+	// full queue, from a node, or for the client's credential.
 	rejection error
 }
 
 // submit sends the message in a batch, and waits for its response or for ctx to end. ctx must have a
 // deadline. size is the message's encoded size within a batch.
 func (q *queue) submit(ctx context.Context, message *pb.BatchCall, size int) ([]byte, error) {
-	c := q.run(ctx, message, size, wholeQueue)
+	c := q.run(ctx, message, size)
 	return c.body, c.err
 }
 
-// run is like submit, but takes a limit and returns the finished call.
-func (q *queue) run(ctx context.Context, message *pb.BatchCall, size int, limit queueLimit) *call {
+// run is like submit, but returns the finished call.
+func (q *queue) run(ctx context.Context, message *pb.BatchCall, size int) *call {
 	if ctx.Err() != nil {
 		return &call{err: fault.Unserved(fault.Definite, "%s; the call was not sent", reasonOf(ctx.Err()))}
 	}
 	deadline, _ := ctx.Deadline()
 	c := &call{message: message, size: size, deadline: deadline, forward: isForwarding(ctx), done: make(chan struct{})}
-	inline, err := q.add(c, limit)
+	inline, err := q.add(c)
 	if err != nil {
 		return &call{err: err, rejection: err}
 	}
@@ -151,19 +145,21 @@ func (q *queue) startSender() {
 
 // add queues the call. If the queue was idle, it returns a batch of one for the caller to send inline,
 // which saves starting a goroutine and growing its stack.
-func (q *queue) add(c *call, limit queueLimit) (inline *batch, err error) {
+func (q *queue) add(c *call) (inline *batch, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	switch {
-	case q.closed:
+	if q.closed {
 		return nil, errClosed()
-	case q.waiting.Len() >= limit.calls:
-		return nil, errQueueFull("%d calls wait to be sent: that is the limit", limit.calls)
-	case q.bytes+c.size > limit.bytes:
-		return nil, errQueueFull("calls of %d bytes wait to be sent: with this one of %d they would be over the limit of %d", q.bytes, c.size, limit.bytes)
+	}
+	if err := q.checkRoom(c); err != nil {
+		return nil, err
 	}
 	c.element = q.waiting.PushBack(c)
 	q.bytes += c.size
+	if c.isReservation() {
+		q.reservations++
+		q.reservationBytes += c.size
+	}
 	switch {
 	case q.inFlight == 0:
 		q.inFlight++
@@ -173,6 +169,25 @@ func (q *queue) add(c *call, limit queueLimit) (inline *batch, err error) {
 		q.startSender()
 	}
 	return inline, nil
+}
+
+// checkRoom refuses a call if too many others wait. The caller must hold mu.
+//
+// Reservations take no room from other writes. New orders keep arriving during an outage, and must not
+// crowd out the writes that record finished work.
+func (q *queue) checkRoom(c *call) error {
+	calls, bytes := q.waiting.Len(), q.bytes
+	if !c.isReservation() {
+		calls -= q.reservations
+		bytes -= q.reservationBytes
+	}
+	switch {
+	case calls >= maxWaitingCalls:
+		return errQueueFull("%d calls wait to be sent: that is the limit", maxWaitingCalls)
+	case bytes+c.size > maxWaitingBytes:
+		return errQueueFull("calls of %d bytes wait to be sent: with this one of %d they would be over the limit of %d", bytes, c.size, maxWaitingBytes)
+	}
+	return nil
 }
 
 // runSender sends b, and then further batches until the queue is empty.
@@ -231,6 +246,10 @@ func (q *queue) takeBatch() *batch {
 func (q *queue) remove(c *call) {
 	q.waiting.Remove(c.element)
 	q.bytes -= c.size
+	if c.isReservation() {
+		q.reservations--
+		q.reservationBytes -= c.size
+	}
 	c.element = nil
 }
 

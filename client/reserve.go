@@ -22,11 +22,12 @@ func isReservation(m api.Call) bool {
 	return m.Name == pb.Usage_Reserve_FullMethodName
 }
 
+func (c *call) isReservation() bool {
+	return c.message.GetCommand() == pb.Usage_Reserve_FullMethodName
+}
+
 // reserve sends a reservation in a batch. The leader accepts it there only if it can authenticate the
 // user without waiting. Otherwise it is sent again on its own, with the same request id.
-//
-// It is also sent on its own once the queue is half full. New orders keep arriving during an outage,
-// and must leave room for the writes that record finished work.
 func (c *Client) reserve(ctx context.Context, m api.Call, body []byte, request, response any) error {
 	if len(body) > maxBatchedReservation || c.hasOlderLeader() {
 		return c.callUnbatched(ctx, m, request, response, nil)
@@ -41,7 +42,7 @@ func (c *Client) reserve(ctx context.Context, m api.Call, body []byte, request, 
 	}
 	// The batch names the method, because the command has another request type.
 	message := &pb.BatchCall{Command: m.Name, RequestId: id, Body: body}
-	batched := c.writes.run(ctx, message, sizeInBatch(message), halfQueue)
+	batched := c.writes.run(ctx, message, sizeInBatch(message))
 	if batched.err == nil {
 		return decodeAnswer(m, batched.body, answer)
 	}
