@@ -49,7 +49,7 @@ func (e *edit) checkMayReplace(p *place) error {
 	var cause, explanation string
 	switch {
 	case !p.drive.project.Covers(run.Project):
-		cause, explanation = "other_project", "does not belong to that project"
+		cause, explanation = "other_project", "belongs neither to the drive's project nor to a subproject"
 	case run.IsCancelled:
 		cause, explanation = "cancelled", "was cancelled"
 	default:
@@ -59,7 +59,8 @@ func (e *edit) checkMayReplace(p *place) error {
 	if !isTaken || run.HasStored(c.last().current.id) {
 		return nil
 	}
-	const refusal = "%s exists, and the job can replace only files that it stored itself: its submitter has left the drive's project, and the job %s"
+	const refusal = "%s exists, and the job can replace only files that it stored itself: " +
+		"its submitter has lost the project role that gave access to the output folder, and the job %s"
 	return fault.Exists.New(refusal, p.text, explanation).With("path", p.text).With("own_files_only", cause)
 }
 

@@ -48,7 +48,7 @@ func divertOtherProject(s *site) {
 		"--project", "other", "--in", folder+"/table", "--out", folder)
 	resume()
 	s.wantEnd(id, "failed", resultsAreIn(folder, id))
-	s.wantEnd(id, "failed", "the job does not belong to that project")
+	s.wantEnd(id, "failed", "the job belongs neither to the drive's project nor to a subproject")
 	s.wantResults(id, folder, map[string]string{"table": "hers", "job-" + id + "/table": "2\n", "job-" + id + "/deep/new": "1\n"})
 	j := s.show(id)
 	if strings.Contains(j.Tail, "replaced an input") || strings.Contains(j.Tail, "before that") {

@@ -93,13 +93,13 @@ func (j *journal) destinationOf(t *work.Task, name string) string {
 
 // notes tell the job's log where the results are, and why.
 func (d *diversion) notes(t *work.Task) []string {
-	cause := "does not belong to that project"
+	cause := "belongs neither to the drive's project nor to a subproject"
 	if d.Cause == "cancelled" {
 		cause = "was cancelled"
 	}
 	folder := t.Results.Path + taskFolder(t) + diversionFolder(t)
 	notes := []string{fmt.Sprintf("the results are in %q, because they would have replaced files that this job did not store: "+
-		"its submitter has left the drive's project, and the job %s", folder, cause)}
+		"its submitter has lost the project role that gave access to the output folder, and the job %s", folder, cause)}
 	if d.IsLate {
 		notes = append(notes, "before that, some results may have been stored in the output folder itself: check its files with acquired drive versions")
 	}
