@@ -25,7 +25,7 @@ var (
 const familySuffix = ".examples.sh"
 
 // fullTierFamilies take minutes, so make check leaves them to make check-full.
-var fullTierFamilies = []string{"slurm", "operations"}
+var fullTierFamilies = []string{"slurm", "operations", "sales"}
 
 // testedBuild is a program on which the examples run.
 type testedBuild struct {

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# An operator's ordinary days: changes of the leader while a client writes, and runs of the Ansible role. The examples share three nodes.
+# An operator's ordinary days: changes of the leader while a client writes, runs of the Ansible role, reads on an idle cluster and SAML logins.
+# The first two share three nodes.
 # shellcheck source=/dev/null
 . "$(dirname "$0")/lib.sh"
 
@@ -177,6 +178,119 @@ paused_follower_hears_from_two_leaders() {
 }
 example paused_follower_hears_from_two_leaders
 
+# Reads on an idle cluster. Each example has a cluster of its own, whose nodes compact their log every second.
+
+# own ARGUMENT... runs a command on the example's cluster.
+own() { acquired --context own/operator.context "$@"; }
+
+start_own() {
+	"$PROGRAM" agent --config "own/$1/agent.yaml" >>"$1.log" 2>&1 </dev/null &
+	echo $! >"$1.pid"
+}
+
+stop_own() {
+	kill "$(cat "$1.pid")"
+	wait "$(cat "$1.pid")"
+}
+
+# is_compacted succeeds once a node has logged a compaction that reaches the last write.
+is_compacted() {
+	local compacted
+	compacted=$(sed -n 's/.*"snapshot complete up to" index=//p' node*.log | sort -n | tail -n 1)
+	own cluster status --read any -o json | jq -e "[.nodes[] | select(.healthy).applied] | min <= ${compacted:-0}"
+}
+
+has_voters() { own cluster status --read any -o json | jq -e "[.nodes[] | select(.healthy and .suffrage == \"voter\")] | length == $1"; }
+
+# start_own_cluster NODES starts a cluster with the directory /data/first.
+start_own_cluster() {
+	local node
+	export ACQUIRED_LIMITS_SNAPSHOT_BYTES=1 ACQUIRED_LIMITS_TRAILING_ENTRIES=1 ACQUIRED_LOG_LEVEL=debug
+	reserve_ports
+	acquired cluster init own --nodes "$1" --base-port "$FIRST_PORT"
+	trap 'jobs -pr | xargs -r kill; wait' EXIT
+	for node in own/node*; do start_own "${node##*/}"; done
+	eventually has_voters "$1"
+	eventually own acl load own/universe.yaml
+	own acl mkdir /data/first
+	eventually is_compacted
+}
+
+# add_own NUMBER adds a node.
+add_own() {
+	own cluster join "node$1" --files own
+	start_own "node$1"
+}
+
+# want_own_reads NAMES NODE... expects a latest read at each node to list these directories.
+want_own_reads() {
+	local node
+	for node in "${@:2}"; do
+		sed "/^ *- 127\.0\.0\.1:/{/$(sed -n 's/^listen: //p' "own/$node/agent.yaml")\$/!d}" own/operator.context >"$node.context"
+		chmod 600 "$node.context"
+		acquired --context "$node.context" acl ls /data --read latest >listed
+		want "$node: $(sed -n 's|.* \(.*\)/$|\1|p' listed | xargs)" "$node: $1"
+	done
+}
+
+# One node grows to three.
+idle_cluster_reads_after_growing() {
+	start_own_cluster 1
+	add_own 2
+	add_own 3
+	eventually has_voters 3
+	eventually is_compacted
+	want_own_reads first node1 node2 node3
+}
+example idle_cluster_reads_after_growing
+
+# Three nodes shrink to one.
+idle_cluster_reads_after_shrinking() {
+	start_own_cluster 3
+	own cluster leave node3
+	own cluster leave node2
+	eventually is_compacted
+	want_own_reads first node1
+}
+example idle_cluster_reads_after_shrinking
+
+# The only node is restarted twice.
+idle_node_reads_after_restarts() {
+	start_own_cluster 1
+	for _ in 1 2; do
+		stop_own node1
+		start_own node1
+		eventually has_voters 1
+		want_own_reads first node1
+	done
+}
+example idle_node_reads_after_restarts
+
+# The leadership goes round, and each term adds an entry that is no write.
+idle_cluster_reads_after_handovers() {
+	local node
+	start_own_cluster 3
+	for node in "${nodes[@]}"; do
+		eventually own cluster transfer-leader "$node"
+	done
+	want_own_reads first "${nodes[@]}"
+}
+example idle_cluster_reads_after_handovers
+
+# A backup is restored, and then a node is added. Neither node may list the directory that the restore dropped.
+idle_cluster_reads_after_a_restore() {
+	start_own_cluster 1
+	own cluster snapshot save backup.tar
+	own acl mkdir /data/second
+	own cluster snapshot restore backup.tar --yes
+	want_own_reads first node1
+	add_own 2
+	eventually has_voters 2
+	eventually is_compacted
+	want_own_reads first node1 node2
+}
+example idle_cluster_reads_after_a_restore
+
 PATH=$PATH:/opt/acquired-ci/bin
 need 'both versions of Ansible' hash ansible-playbook ansible-playbook-newest
 
@@ -273,3 +387,48 @@ wait_fails_while_another_node_is_down() {
 	want "$(grep -c '^fatal.*node3' play.log)" 2
 }
 example wait_fails_while_another_node_is_down
+
+# Logins through SimpleSAMLphp. Each example has a provider of its own, and a console at a fixed address.
+
+need SimpleSAMLphp test -d /usr/share/simplesamlphp/www
+need 'PHP and OpenSSL' hash php openssl
+
+browse() { curl -q -sSL --noproxy '*' -b cookies -c cookies "$@"; }
+
+# field NAME prints a hidden field of page.html.
+field() { sed -n "s/.*name=\"$1\" value=\"\([^\"]*\)\".*/\1/p" page.html | sed 's/&amp;/\&/g'; }
+
+# saml_login SETTINGS [EDIT] expects rosa to get a session. SETTINGS is a jq expression for how the provider treats the
+# service, and EDIT is a sed script for the provider's other files.
+saml_login() {
+	local console address certificate
+	reserve_ports
+	console=http://localhost:$((FIRST_PORT + 4))
+	trap 'jobs -pr | xargs -r kill; wait; [ ! -e idp/started ] || sh "$ROOT/jepsen/estate/scripts/stop.sh" idp' EXIT
+	acquired cluster init own --nodes 1 --base-port "$FIRST_PORT"
+	sed -i "s|local_console: true|url: $console|" own/node1/agent.yaml
+	start_own node1
+	sh "$ROOT/jepsen/estate/scripts/saml.sh" idp $((FIRST_PORT + 10)) "$console"
+	eventually own acl load own/universe.yaml
+	own identity source put uni --saml "http://127.0.0.1:$((FIRST_PORT + 10))/saml2/idp/metadata.php" --into /user/uni --create
+	certificate=$(browse "$console/saml/metadata" | grep -m 1 -oP 'X509Certificate[^>]*>\K[^<]+' | sed -n 1p)
+	jq -n --arg certificate "$certificate" "$1" >idp/service.json
+	sed -i "${2:-}" idp/config.php idp/metadata/saml20-idp-hosted.php
+
+	address=$(browse -o page.html -w '%{url_effective}' "$console/login/uni")
+	browse -o page.html -d username=rosa -d password=rosa-password --data-urlencode "AuthState=$(field AuthState)" "${address%%\?*}"
+	browse -o answer.html --data-urlencode "SAMLResponse=$(field SAMLResponse)" --data-urlencode "RelayState=$(field RelayState)" "$console/saml/acs"
+	browse -o me.html "$console/me"
+	own identity source try uni || true # it says why a login failed
+	grep -F '/user/uni/rosa@example.org, logged in' me.html
+}
+
+table saml_login <<'END'
+saml_login_with_a_signed_response      | {"saml20.sign.assertion": false}
+saml_login_with_a_signed_assertion     | {"saml20.sign.response": false}
+saml_login_with_an_encrypted_assertion | {"saml20.sign.response": false, "assertion.encryption": true, certData: $certificate}
+saml_login_with_an_encrypted_name_id   | {"nameid.encryption": true, certData: $certificate}
+saml_login_with_a_persistent_name_id   | {NameIDFormat: "urn:oasis:names:tc:SAML:2.0:nameid-format:persistent", "simplesaml.nameidattribute": "urn:oid:0.9.2342.19200300.100.1.1"}
+saml_login_with_a_short_session        | {"assertion.lifetime": 60} | s/'timezone'/'session.duration' => 60, &/
+saml_login_for_two_audiences           | {audience: ["https://portal.example.org"]}
+END
