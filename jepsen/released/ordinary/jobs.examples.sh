@@ -499,3 +499,212 @@ remove_member_and_add_again() {
 	as pi project member add "$project" "$member"
 }
 example returning_members_retry_replaces_earlier_results
+
+## Cancelled jobs of members and leavers
+
+# stop_job cancels the job as the manager, and waits until it has ended.
+stop_job() {
+	as pi job cancel "$job"
+	eventually has_ended
+}
+
+# cancel_after ACTION RESULT cancels a job that has written a draft of an existing report. The action comes before that.
+cancel_after() {
+	add_lab "${EXAMPLE//_/-}" "${EXAMPLE%%_*}"
+	put run/report final
+	submit_pausing --out "$drive/run" <<-'END'
+		echo draft >out/report
+		echo 3 >out/pages
+		"$CONTROL/pause"
+	END
+	eventually test -e paused
+	"$1"
+	stop_job
+	want "$(outcome): $(contents run); $(money)" "cancelled: $2; 2.00 used, 0.00 reserved"
+}
+table cancel_after <<'END'
+staying_members_cancelled_job_stores_in_place | true | pages=3 report=draft
+readmitted_members_cancelled_job_stores_in_place | remove_member_and_add_again | pages=3 report=draft
+END
+
+# A leaver's simulation writes a restart file when it is told to stop. No file has that name, so it stays where the next job looks.
+cancelled_leaver_adds_a_restart_file() {
+	add_lab fluids finn
+	put run/mesh fine
+	submit_pausing --in "$drive/run/mesh" --out "$drive/run" <<-'END'
+		trap 'echo step40 >out/restart; exit 1' TERM
+		"$CONTROL/pause" &
+		wait
+	END
+	eventually test -e paused
+	remove_member
+	stop_job
+	want "$(outcome): $(contents run); $(money)" 'cancelled: mesh=fine restart=step40; 2.00 used, 0.00 reserved'
+}
+example cancelled_leaver_adds_a_restart_file
+
+# Each run of a leaver's job writes the same settings and advances its checkpoint. The third is cancelled, and all files are the job's own.
+cancelled_leavers_third_run_updates_its_checkpoint() {
+	add_lab vision vera
+	mkdir study
+	submit_pausing --chdir "$PWD/study" --out "$drive/run" <<-'END'
+		echo run >>runs
+		echo adam >out/settings
+		mkdir -p out/model
+		wc -l <runs >out/model/epoch
+		[ "$(wc -l <runs)" = 3 ]
+		"$CONTROL/pause"
+	END
+	for _ in 1 2; do
+		want "$(outcome)" failed
+		retry
+	done
+	eventually test -e paused
+	remove_member
+	stop_job
+	want "$(outcome): $(contents run); $(money)" 'cancelled: model/epoch=3 settings=adam; 6.00 used, 0.00 reserved'
+}
+example cancelled_leavers_third_run_updates_its_checkpoint
+
+# A leaver's array is cancelled. Only its first task would replace a complete result, so only that task stores elsewhere.
+cancelled_leavers_array_keeps_a_complete_result() {
+	local task
+	add_lab seismics sven
+	put runs/1/trace complete
+	submit_pausing --array 1-2 --out "$drive/runs" <<-'END'
+		echo partial >out/trace
+		touch "$CONTROL/task$ACQUIRED_TASK"
+		"$CONTROL/pause"
+	END
+	eventually test -e task1 -a -e task2
+	remove_member
+	stop_job
+	task=$(acquired job show "$job:1" -o json | jq -r .id)
+	want "$(contents runs); $(money)" "1/job-$task/trace=partial 1/trace=complete 2/trace=partial; 4.00 used, 0.00 reserved"
+}
+example cancelled_leavers_array_keeps_a_complete_result
+
+# A leaver cancels her own job, which has begun to clean its input in place. The input stays, and the log says where her version is.
+leaver_cancels_a_job_that_edits_its_input() {
+	add_lab surveys suki
+	put run/answers raw
+	submit_pausing --in "$drive/run/answers" --out "$drive/run" <<-'END'
+		echo half-cleaned >answers
+		"$CONTROL/pause"
+	END
+	eventually test -e paused
+	remove_member
+	as "$member" job cancel "$job"
+	want "$(outcome): $(contents run)" "cancelled: answers=raw job-$job/answers=half-cleaned"
+	want "$(logs | grep -cF "$drive/run/job-$job/") $(logs | grep -c 'to restore it')" '1 0'
+}
+example leaver_cancels_a_job_that_edits_its_input
+
+## Jobs that store in another project's drive
+
+# add_project PROJECT gives the member a further project, with funds.
+add_project() {
+	acquired project create "$1" --manager pi --member "$member"
+	acquired allocation grant "$1" 100 --end +365d
+}
+
+# update_summary PROJECT ACTION FLAG... runs a job of that project, which writes a new version of run/summary. The action happens meanwhile.
+update_summary() {
+	put run/summary old
+	project=$1 submit_pausing --out "$drive/run" "${@:3}" <<-'END'
+		"$CONTROL/pause"
+		echo new >out/summary
+	END
+	meanwhile "$2"
+}
+
+# A student leaves both the institute and one of its groups. The group's job still belongs to the institute.
+subprojects_job_replaces_a_file_of_its_parent() {
+	add_lab institute ines
+	add_project institute/lasers
+	update_summary institute/lasers leave_institute
+	want "$(outcome): $(contents run)" 'succeeded: summary=new'
+}
+leave_institute() {
+	project=institute/lasers remove_member
+	remove_member
+}
+example subprojects_job_replaces_a_file_of_its_parent
+
+# The drive is a subproject's, and so is the leaver's job.
+subprojects_job_replaces_a_file_in_its_own_drive() {
+	acquired project create faculty --manager pi
+	add_lab faculty/soils sol
+	update_summary faculty/soils remove_member
+	want "$(outcome): $(contents run)" 'succeeded: summary=new'
+}
+example subprojects_job_replaces_a_file_in_its_own_drive
+
+# The name of the job's project only begins like that of the drive's, so it is no subproject. The job is not retried.
+job_of_a_similarly_named_project_keeps_the_summary() {
+	add_lab neuro noor
+	add_project neuro2
+	update_summary neuro2 remove_member --tries 3
+	want "$(outcome): $(contents run)" "failed: job-$job/summary=new summary=old"
+	want "$(project=neuro2 money)" '2.00 used, 0.00 reserved'
+}
+example job_of_a_similarly_named_project_keeps_the_summary
+
+# A fellow pays for the lab's job from a fellowship. It is the lab's job all the same.
+leavers_job_with_its_own_payer_replaces_a_file() {
+	add_lab proteins pia
+	acquired account create /account/fellowship --asset EUR --overdraft 100 --hold-overdraft
+	acquired acl allow /account/fellowship --op View --to /role/member
+	acquired acl allow /account/fellowship --op Spend --to /role/member
+	update_summary proteins remove_member --payer /account/fellowship
+	want "$(outcome): $(contents run); $(money)" 'succeeded: summary=new; 0.00 used, 0.00 reserved'
+}
+example leavers_job_with_its_own_payer_replaces_a_file
+
+# A collaborator leaves the project that pays, but stays in the one that has the drive.
+leaver_of_the_paying_project_replaces_a_file() {
+	add_lab glaciers gwen
+	add_project oceans
+	update_summary oceans leave_oceans
+	want "$(outcome): $(contents run)" 'succeeded: summary=new'
+}
+leave_oceans() { project=oceans remove_member; }
+example leaver_of_the_paying_project_replaces_a_file
+
+# A former collaborator's array adds a month to each station's folder. The host's job that waits for it adds up 10 + 1 + 20 + 2.
+former_collaborators_array_adds_files_for_the_next_job() {
+	local array
+	add_lab rivers ravi
+	add_project weather
+	put stations/1/may 10
+	put stations/2/may 20
+	project=weather submit_pausing --array 1-2 --out "$drive/stations" <<-'END'
+		touch "$CONTROL/task$ACQUIRED_TASK"
+		"$CONTROL/pause"
+		echo "$ACQUIRED_TASK" >out/june
+	END
+	eventually test -e task1 -a -e task2
+	array=$job
+	member=pi submit --after "$array" --in "$drive/stations" --out "$drive/total" <<-'END'
+		awk '{ sum += $1 } END { print sum }' stations/*/may stations/*/june >out/sum
+	END
+	meanwhile remove_member
+	want "$(job=$array:1 outcome)" succeeded
+	want "$(outcome): $(contents total)" 'succeeded: sum=33'
+}
+example former_collaborators_array_adds_files_for_the_next_job
+
+# A collaborator leaves during her job's second try. It replaces the checkpoint of the first, and succeeds.
+former_collaborators_retry_replaces_its_checkpoint() {
+	add_lab speech sara
+	add_project hearing
+	put run/readme hosts
+	project=hearing submit_pausing --tries 2 --out "$drive/run" <<-'END'
+		echo "epoch$ACQUIRED_RUN" >out/checkpoint
+		[ "$ACQUIRED_RUN" = 2 ]
+		"$CONTROL/pause"
+	END
+	meanwhile remove_member
+	want "$(outcome): $(contents run)" 'succeeded: checkpoint=epoch2 readme=hosts'
+}
+example former_collaborators_retry_replaces_its_checkpoint
