@@ -37,11 +37,12 @@ import_accounts() { on "$1" acquired slurm import --allocations "/resource/$1" -
 
 database_is_current() { [[ $(sdiag) =~ DBD\ Agent\ queue\ size:\ *0 ]]; }
 
-# round CLUSTER runs the connector once. No limit rises while slurmdbd is behind, so such a round does not count.
+# round CLUSTER runs the connector once, with --ahead $AHEAD if that is set.
+# No limit rises while slurmdbd is behind, so such a round does not count.
 round() {
 	local status=0
 	eventually on "$1" database_is_current
-	on "$1" "$PROGRAM" slurm run "/resource/$1" --once --top root 2>&1 | tee round.log || status=$?
+	on "$1" "$PROGRAM" slurm run "/resource/$1" --once --top root ${AHEAD:+--ahead "$AHEAD"} 2>&1 | tee -a rounds.log | tee round.log || status=$?
 	grep -q 'slurmdbd is behind' round.log || return $status
 	round "$1"
 }
@@ -73,11 +74,30 @@ open_lab() {
 	scheduler_passes
 }
 
+# open_department FIRST SECOND creates two labs of games that one ledger account with 100 SU pays for.
+# Jobs go to the first unless they name the second.
+open_department() {
+	local lab
+	export SBATCH_ACCOUNT=$1
+	trap close_lab EXIT
+	acquired account create "/account/$1" --asset SU
+	acquired ledger transfer /account/centre/pool/test "/account/$1" 100
+	for lab; do
+		acquired project create "/project/$lab" --manager /user/games
+		acquired project payer set "/project/$lab" --account "/account/$1" --resource /resource/test
+	done
+	round test
+	round test
+	scheduler_passes
+}
+
 # close_lab leaves the whole node to the next example, even if this one has failed.
 close_lab() {
-	scancel --account "$SBATCH_ACCOUNT"
-	scontrol delete Reservation=repairs 2>/dev/null || true
+	local reservation
+	[ -z "${CONNECTOR:-}" ] || stop_connector
+	scancel --user games
 	eventually queue_is_empty
+	for reservation in $(scontrol show reservations | grep -o '^ReservationName=[a-z]*'); do scontrol delete "$reservation"; done
 }
 queue_is_empty() { [ -z "$(squeue --noheader)" ]; }
 
@@ -124,7 +144,39 @@ want_limit_below() {
 	[ "$limit" -lt $(($2 * 6000)) ] || want "$limit minutes" "less than $2 SU"
 }
 
-start_slurm 'PartitionName=short Nodes=localhost MaxTime=10 DefaultTime=1 TRESBillingWeights="CPU=100,Mem=25G"'
+# start_connector runs the connector as a service, until stop_connector or the end of the example.
+start_connector() {
+	reserve_ports
+	background connector "$PROGRAM" slurm run /resource/test --top root --interval 1s --metrics "127.0.0.1:$FIRST_PORT"
+	CONNECTOR=$!
+}
+
+stop_connector() {
+	kill "$CONNECTOR"
+	wait "$CONNECTOR" || true
+	CONNECTOR=
+}
+
+connector_rounds() {
+	curl -q -s --noproxy '*' "http://127.0.0.1:$FIRST_PORT/metrics" |
+		awk '/^acquired_slurm_rounds_total.*"ok"/ { rounds = $2 } END { print rounds + 0 }'
+}
+connector_has_run() { (($(connector_rounds) >= $1)); }
+
+# connector_passes ROUNDS waits until the service has finished so many further rounds, and Slurm has tried the jobs after each.
+connector_passes() {
+	for _ in $(seq "$1"); do
+		eventually database_is_current
+		eventually connector_has_run $(($(connector_rounds) + 2)) # the first may have begun already
+		scheduler_passes
+	done
+}
+
+plan() { on "$1" acquired slurm plan "/resource/$1" --top root; }
+
+start_slurm 'PartitionName=short Nodes=localhost MaxTime=10 DefaultTime=1 TRESBillingWeights="CPU=100,Mem=25G"' \
+	'PartitionName=whole Nodes=localhost OverSubscribe=EXCLUSIVE DefaultTime=1 TRESBillingWeights="CPU=100,Mem=25G"'
+need curl hash curl
 start_cluster
 {
 	start_controller annex
@@ -198,6 +250,87 @@ head_keeps_her_exceptions_in_a_subproject() {
 	want "$(settings test optics.laser games MaxWall,Priority,QOS)" '14-00:00:00|50|normal,owner'
 }
 example head_keeps_her_exceptions_in_a_subproject
+
+## The privileges that a new member lacks
+
+# advice_on ACCOUNT prints the sacctmgr commands for lp in the log or plan on standard input.
+advice_on() { grep -oE "sacctmgr modify user [^\"]*name=lp account=$1 [^\"]*" | sort -u || true; }
+
+# follow_advice CLUSTER ACCOUNT runs the commands that the plan prints for lp. The log must have had the same ones.
+follow_advice() {
+	local command
+	plan "$1" | tee plan.txt
+	advice_on "$2" <plan.txt >advice
+	[ -s advice ] || want nothing 'a sacctmgr command in the plan'
+	want "$(advice_on "$2" <rounds.log)" "$(cat advice)"
+	while read -r command; do on "$1" sh -c "$command --immediate" </dev/null; done <advice
+	round "$1"
+	plan "$1" >plan.txt
+	want "$(advice_on "$2" <plan.txt)" ''
+}
+
+# advice_makes_equal ACCOUNT USERS FIELDS VALUES imports an account and two users with these settings. A third who joins
+# has those values, and after the printed command the same as the others.
+# shellcheck disable=SC2086 # each cell is a list of settings
+advice_makes_equal() {
+	local account
+	account=lab$(cksum <<<"$EXAMPLE" | cut -d ' ' -f 1)
+	add_account test "$account" $1
+	add_users test "$account" games,man $2
+	import_accounts test
+	join "$account" lp
+	want "$(settings test "$account" lp "$3" | sort -u)" "$4"
+	follow_advice test "$account"
+	want "$(settings test "$account" lp "Partition,$3" | sort)" "$(settings test "$account" man "Partition,$3" | sort)"
+}
+table advice_makes_equal <<'END'
+advice_grants_more_cores_and_memory | MaxTRES=cpu=8,mem=16G | MaxTRES=cpu=64,mem=1536G | MaxTRES | cpu=8,mem=16G
+advice_grants_job_counts_and_priority | MaxJobs=5 MaxSubmitJobs=20 Priority=5 | MaxJobs=50 MaxSubmitJobs=1000 Priority=50 | MaxJobs,MaxSubmitJobs,Priority | 5|20|5
+advice_grants_a_qos_in_each_partition | QOS=normal | Partition=main,short QOS=normal,owner | QOS | normal
+advice_gives_a_student_the_qos_of_the_course | QOS=normal,debug | QOS=course,debug DefaultQOS=course | QOS | debug
+END
+
+# A lab owns nodes of annex alone. The command for its new member must not give her their QOS on test.
+advice_stays_on_its_cluster() {
+	add_account test seismic
+	add_users test seismic games,man
+	import_accounts test
+	add_account annex seismic
+	add_users annex seismic games,man QOS=normal,owner
+	import_accounts annex
+	join seismic lp
+	round annex
+	follow_advice annex seismic
+	want "$(settings annex seismic lp QOS), $(settings test seismic lp QOS)" 'normal,owner, normal'
+}
+example advice_stays_on_its_cluster
+
+# The administrator gives the QOS to the whole account instead, as the note suggests.
+qos_on_the_account_reaches_the_new_member() {
+	add_account test polymers
+	add_users test polymers games,man QOS=normal,owner
+	import_accounts test
+	join polymers lp
+	admin modify account polymers where cluster=test set QOS+=owner
+	round test
+	want "$(settings test polymers lp QOS)" normal,owner
+	plan test >plan.txt
+	want "$(grep 'lp in polymers' plan.txt)" ''
+}
+example qos_on_the_account_reaches_the_new_member
+
+# Only the head of the lab has exceptions, so nobody is advised to give them to a student.
+heads_exceptions_draw_no_advice() {
+	add_account test lichens MaxWall=02:00:00
+	add_users test lichens games MaxWall=14-00:00:00 QOS=normal,owner
+	add_users test lichens man
+	import_accounts test
+	join lichens lp
+	want "$(settings test lichens lp MaxWall,QOS)" '02:00:00|normal'
+	plan test >plan.txt
+	want "$(cat plan.txt rounds.log | advice_on lichens)" ''
+}
+example heads_exceptions_draw_no_advice
 
 ## Leavers and charges
 
@@ -339,6 +472,134 @@ job_starts_as_soon_as_maintenance_is_over() {
 	want_start "$job" 0
 }
 example job_starts_as_soon_as_maintenance_is_over
+
+# A course has reservations for today and for next week, and its script names both. The job costs 20 SU.
+job_starts_in_the_reservation_that_is_open() {
+	local job
+	open_lab tutorial
+	scontrol create reservation Reservation=today StartTime=now Duration=120 Nodes=ALL Users=games
+	scontrol create reservation Reservation=later StartTime=now+7days Duration=120 Nodes=ALL Users=games
+	job=$(submit -c 16 -t 60 --reservation today,later)
+	want_start "$job" 4
+}
+example job_starts_in_the_reservation_that_is_open
+
+# The site reserves nothing ahead. The second step of a pipeline costs 20 SU, and needs no round after the first has ended.
+next_step_starts_at_once_with_nothing_ahead() {
+	local AHEAD=0 first second
+	open_lab relay
+	first=$(submit -t 10)
+	second=$(submit -c 16 -t 60 --dependency "afterany:$first")
+	want_start "$first" 2
+	round test
+	end_job "$first"
+	want_start "$second" 0
+}
+example next_step_starts_at_once_with_nothing_ahead
+
+# A partition gives each job a whole node. With 200G for 15 minutes, that costs 44.50 SU, which is more than squeue shows.
+# The job is next in line for a busy node, and still is after the connector has restarted.
+whole_node_job_keeps_its_turn_across_a_restart() {
+	local running whole
+	open_lab roomy
+	running=$(submit -t 10)
+	eventually is_running "$running"
+	whole=$(submit -p whole --mem 200G -t 15)
+	start_connector
+	connector_passes 3
+	stop_connector
+	start_connector
+	eventually connector_has_run 1
+	stop_connector
+	scheduler_passes
+	end_job "$running"
+	want_start "$whole" 0
+}
+example whole_node_job_keeps_its_turn_across_a_restart
+
+# The centre takes back 80 of a lab's 100 SU while a step of 45 SU waits for the first, and so cannot start yet.
+allocation_shrinks_although_a_step_waits() {
+	local first id
+	open_lab lavish
+	first=$(submit -t 10)
+	eventually waits_for "$(submit -c 36 -t 60 --dependency "afterok:$first")" Dependency
+	round test
+	id=$(acquired allocation list /project/lavish -o json | jq -r 'first(.. | .id? // empty)')
+	acquired allocation change "$id" --reduce 80
+	round test
+	want_limit_below lavish 21
+}
+example allocation_shrinks_although_a_step_waits
+
+# The plan explains a held array, a job for tomorrow and one of 120 SU. It leaves out the job of 20 SU, which gets money.
+plan_names_the_jobs_without_money() {
+	local held tomorrow expensive
+	open_lab curious
+	held=$(submit --hold --array 1-50%5)
+	tomorrow=$(submit --begin now+1day -p main,short)
+	expensive=$(submit -c 96 -t 60)
+	submit -c 16 -t 60
+	eventually waits_for "$expensive" AssocGrpBillingMinutes
+	eventually waits_for "$tomorrow" BeginTime
+	plan test | tee plan.txt
+	want "$(awk '$2 == "curious" && $3 == "games" { print $1 + 0, $4 }' plan.txt | sort -n | paste -sd ' ')" \
+		"$held JobHeldUser $tomorrow BeginTime $expensive AssocGrpBillingMinutes"
+}
+example plan_names_the_jobs_without_money
+
+## Two labs that share funds
+
+# One lab has queued 80 SU for next week's reservation, in either of two partitions. The other's job of 60 SU starts today.
+next_weeks_job_leaves_the_funds_to_another_lab() {
+	local job
+	open_department teaching fieldwork
+	scontrol create reservation Reservation=later StartTime=now+7days Duration=120 Nodes=ALL Users=games
+	eventually waits_for "$(submit -c 64 -t 60 -p main,whole --reservation later)" Reservation
+	round test
+	job=$(submit -A fieldwork -c 48 -t 60)
+	want_start "$job" 4
+}
+example next_weeks_job_leaves_the_funds_to_another_lab
+
+# One lab runs 100 tasks of 10 SU, three at a time, in either of two partitions. That leaves enough for the other's 45 SU.
+throttled_array_leaves_the_funds_to_another_lab() {
+	local array job
+	open_department screening imaging
+	array=$(submit -c 8 -t 60 -p short,main --array 1-100%3)
+	want_start "${array}_3" 4
+	round test
+	job=$(submit -A imaging -c 36 -t 60)
+	want_start "$job" 4
+}
+example throttled_array_leaves_the_funds_to_another_lab
+
+# A lab may run one job at a time, and has a second in line. It cancels a later step of 45 SU, so that the other lab's
+# job of 70 SU can start. The site runs the connector with --once.
+cancelled_step_leaves_the_funds_to_another_lab() {
+	local first step job
+	open_department assembly folding
+	admin modify account assembly where cluster=test set GrpJobs=1
+	scheduler_passes
+	first=$(submit -t 10)
+	eventually is_running "$first"
+	eventually waits_for "$(submit -t 10)" AssocGrpJobsLimit
+	step=$(submit -c 36 -t 60 --dependency "afterok:$first")
+	eventually waits_for "$step" Dependency
+	round test
+	end_job "$step"
+	job=$(submit -A folding -c 56 -t 60)
+	want_start "$job" 4
+}
+example cancelled_step_leaves_the_funds_to_another_lab
+
+# A job of 40 SU is too long for its partition, and never starts. The department can still move 60 of its 100 SU elsewhere.
+department_moves_money_beside_a_stuck_job() {
+	open_department geodesy mapping
+	eventually waits_for "$(submit -c 8 -t 240)" PartitionTimeLimit
+	round test
+	acquired ledger transfer /account/geodesy /account/centre/pool/test 60
+}
+example department_moves_money_beside_a_stuck_job
 
 ## An account's first import on a further cluster
 
