@@ -22,8 +22,9 @@ type RunShare struct {
 	// them, the run can still store files there, and do nothing else. A task then has only its TaskFolder.
 	StartRoles []path.Path
 	TaskFolder string
-	// Project, IsCancelled and HasStored are set with StartRoles, and decide which files such a run may replace.
-	// Project is the job's, if it has one. HasStored reports whether any run of the job stored a version.
+	// The other fields are set with StartRoles, and decide which files such a run may replace. Project is the
+	// job's, if it has one. HasStored reports whether any run of the job stored a version.
+	Job         ID
 	Project     path.Path
 	IsCancelled bool
 	HasStored   func(version ID) bool

@@ -35,6 +35,13 @@ func (a *Access) hasStoredResult(p *place) bool {
 	return ok && a.is(c.last().current.by)
 }
 
+// predatesJob reports whether the file at a place is older than the job of a former member's run. She could read it
+// then, so skipping an unchanged copy reveals nothing. Refusing that copy would fail a job that replaces nothing.
+func (a *Access) predatesJob(p *place) bool {
+	c, ok := p.findFile(a.r)
+	return ok && c.last().current.id.Before(p.formerMembersRun.Job)
+}
+
 // checkMayReplace lets a former member's run replace a file that its job did not store only if the project still
 // wants its results. That is not so once the job is cancelled. Nor is it known for a job of another project, which
 // the drive's managers can neither see nor cancel.

@@ -172,14 +172,18 @@ func (e *edit) begin(asked *pb.NewUpload, key string) (*pb.BegunUpload, error) {
 		return nil, err
 	}
 	sum, _ := hex.DecodeString(asked.Sha256)
-	if asked.SkipUnchanged && (e.hasStoredResult(&to) || e.require(&to, command.Read) == nil) {
+	replacementErr := e.checkMayReplace(&to)
+	isProtected := replacementErr != nil
+	if asked.SkipUnchanged && (e.hasStoredResult(&to) || e.require(&to, command.Read) == nil || isProtected && e.predatesJob(&to)) {
 		if c, ok := to.findFile(e.tx); ok && c.last().current.has(e.tx, asked.Size, sum) && c.last().current.mode.canBecome(modeOf(asked)) {
-			updateAttributes(e.tx, c.last(), asked)
+			if !isProtected {
+				updateAttributes(e.tx, c.last(), asked)
+			}
 			return &pb.BegunUpload{}, nil
 		}
 	}
-	if err := e.checkMayReplace(&to); err != nil {
-		return nil, err
+	if isProtected {
+		return nil, replacementErr
 	}
 	if err := cmp.Or(to.checkNotArchived(e.tx), e.checkPaid(&to.drive), to.drive.checkTier(e.tx, e.now, to.drive.tier)); err != nil {
 		return nil, err

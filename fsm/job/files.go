@@ -158,7 +158,7 @@ func runShare(r kv.Reader, caller *command.Caller, now int64, id command.ID) (s 
 		s.Path, s.Write = o.output, true
 		if len(j.startRoles) > 0 && o.hasOutputDrive(r) {
 			s.StartRoles = j.startRoles
-			s.Project, s.IsCancelled = o.project, activeRun.stopping
+			s.Job, s.Project, s.IsCancelled = activeRun.job, o.project, activeRun.stopping
 			s.HasStored = func(version command.ID) bool { return hasStored(r, activeRun.job, version) }
 		}
 	case shareNumber == imageShare:

@@ -212,3 +212,20 @@ func TestAnUpgradeProtectsFilesFromARunThatHasBegun(t *testing.T) {
 	r.expectProtected("an upload of format 8", doStep(r.worker, late), "late", "other_project")
 	r.expectProtected("its own file of format 8", r.storeResult("early", "2"), "early", "")
 }
+
+func TestAnUnchangedCopyReplacesNothing(t *testing.T) {
+	t.Parallel()
+	r := startRunFor(t, unrelated, "")
+	r.remove(r.people[director])
+	if _, err := storeFile(r.centre, r.people[director], resultsFolder+"/secret", "hers"); err != nil {
+		t.Fatal(err)
+	}
+
+	if version, err := r.store("answer", "old"); err != nil || version != "" {
+		t.Errorf("an unchanged copy: got version %q (%v), want it skipped", version, err)
+	}
+	_, err := r.store("answer", "new")
+	r.expectProtected("a changed copy", err, "answer", "other_project")
+	_, err = r.store("secret", "hers")
+	r.expectProtected("a correct guess at a newer file", err, "secret", "other_project")
+}
