@@ -708,3 +708,32 @@ former_collaborators_retry_replaces_its_checkpoint() {
 	want "$(outcome): $(contents run)" 'succeeded: checkpoint=epoch2 readme=hosts'
 }
 example former_collaborators_retry_replaces_its_checkpoint
+
+# As in the guide, a member names a payer and no project. The lab is her only project, and has the drive.
+leavers_job_with_only_a_payer_replaces_a_file() {
+	add_lab enzymes enya
+	acquired account create /account/stipend --asset EUR --overdraft 100 --hold-overdraft
+	acquired acl allow /account/stipend --op View --to /role/member
+	acquired acl allow /account/stipend --op Spend --to /role/member
+	put run/summary old
+	job=$(as "$member" job submit batch --payer /account/stipend --out "$drive/run" --id-only -- \
+		sh -c "touch '$PWD/paused'; until [ -e '$PWD/resume' ]; do sleep 0.1; done; echo new >out/summary")
+	meanwhile remove_member
+	want "$(outcome): $(contents run)" 'succeeded: summary=new'
+}
+example leavers_job_with_only_a_payer_replaces_a_file
+
+# A former collaborator's job adds a result, and copies the settings that it read. It changes no file.
+former_collaborators_unchanged_copy_replaces_nothing() {
+	add_lab alloys alma
+	add_project casting
+	put run/settings cold
+	project=casting submit_pausing --in "$drive/run/settings" --out "$drive/run" <<-'END'
+		"$CONTROL/pause"
+		cp settings out/
+		echo 7 >out/hardness
+	END
+	meanwhile remove_member
+	want "$(outcome): $(contents run)" 'succeeded: hardness=7 settings=cold'
+}
+example former_collaborators_unchanged_copy_replaces_nothing
