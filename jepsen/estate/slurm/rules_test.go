@@ -78,7 +78,7 @@ func (b *bank) wantMissingPrivilegesToBeNamed() {
 	b.do("slurm import")
 	b.do("slurm enforce /project/condo --members-only")
 	b.do("project member add /project/condo /user/lp")
-	const note = "lp in condo lacks DefaultQOS=long MaxWall=14-00:00:00 QOS=long, which all other users of condo have. Set that on the account, or grant it to this user with: "
+	const note = "lp in condo lacks DefaultQOS=long MaxWall=14-00:00:00 QOS+=long, which all other users of condo have. Add that to the account, or grant it to this user with: "
 	testutil.WantContains(b.t, b.do("slurm plan "+resource), note)
 	wantEqual(b.t, "notes in the log", strings.Count(b.setUp("")+b.once(""), note), 1)
 

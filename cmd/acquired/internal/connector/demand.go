@@ -30,9 +30,8 @@ func (r *round) newGate(a *association, ofCap bool) *gate {
 	}
 	g := &gate{key: a.key, share: sh, settled: time.Since(r.lastLimits[a.key].setAt) > settleTime}
 	id := gateID{a.key, ofCap}
-	if r.Once || r.dryRun {
-		g.widened = unknownRoom
-	} else if last := r.lastGates[id]; last != nil {
+	g.widened = unknownRoom
+	if last := r.lastGates[id]; last != nil {
 		g.widened = last.widened
 	}
 	r.lastGates[id] = g

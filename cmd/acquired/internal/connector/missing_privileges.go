@@ -133,8 +133,8 @@ func (r *round) noteOnPrivileges(user *association, p *peers) string {
 		where += ` partition='""'` // see modifyCalls
 	}
 	set := strings.Join(missing, " ")
-	return fmt.Sprintf("%s lacks %s, which all other users of %s have. Set that on the account, or grant it to this user with: sacctmgr modify user where %s set %s",
-		user.key, strings.Replace(set, "QOS+=", "QOS=", 1), p.account, where, set)
+	return fmt.Sprintf("%s lacks %s, which all other users of %s have. Add that to the account, or grant it to this user with: sacctmgr modify user where %s set %s",
+		user.key, set, p.account, where, set)
 }
 
 // notesOnNewestMembers returns the notes on the user whom each account got last. A running connector adds a

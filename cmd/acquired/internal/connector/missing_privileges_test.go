@@ -47,10 +47,10 @@ func TestTheCommandForAMissingPrivilegeSelectsOneAssociation(t *testing.T) {
 	lab.users["ada"] = append(lab.users["ada"], &inGPU)
 	lab.planUser("Cy", map[string]limits{"": {}, "gpu": {}}, nil)
 	r := &round{database: &database{accounts: s.accounts}, cluster: "hpc"}
-	const advice = ", which all other users of lab have. Set that on the account, or grant it to this user with: sacctmgr modify user where name=Cy account=lab cluster=hpc "
+	const advice = ", which all other users of lab have. Add that to the account, or grant it to this user with: sacctmgr modify user where name=Cy account=lab cluster=hpc "
 	for partition, want := range map[string]string{
 		"":    "cy in lab lacks Priority=7" + advice + `partition='""' set Priority=7`,
-		"gpu": "cy in lab on gpu lacks QOS=condo" + advice + "partition=gpu set QOS+=condo",
+		"gpu": "cy in lab on gpu lacks QOS+=condo" + advice + "partition=gpu set QOS+=condo",
 	} {
 		user := s.accounts.find(associationKey{"lab", "cy", partition})
 		if got := r.noteOnPrivileges(user, s.peersIn("lab", "")); got != want {

@@ -209,11 +209,12 @@ func TestTheRoomOfACancelledJobIsReleased(t *testing.T) {
 		sharing := m.submit(0, 0, "Dependency", 45, false)
 		m.run(1 + random.IntN(120))
 		m.cancel(sharing)
-		if random.IntN(2) == 0 {
+		hasForgotten := m.connector.Once || random.IntN(2) == 0
+		if hasForgotten {
 			m.restart(m.connector.Once)
 		}
 		m.run(2)
-		for i := 0; m.connector.Once && i < 50 && m.projects[0].held > 60*15; i++ {
+		for i := 0; hasForgotten && i < 50 && m.projects[0].held > 60*15; i++ {
 			m.round()
 		}
 		if held := m.projects[0].held; held > 60*15 {
@@ -231,7 +232,8 @@ func TestAWidenedJobKeepsItsRoom(t *testing.T) {
 		m.run(6)
 		m.submit(0, 0, "Dependency", 1+random.Int64N(modelFunds), false)
 		minutes := 180
-		if m.connector.Once {
+		if m.connector.Once || random.IntN(2) == 0 {
+			m.restart(m.connector.Once)
 			minutes = 44 // until the release
 		}
 		for minute := range minutes {

@@ -18,7 +18,8 @@ import (
 // maxListed is how many waiting jobs of a payer the cluster stores.
 const maxListed = 20
 
-// unknownRoom is gate.widened for a process that runs only once, and so cannot tell what a gate's headroom is for.
+// unknownRoom is gate.widened if an earlier process has set the gate's limit, so that this one cannot tell what the
+// headroom is for. It stays until the release turn, in case an eligible job needs it.
 const unknownRoom = maxQuantity
 
 // gate is the state of a gate in one sizing.
@@ -163,6 +164,9 @@ func (s *sizing) widen(g *gate, free, usable int64) {
 	room = min(room, most)
 	if room > own+g.ahead {
 		g.widened = room
+		if widened == unknownRoom && len(g.refused) == 0 {
+			g.widened = unknownRoom
+		}
 	}
 	if room > g.queued+g.ahead {
 		s.queued, s.ahead = s.queued+room-g.queued, s.ahead-g.ahead
