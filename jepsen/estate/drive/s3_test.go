@@ -144,7 +144,10 @@ func laxFront(t *testing.T, store *estate.Server) string {
 		switch query := r.URL.Query(); {
 		case r.Method == http.MethodPut:
 			maps.DeleteFunc(query, func(name string, _ []string) bool { return strings.HasPrefix(name, "X-Amz-") })
-			r.URL.RawQuery, r.Header = query.Encode(), http.Header{"X-Amz-Content-Sha256": {"UNSIGNED-PAYLOAD"}}
+			r.URL.RawQuery = query.Encode()
+			// Without a Content-Type, SeaweedFS 4.18 stores an empty object if a body is cut off before its first byte.
+			maps.DeleteFunc(r.Header, func(name string, _ []string) bool { return name != "Content-Type" })
+			r.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
 			*r = *signer.SignV4(*r, key, secret, "", "us-east-1")
 		case r.Method == http.MethodPost && r.URL.Path == "/":
 			form := testutil.Must(url.ParseQuery(string(testutil.Must(io.ReadAll(r.Body)))))
