@@ -226,6 +226,9 @@ func (c *putter) begin(ctx context.Context, files []*source) error {
 	if len(asked) == 0 {
 		return nil
 	}
+	if asked[0].begun != nil { // the caller's request id would only replay the first response
+		ctx = client.WithRequestID(ctx, rand.Text())
+	}
 	var res *pb.BeginUploadsResponse
 	err := c.rideOut(ctx, func() (err error) {
 		res, err = c.api.Begin(ctx, req)
