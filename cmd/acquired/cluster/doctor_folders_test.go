@@ -125,7 +125,7 @@ func TestDoctorTestsUploads(t *testing.T) {
 		// Only uploads need this directory.
 		s.check(os.RemoveAll(s.path("shared/main/.uploads")))
 		s.write("shared/main/.uploads", "")
-		s.wantFindings("node1: its test upload to store main failed: store main is unavailable: not a directory")
+		s.wantFindings("node1: its test of store main failed: store main is unavailable: not a directory")
 	})
 }
 

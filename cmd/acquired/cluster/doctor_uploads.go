@@ -21,7 +21,7 @@ func diagnoseUploads(uploaded map[string][]nodeFolder, paused []finding, hasFold
 		}
 		for _, result := range uploaded[store] {
 			if result.Error != "" {
-				found = append(found, finding{result.node, "store", fmt.Sprintf("its test upload to store %s failed: %s", store, result.Error), uploadAdvice})
+				found = append(found, finding{result.node, "store", fmt.Sprintf("its test of store %s failed: %s", store, result.Error), uploadAdvice})
 			}
 		}
 	}

@@ -2,12 +2,16 @@ package drive
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,6 +19,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"acquired/client"
+	"acquired/client/drive"
 	"acquired/jepsen/estate"
 	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
@@ -138,6 +144,71 @@ func TestNodeRecognizesItsOwnObject(t *testing.T) {
 	}
 }
 
+func TestDirectUploadKeepsAClonesObject(t *testing.T) {
+	s, content := newFaultySite(t, estate.StartStore(t, "minio"), "drives"), randomBytes(1, 100)
+	source := s.local(content)
+	var key atomic.Value
+	occupy := func(r *http.Request) {
+		key.Store(strings.TrimPrefix(r.URL.Path, "/drives/"))
+		s.occupy(r, 7)
+	}
+	wantKept := func() {
+		object := testutil.Must(s.direct.StatObject(t.Context(), "drives", key.Load().(string), minio.StatObjectOptions{}))
+		equal(t, "the size of the clone's object", object.Size, 7)
+	}
+	putWithID := func() error {
+		ctx := client.WithRequestID(t.Context(), "chosen")
+		return errOf(s.files(s.rosa).Put(ctx, drive.Each(drive.Upload{Source: source, Path: run7 + "/id"})))
+	}
+	s.failWith(atFirstPublish(func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+		w.WriteHeader(http.StatusInsufficientStorage)
+	}))
+	s.want("the first put with a request id", putWithID(), fault.Exhausted)
+	s.failWith(atFirstPublish(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		occupy(r)
+		store.ServeHTTP(w, r)
+	}))
+	s.want("its retry", putWithID(), "")
+	s.wantContent(run7+"/id", content)
+	wantKept()
+
+	// The outage lasts for the client's write and the node's next request.
+	var isDown atomic.Bool
+	next := atFirstPublish(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		occupy(r)
+		isDown.Store(true)
+		refuseConditions(http.StatusNotFound)(w, r, store)
+	})
+	s.failWith(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		if isDown.Swap(false) {
+			w.WriteHeader(http.StatusNotFound)
+			return
+		}
+		next(w, r, store)
+	})
+	_, err := s.tryPut(s.rosa, run7+"/outage", source)
+	if err != nil {
+		s.want("a put in an outage", err, fault.Unavailable)
+	}
+	wantKept()
+}
+
+func TestUploadBehindADanglingLinkStartsAgain(t *testing.T) {
+	onFolder(t, 1, func(s *site) {
+		content := randomBytes(1, 100)
+		stop := s.interceptWith(func(req *http.Request, send func(*http.Request) (*http.Response, error)) (*http.Response, error) {
+			res, err := send(req)
+			label := testutil.Must(filepath.Glob(filepath.Join(s.folder, "local/o/*/*.label")))[0]
+			object := strings.TrimSuffix(label, ".label")
+			return res, errors.Join(err, os.Remove(object), os.Symlink("gone", object))
+		})
+		s.want("the lost upload", errOf(s.tryPut(s.rosa, run7+"/a", s.local(content))), fault.Conflict)
+		stop()
+		s.put(run7+"/a", content)
+		s.wantContent(run7+"/a", content)
+	})
+}
+
 func TestLargeUploadComparesTheHash(t *testing.T) {
 	const size = 17 * mebibyte
 	s, content := newFaultySite(t, estate.StartStore(t, "minio"), "drives"), randomBytes(1, size)
@@ -190,10 +261,38 @@ func TestUploadTestOfABucket(t *testing.T) {
 		})
 		warnings := testutil.Must(s.Operator().Bucket.PutStore(t.Context(), s.settings)).Features.Warnings
 		equal(t, fmt.Sprint("a warning among ", warnings), strings.Contains(strings.Join(warnings, "\n"), "test upload"), fails)
-		probed := testutil.Must(s.Operator().Cluster.Doctor(t.Context(), &pb.DoctorRequest{FolderProbe: &pb.FolderProbe{Id: 1, Step: "upload"}})).Folders
-		equal(t, fmt.Sprint("an error in ", probed), probed[0].Error != "", fails)
+		problem := s.testUpload()
+		equal(t, "a problem: "+problem, problem != "", fails)
 		for object := range s.direct.ListObjects(t.Context(), "drives", minio.ListObjectsOptions{Prefix: "probe/", Recursive: true}) {
 			t.Errorf("%s is left", object.Key)
 		}
 	}
+
+	var writes atomic.Int32
+	for _, c := range []struct {
+		refuses func(*http.Request) bool
+		want    string
+	}{
+		{func(r *http.Request) bool { return r.Method == http.MethodPut && r.Header.Get("Content-Md5") == "" }, "403"},
+		{func(r *http.Request) bool { return r.Method == http.MethodPut && writes.Add(1) == 1 }, "^$"},
+		{func(r *http.Request) bool { return r.Method == http.MethodDelete }, `^the test object probe/\S+ could not be deleted`},
+	} {
+		s.failWith(noFault)
+		equal(t, "the problem of a healthy store", s.testUpload(), "")
+		s.failWith(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+			if c.refuses(r) {
+				w.WriteHeader(http.StatusForbidden)
+				return
+			}
+			store.ServeHTTP(w, r)
+		})
+		problem := s.testUpload()
+		equal(t, fmt.Sprintf("%q matches %s", problem, c.want), regexp.MustCompile(c.want).MatchString(problem), true)
+	}
+}
+
+// testUpload returns the problem that doctor's test upload finds, if any.
+func (s *faultySite) testUpload() string {
+	req := &pb.DoctorRequest{FolderProbe: &pb.FolderProbe{Id: 1, Step: "upload"}}
+	return testutil.Must(s.Operator().Cluster.Doctor(s.t.Context(), req)).Folders[0].Error
 }

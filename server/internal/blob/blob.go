@@ -90,6 +90,14 @@ func IsDamaged(err error) bool {
 	return ok && f.Details["damaged"] != ""
 }
 
+const detailDangling = "dangling"
+
+// IsDangling reports whether Stat found a dangling symbolic link. The object is missing, but its key is not free.
+func IsDangling(err error) bool {
+	f, ok := errors.AsType[*fault.Fault](err)
+	return ok && f.Details[detailDangling] != ""
+}
+
 func damaged(format string, args ...any) error {
 	return fault.Conflict.New(format, args...).With("damaged", "true")
 }
@@ -98,6 +106,6 @@ func unavailable(store string, reason error) error {
 	return fault.Unserved(fault.Definite, "store %s is unavailable: %v", store, reason)
 }
 
-func notFound(store, key string) error {
+func notFound(store, key string) *fault.Fault {
 	return fault.NotFound.New("store %s has no object or upload %s", store, fault.Quote(key))
 }

@@ -122,6 +122,12 @@ func (s *S3) enforcesConditions(ctx context.Context) (bool, error) {
 	}
 	defer func() { _ = deleteProbe(ctx, s, key) }() // a leftover test object does no harm
 	err := put()
+	if mayMeanOccupied(err) {
+		if err := s.checkAcceptsWrites(ctx); err != nil {
+			return false, err
+		}
+		err = put() // an outage may have ended just now
+	}
 	if mayMeanOccupied(err) { // the library's own retry causes that too
 		found := s.checkAbsent(ctx, key)
 		if found == nil {
@@ -142,6 +148,18 @@ func (s *S3) enforcesConditions(ctx context.Context) (bool, error) {
 	}
 	s.conditions.Store(&enforces)
 	return enforces, nil
+}
+
+// checkAcceptsWrites writes a test object without a condition. That tells a refused condition from an outage
+// in which a gateway answers every request with 404, so that every key looks free.
+func (s *S3) checkAcceptsWrites(ctx context.Context) error {
+	key := uploadProbePrefix + rand.Text()
+	defer func() { _ = deleteProbe(ctx, s, key) }() // a leftover test object does no harm
+	err := s.Put(ctx, key, bytes.NewReader([]byte(key)), ContentOf([]byte(key)), Options{})
+	if errors.Is(err, fault.NotFound) || errors.Is(err, fault.Exists) {
+		return unavailable(s.config.Name, errors.New("it answered 404 or 412 to a write without a condition"))
+	}
+	return err
 }
 
 // mayMeanOccupied reports whether a conditional write got 412 or 404. Some services give either answer for a
@@ -175,16 +193,13 @@ func (s *S3) putExclusive(ctx context.Context, key string, body io.Reader, conte
 	} else if err := s.checkAbsent(ctx, key); err != nil {
 		return err
 	}
-	var again io.Reader
-	if inMemory, ok := body.(*bytes.Reader); ok {
-		again = new(*inMemory)
-	}
 	checked := newHeldBackReader(body, content)
 	err = s.putObject(ctx, key, checked, content, put)
 	isRefused := enforces && mayMeanOccupied(err)
 	// A store that refuses a long body may close the connection before its response is read.
 	isUnanswered := err != nil && minio.ToErrorResponse(err).StatusCode == 0
-	if !isRefused && !isUnanswered {
+	isBodyWrong := checked.failure.Load() != nil
+	if isBodyWrong || !isRefused && !isUnanswered {
 		return checked.explain(s.translate(key, err))
 	}
 	found := s.checkAbsent(ctx, key)
@@ -192,14 +207,10 @@ func (s *S3) putExclusive(ctx context.Context, key string, body io.Reader, conte
 		return checked.explain(found)
 	}
 	s.conditions.Store(nil) // the key is free, so the service may have changed since it was tested
-	switch {
-	case isUnanswered:
+	if isUnanswered {
 		return checked.explain(s.translate(key, err))
-	case again == nil:
-		return checked.explain(unavailable(s.config.Name, errors.New("it refused a conditional write to a free key: try again")))
 	}
-	options.Exclusive = false
-	return s.Put(ctx, key, again, content, options)
+	return checked.explain(unavailable(s.config.Name, errors.New("it refused a conditional write to a free key: try again")))
 }
 
 func (s *S3) checkAbsent(ctx context.Context, key string) error {

@@ -1,6 +1,7 @@
 package blob
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -89,7 +91,7 @@ func TestUploadProbeRemovesOnlyItsLeftovers(t *testing.T) {
 	for _, key := range []string{abandoned, foreign} {
 		wantKind(t, "backdate", os.Chtimes(filepath.Join(folder.Dir, key), time.Time{}, time.Unix(1, 0)), "")
 	}
-	wantKind(t, "probe", ProbeUpload(t.Context(), folder), "")
+	wantKind(t, "probe", ProbeUpload(t.Context(), folder, false), "")
 	if got, want := keysOf(t, folder, ProbePrefix, ""), []string{running, foreign}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -108,16 +110,66 @@ func (w withoutConditions) RoundTrip(req *http.Request) (*http.Response, error) 
 	return w.RoundTripper.RoundTrip(req)
 }
 
+func bucketBehind(t *testing.T, server *estate.Server, bucket string, gateway http.RoundTripper) *S3 {
+	s := must(NewS3(S3Config{
+		Name: bucket, Endpoint: server.Getenv("S3"), PublicEndpoint: server.Getenv("S3"), Region: "us-east-1", Bucket: bucket,
+		AccessKeyID: server.Getenv("AWS_ACCESS_KEY_ID"), SecretKey: server.Getenv("AWS_SECRET_ACCESS_KEY"), Transport: gateway,
+	}))
+	wantKind(t, "make bucket", s.core.MakeBucket(t.Context(), bucket, minio.MakeBucketOptions{}), "")
+	return s
+}
+
+// outage answers a number of requests with 404, as a gateway without a route does.
+type outage struct {
+	http.RoundTripper
+	requests atomic.Int32
+}
+
+func (o *outage) RoundTrip(req *http.Request) (*http.Response, error) {
+	if o.requests.Add(-1) >= 0 {
+		return &http.Response{StatusCode: http.StatusNotFound, Body: http.NoBody, Request: req}, nil
+	}
+	return o.RoundTripper.RoundTrip(req)
+}
+
+func TestS3KeepsItsConditions(t *testing.T) {
+	gateway := &outage{RoundTripper: NewTransport()}
+	s := bucketBehind(t, estate.StartStore(t, "minio"), "outage", gateway)
+	exclusive := Options{Exclusive: true}
+	for length := range int32(6) {
+		key := fmt.Sprint("o/", length)
+		complete := prepareWrite(t, s, key, "second", true)
+		wantKind(t, "the first write", prepareWrite(t, s, key, "first", false)(), "")
+		putWhole := func() error {
+			return s.Put(t.Context(), key, bytes.NewReader([]byte("x")), Content{Size: 1}, exclusive)
+		}
+		// The first putWhole knows that conditions work, and makes the second one test them again.
+		for i, write := range []func() error{complete, putWhole, putWhole} {
+			gateway.requests.Store(length)
+			err := write()
+			gateway.requests.Store(0)
+			if !errors.Is(err, fault.Exists) {
+				wantKind(t, fmt.Sprintf("write %d in an outage of %d requests", i, length), err, fault.Unavailable)
+			}
+			wantWrite(t, s, key, "first")
+		}
+		if !must(s.enforcesConditions(t.Context())) {
+			t.Fatalf("an outage of %d requests has turned conditions off", length)
+		}
+	}
+	for _, content := range []Content{{Size: 2}, ContentOf([]byte("y"))} {
+		wantKind(t, "a wrong body", s.Put(t.Context(), "o/wrong", strings.NewReader("x"), content, exclusive), fault.Invalid)
+		if s.conditions.Load() == nil {
+			t.Fatal("a wrong body makes the next upload test conditions again")
+		}
+	}
+}
+
 func TestS3ReplacesNothing(t *testing.T) {
 	server := estate.StartStore(t, "minio")
 	for _, status := range []int{0, http.StatusNotImplemented, http.StatusBadRequest, http.StatusNotFound, http.StatusPreconditionFailed} {
 		bucket := fmt.Sprint("status-", status)
-		s := must(NewS3(S3Config{
-			Name: bucket, Endpoint: server.Getenv("S3"), PublicEndpoint: server.Getenv("S3"), Region: "us-east-1", Bucket: bucket,
-			AccessKeyID: server.Getenv("AWS_ACCESS_KEY_ID"), SecretKey: server.Getenv("AWS_SECRET_ACCESS_KEY"),
-			Transport: withoutConditions{NewTransport(), status},
-		}))
-		wantKind(t, "make bucket", s.core.MakeBucket(t.Context(), bucket, minio.MakeBucketOptions{}), "")
+		s := bucketBehind(t, server, bucket, withoutConditions{NewTransport(), status})
 		testFirstWriteWins(t, s)
 		if got, want := must(s.enforcesConditions(t.Context())), status == 0; got != want {
 			t.Errorf("%s enforces conditions: got %t, want %t", bucket, got, want)
@@ -125,7 +177,7 @@ func TestS3ReplacesNothing(t *testing.T) {
 		if status == http.StatusNotFound || status == http.StatusPreconditionFailed {
 			s.conditions.Store(new(true)) // as if the service had changed since it was tested
 		}
-		wantKind(t, "a test upload to "+bucket, ProbeUpload(t.Context(), s), "")
+		wantKind(t, "a test upload to "+bucket, ProbeUpload(t.Context(), s, false), "")
 		if left := keysOf(t, s, ProbePrefix, ""); left != nil {
 			t.Errorf("%s still has %q", bucket, left)
 		}

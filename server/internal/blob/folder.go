@@ -97,6 +97,9 @@ func (f *Folder) Get(_ context.Context, key string, offset, length int64) (_ io.
 func (f *Folder) Stat(_ context.Context, key string) (_ Object, err error) {
 	defer f.translate(key, &err)
 	_, object, err := f.segments(key)
+	if errors.Is(err, fs.ErrNotExist) && isSymlink(filepath.Join(f.Dir, key)) {
+		return Object{}, notFound(f.Name, key).With(detailDangling, "true")
+	}
 	if err != nil {
 		return Object{}, err
 	}
@@ -107,6 +110,11 @@ func (f *Folder) Stat(_ context.Context, key string) (_ Object, err error) {
 		label.Close()
 	}
 	return object, nil
+}
+
+func isSymlink(file string) bool {
+	info, err := os.Lstat(file)
+	return err == nil && info.Mode()&fs.ModeSymlink != 0
 }
 
 // List implements Store.

@@ -257,6 +257,9 @@ func (s *S3) Complete(ctx context.Context, key, id string, parts []Part) error {
 	ifAbsent.SetMatchETagExcept("*")
 	_, err := s.core.CompleteMultipartUpload(ctx, s.config.Bucket, s.config.Prefix+key, id, list, ifAbsent)
 	if mayMeanOccupied(err) {
+		if err := s.checkAcceptsWrites(ctx); err != nil {
+			return err
+		}
 		if found := s.checkAbsent(ctx, key); found != nil {
 			return found
 		}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"slices"
 	"time"
 
@@ -20,13 +21,22 @@ const (
 	cleanupTimeout  = 5 * time.Second
 )
 
-// ProbeUpload writes a small object in the way that uploads do, reads it back and deletes it.
-func ProbeUpload(ctx context.Context, s Store) (err error) {
+// ProbeUpload writes a small object in the way that uploads do, reads it back and deletes it. Uploads
+// over WebDAV and links have no checksums, which some stores require.
+func ProbeUpload(ctx context.Context, s Store, withChecksums bool) (err error) {
 	key := uploadProbePrefix + rand.Text()
 	body := []byte("acquired wrote this object to test uploads. You can delete it.\n")
 	defer func() { err = cmp.Or(err, deleteProbe(ctx, s, key)) }()
-	err = s.Put(ctx, key, bytes.NewReader(body), ContentOf(body), Options{Label: key, Exclusive: true})
-	if err != nil {
+	content := Content{Size: int64(len(body))}
+	if withChecksums {
+		content = ContentOf(body)
+	}
+	options := Options{Label: key, Exclusive: true}
+	err = s.Put(ctx, key, bytes.NewReader(body), content, options)
+	if errors.Is(err, fault.Unavailable) {
+		err = s.Put(ctx, key, bytes.NewReader(body), content, options)
+	}
+	if err != nil && !errors.Is(err, fault.Exists) { // the object exists if only the response was lost
 		return err
 	}
 	stored, err := ReadRange(ctx, s, key, 0, -1)
@@ -44,7 +54,7 @@ func ProbeUpload(ctx context.Context, s Store) (err error) {
 func deleteProbe(ctx context.Context, s Store, key string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
-	return s.Delete(ctx, key)
+	return fault.In("the test object "+key+" could not be deleted", s.Delete(ctx, key))
 }
 
 // deleteProbesOlderThan measures ages against a new object, because the store's clock may differ from the

@@ -153,7 +153,7 @@ func (a *api) probe(ctx context.Context, s *filestore.Opened, c claim, record *s
 func testUpload(ctx context.Context, s *filestore.Opened) (warnings []string) {
 	ctx, cancel := context.WithTimeout(ctx, 2*filestore.Timeout)
 	defer cancel()
-	if err := blob.ProbeUpload(ctx, s.Store); err != nil {
+	if err := blob.ProbeUpload(ctx, s.Store, false); err != nil {
 		return []string{"a test upload failed, so uploads through the nodes may fail too: " + err.Error()}
 	}
 	return nil

@@ -67,15 +67,24 @@ func (a *API) prepareUploads(ctx context.Context, res *pb.BeginUploadsResponse, 
 	defer v.Close()
 	open, opened := a.tiers(v), make([]*statev1.OpenedUpload, len(res.Uploads))
 	isKeyInUse := make([]bool, len(res.Uploads))
+	isPresent := make(map[*filestore.Tier]bool)
 	var tasks []func() error
 	for i, begun := range res.Uploads {
 		u, ok := drive.FindUpload(v, begun.Id)
-		if isNew := u.ID.Index == res.Index; !ok || u.Arrived || u.SHA256 == nil || isNew && u.Parts() == 1 && !checkAll {
+		isNew := u.ID.Index == res.Index
+		if !ok || u.Arrived || u.SHA256 == nil || isNew && u.Parts() == 1 && !checkAll {
 			continue
 		}
 		tier, err := open.get(u.Tier)
 		if err != nil {
 			return nil, err
+		}
+		// A client drops its condition if it gets the same upload back, and in an outage every key can look free.
+		if !isNew && u.Parts() == 1 && tier.S3 != nil && !isPresent[tier] {
+			if err := tier.CheckPresent(ctx); err != nil {
+				return nil, err
+			}
+			isPresent[tier] = true
 		}
 		options := blob.Options{Label: labelWithHash(v, u.Path, u.SHA256), Class: tier.Class}
 		tasks = append(tasks, func() (err error) {

@@ -171,7 +171,8 @@ func (p *Prober) upload(ctx context.Context, store bucket.Store) error {
 	if err := opened.Writable(ctx); err != nil {
 		return err
 	}
-	return blob.ProbeUpload(ctx, opened)
+	withChecksums := p.registry.config.URL() == "" // only uploads to a node's HTTPS port lack them
+	return blob.ProbeUpload(ctx, opened, withChecksums)
 }
 
 var (

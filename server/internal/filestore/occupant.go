@@ -19,7 +19,7 @@ const (
 	Vacant Occupant = iota
 	// SameContent is usually the result of an earlier attempt.
 	SameContent
-	// OtherContent was written by a clone of the cluster, or by its original.
+	// OtherContent was written by a clone of the cluster, or by its original. A dangling link also counts.
 	OtherContent
 )
 
@@ -30,6 +30,9 @@ const maxSmallObject = 16 << 20
 // unless its size or label decides. If it runs out of time for a large one, the next call continues.
 func (o *Opened) OccupantOf(ctx context.Context, key, path string, want blob.Content) (Occupant, error) {
 	object, err := o.Stat(ctx, key)
+	if blob.IsDangling(err) {
+		return OtherContent, nil
+	}
 	if errors.Is(err, fault.NotFound) {
 		return Vacant, nil
 	}
