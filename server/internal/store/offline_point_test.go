@@ -26,7 +26,7 @@ import (
 var pointHistories = flag.Int("histories", 24, "how many histories TestRestorePoints uses, up to all that the last release recorded")
 
 // recordedHistories are the last release's logs of all domains, including its random histories.
-const recordedHistories = "../../../fsm/internal/replaytest/testdata/fbf0d770.jsonl.zst"
+const recordedHistories = "../../../fsm/internal/replaytest/testdata/01211b33.jsonl.zst"
 
 type recordedHistory struct {
 	Name    string
