@@ -28,3 +28,12 @@ text = encode(b'{"alg":"HS256"}') + b"." + encode(json.dumps(claims).encode())
 print((text + b"." + encode(hmac.digest(open("issuer.key", "rb").read().strip(), text, "sha256"))).decode())
 END
 }
+# totp SECRET TIME prints the two-factor code for a time in RFC 3339.
+totp() {
+	python3 - "$1" "$(date -d "$2" +%s)" <<'END'
+import base64, hmac, sys
+digest = hmac.digest(base64.b32decode(sys.argv[1]), (int(sys.argv[2]) // 30).to_bytes(8, "big"), "sha1")
+at = digest[-1] & 15
+print("%06d" % ((int.from_bytes(digest[at:at + 4], "big") & 0x7FFFFFFF) % 10**6))
+END
+}

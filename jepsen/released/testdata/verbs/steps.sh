@@ -45,6 +45,12 @@ acquired identity access-key rm /user/una "$(acquired identity access-key create
 AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=secret acquired identity access-key sign https://ec2.example.org/ | has Signature
 acquired identity key-pair rm /user/rosa cloud
 acquired identity password rm /user/tomas
+acquired user add tilda; acquired identity certificate /user/tilda --files . --context-file tilda.context
+	echo 'correct horse battery staple' | acquired identity password set /user/tilda
+	now=$(acquired identity password show /user/tilda -o json | field changed)
+	{ echo 'correct horse battery staple'; await '^  [A-Z2-7]+$' cat enrolment; totp "$(grep -oE '[A-Z2-7]{16,}' enrolment)" "$now"; } |
+	acquired --context ./tilda.context identity password two-factor 2>enrolment
+	acquired identity password show /user/tilda -o json | has '"codes": true'
 acquired --context ./stranger.context identity login /user/ada --key ada.key --save ada
 	acquired --context ./stranger.context identity login --web --save device >prompt 2>&1 &
 	await '[A-Z]{4}-[A-Z]{4}' cat prompt
