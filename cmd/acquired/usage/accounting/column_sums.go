@@ -19,11 +19,13 @@ type columnSum struct {
 
 func (c columnSum) addsUp() bool { return c.isExact }
 
-// nearlyAddsUp allows an error of 1%, because a spreadsheet rounds each row that it saves, and their total too.
+// nearlyAddsUp allows an error of 1% and of 0.01 for each row, because a spreadsheet rounds the numbers that it saves.
 func (c columnSum) nearlyAddsUp() bool {
 	difference := new(big.Rat).Sub(c.last, c.above)
-	tolerance := new(big.Rat).Mul(c.above, big.NewRat(1, 100))
-	return c.isExact || difference.Abs(difference).Cmp(tolerance.Abs(tolerance)) <= 0
+	tolerance := new(big.Rat).Abs(c.above)
+	tolerance.Add(tolerance, big.NewRat(int64(c.usedRows), 1))
+	tolerance.Mul(tolerance, big.NewRat(1, 100))
+	return c.isExact || difference.Abs(difference).Cmp(tolerance) <= 0
 }
 
 // measureSums has, for each measure, those of its columns that have a number in the last row.

@@ -213,6 +213,7 @@ func TestLastRowsWithTwoMeasures(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, rows, wantLast string }{
 		{"a rounded total", "a,2026-03-02,0.33,0\na,2026-03-03,1.33,0\nTotal,,1.67,0", "skip"},
+		{"a small rounded total", "a,2026-03-02,0.33,0\na,2026-03-03,0.33,0\nTotal,,0.67,0", "skip"},
 		{"a total with a unit", "a,2026-03-02,1,0\na,2026-03-03,2.5,0\nTotal,,3.5 h,0", "skip"},
 		{"a total of 0 and a blank", "a,2026-03-02,2,0\na,2026-03-03,-2,0\nTotal,,0,", "skip"},
 		{"a booking without a date", "a,2026-03-02,1,0\na,2026-03-03,1,0\nSuma,,3,0", "refuse"},
