@@ -58,7 +58,7 @@ func firstSubmission(jobs []job, counts func(*job) bool) (first int64) {
 }
 
 // turnAt counts the hours from the submission of the oldest job that takes turns. It keeps that start while there
-// is any such job, because on a busy cluster the oldest one always has about the same age. If there is none, it
+// is any such job, because on a busy cluster the oldest one always has about the same age. Without such jobs, it
 // counts from the oldest eligible job, so that unknownRoom is still released.
 func (c *connector) turnAt(now time.Time, jobs []job) turn {
 	oldest := firstSubmission(jobs, (*job).takesTurns)
@@ -119,7 +119,7 @@ func (j *job) hasAlternatives() bool {
 // money to keep its place. For other jobs that proves nothing: Slurm also schedules some that exceed a limit.
 func (j *job) isScheduled() bool { return j.start > 0 && j.hasAlternatives() && j.mightStart() }
 
-// fundSharedRoom gives each gate room for its most expensive sharing job, as far as an amount goes.
+// fundSharedRoom reserves room in each gate for its most expensive sharing job, up to amount in total.
 func (s *sizing) fundSharedRoom(amount int64) {
 	var gates []*gate // by the priority of their first jobs
 	jobs := make(map[*gate][]*pendingJob)

@@ -143,7 +143,7 @@ func (s *sizing) fundPending(free int64) {
 
 // widen handles jobs that cost more than squeue says. If Slurm refuses one that seems to fit, it doubles
 // the headroom, and keeps it until the job has started. A job that all the funds do not fit is unfunded.
-// It keeps only the headroom that it has added itself, or that of a sharing job would outlast the job.
+// It keeps only the headroom that it has added itself. Otherwise a sharing job's room would stay after the job is cancelled.
 func (s *sizing) widen(g *gate, free, usable int64) {
 	room, most := min(g.share.headroom(), usable), free-(s.queued-g.queued)
 	own, widened := g.queued-g.shared, g.widened
