@@ -669,12 +669,11 @@ class BatchService(Service):
         """Transact runs commands in order, all or nothing. Each step sees the changes of those before it, and
         has its usual permissions and audit line. They share one request id and one budget of work. If a step
         is refused, even in part, the call fails with that step's fault. Its details "step" (from 0) and
-        "command" name the step. Requires format 6. From format 7, if a permanent id, such as that of a
-        transfer, shows that a step was done before, no step without a new id may change anything. If one
-        would, the call fails as "conflict". This and any other refusal of such a transaction has the detail
-        "repeated_step", unless it has a new id, or a refused step has an id that may be new. The detail
-        names the step whose id was used before. It means "already done" only if that id belongs to this
-        order alone.
+        "command" name the step. If a permanent id, such as that of a transfer, shows that a step was done
+        before, no step without a new id may change anything. If one would, the call fails as "conflict".
+        This and any other refusal of such a transaction has the detail "repeated_step", unless it has a new
+        id, or a refused step has an id that may be new. The detail names the step whose id was used before.
+        It means "already done" only if that id belongs to this order alone.
 
         steps: The request messages of 1 to 100 calls, 1 MiB in all. In JSON, a step is the call's request
         with its type: {"@type": "acquired.v1.OpenAccountRequest", "path": "/account/a", "asset": "EUR"}.
@@ -1584,7 +1583,7 @@ class ClusterService(Service):
         idempotency_key: str = "",
     ) -> m.ConfirmBackupResponse:
         """ConfirmBackup records that a snapshot was stored, so that Doctor and the metrics count it as the last
-        backup. It requires Backup or Admin on /, and format 8.
+        backup. It requires Backup or Admin on /.
 
         snapshot_index: The index in the snapshot's manifest.
         """
@@ -1638,7 +1637,7 @@ class ClusterService(Service):
         take_over: Take over the stores that belong to another cluster, which can then only read them.
 
         discard: The kinds of held work to give up: "jobs" cancels the held jobs, and "notifications" deletes
-        the held mail and webhook calls. Requires format 5.
+        the held mail and webhook calls.
 
         supersede: With take_over, a rebuilt cluster also raises its generation, which stops the nodes of the
         original. If the original is still serving, that requires supersede too.
@@ -2474,12 +2473,11 @@ class DriveService(Service):
 
 
 class HistoryService(Service):
-    """History answers questions about permissions in the past. It needs format 4. A question about a time
-    that the history does not cover is refused as a conflict. Every question writes a line to the audit
-    log before it is answered, so it needs a leader. Paths and principals are named as they were at the
-    time. Audit on "/" allows every question. Audit on another node allows questions about that node
-    only, and not about an earlier one with its path; principals that the caller may not View are left
-    out.
+    """History answers questions about permissions in the past. A question about a time that the history
+    does not cover is refused as a conflict. Every question writes a line to the audit log before it is
+    answered, so it needs a leader. Paths and principals are named as they were at the time. Audit on "/"
+    allows every question. Audit on another node allows questions about that node only, and not about an
+    earlier one with its path; principals that the caller may not View are left out.
     """
 
     def check(
@@ -2999,15 +2997,15 @@ class IdentityService(Service):
         resource: Limits the key to one service: only Authenticate and Usage.Reserve accept it, and only for
         this resource. With a project, it can spend only the funds of that project.
 
-        read_only: The key can only read. Requires format 7.
+        read_only: The key can only read.
 
         under: Limits the key to at most 64 paths and what is below them, for the calls about files,
         datasets, jobs, usage, transfers and checks. It is refused all other calls. A project includes its
         drives, jobs and funds. The limits follow renames, and do not cover a new node at the path of a
-        removed one. Requires format 7.
+        removed one.
 
         name: Says what the key is for, such as "microscope 2": one line of at most 128 bytes. Several keys
-        may have the same name. Requires format 8.
+        may have the same name.
         """
         return self._call(m.CreateAccessKeyResponse, "identity/create-access-key", {
             "principal": principal or None,
@@ -3471,8 +3469,7 @@ class JobService(Service):
         forward.
 
         count_cores: The resources against whose quotas running jobs count their cores, memory, GPUs and
-        number. Each requires Meter or Admin on the resource, and format 6. With any of them, a job needs a
-        project.
+        number. Each requires Meter or Admin on the resource. With any of them, a job needs a project.
         """
         return self._call(m.CreateQueueResponse, "job/create-queue", {
             "path": path or None,
@@ -3813,19 +3810,19 @@ class JobService(Service):
         immediately, instead of when its lease expires. Ignored if it no longer exists or belongs to someone
         else.
 
-        host: The name of its machine, at most 255 bytes. Requires format 3.
+        host: The name of its machine, at most 255 bytes.
 
         forwards: The worker runs its jobs elsewhere, and finds them again there. Its runs have no time limit
-        here, and losing one counts neither as a loss nor against fail_when_lost. Requires format 3.
+        here, and losing one counts neither as a loss nor against fail_when_lost.
 
         kept: The tokens of finished runs whose results the caller still has. They are not lost with the
-        worker named by before. Requires format 4.
+        worker named by before.
 
         partner: With forwards: identifies where its jobs run, in at most 255 bytes. Until a run is
-        completed, only workers with the same partner can take its job again. Requires format 4.
+        completed, only workers with the same partner can take its job again.
 
         until_unix_nanos: When the worker will stop, if it knows. It gets only jobs whose time limit ends by
-        then. Requires format 4.
+        then.
         """
         return self._call(m.JoinWorkersResponse, "job/join", {
             "queues": queues,
@@ -3895,18 +3892,14 @@ class JobService(Service):
 
         log: The location of its log, at most 1 KiB, and the tail of its standard error, at most 2 KiB.
 
-        output: The tail of its standard output, at most 2 KiB. Requires format 3.
+        output: The tail of its standard output, at most 2 KiB.
 
         refused: The provider declines the job, free of charge. A job with max_cost moves to the next
-        provider, and any other fails. Requires format 3.
+        provider, and any other fails.
 
         output_bytes: How much output the run wrote, so that a follower can tell whether it missed the end.
-        Requires format 3.
 
-        not_started: The job failed before its command was started, so the run is not charged. Requires
-        format 4.
-
-        report: Requires format 9.
+        not_started: The job failed before its command was started, so the run is not charged.
         """
         return self._call(m.CompleteJobResponse, "job/complete", {
             "id": id or None,
@@ -3940,13 +3933,11 @@ class JobService(Service):
         """GiveBack returns a job that the worker cannot run, at no charge. Permissions are as for Complete.
 
         not_started: Nothing of the job was executed, so it may run elsewhere even with fail_when_lost.
-        Requires format 3.
 
         lost: The worker failed during the run. This counts as a loss, because the job may be the cause.
-        Requires format 3.
 
         waits_for: With not_started: why the job cannot start yet, at most 1 KiB. It is offered again after a
-        backoff of up to about five minutes. Requires format 4.
+        backoff of up to about five minutes.
         """
         return self._call(m.GiveBackJobResponse, "job/give-back", {
             "id": id or None,
@@ -3972,8 +3963,7 @@ class JobService(Service):
         worker: The caller's current worker number.
 
         storing: Set once the run has finished and only its results are left to store. From then on it has no
-        time limit and needs no heartbeats, and fails after seven days instead of running again. Requires
-        format 4.
+        time limit and needs no heartbeats, and fails after seven days instead of running again.
         """
         return self._call(m.ReclaimJobResponse, "job/reclaim", {
             "id": id or None,
@@ -4049,7 +4039,6 @@ class JobService(Service):
         seconds: The timeout, at most 240.
 
         streams: The worker can send output, and already knows that the runs with these tokens are followed.
-        Requires format 3.
         """
         return self._call(m.WaitForJobsResponse, "job/wait", {
             "worker": worker or None,
@@ -5657,7 +5646,7 @@ class PermissionService(Service):
     everything below it, follow their subject through a rename, and end when it is removed. An operation
     is allowed if no denial names the principal, the principal meets every clause that is not a default,
     and either it has a grant, or at least one clause applies and it meets the defaults too. Every
-    operation also requires View. Changes need format 7.
+    operation also requires View.
     """
 
     def grant(
@@ -5886,7 +5875,7 @@ class ProjectService(Service):
 
         quiet: Sends no welcome mail.
 
-        imported: The memberships are imported, as in AddMemberRequest. Requires format 6.
+        imported: The memberships are imported, as in AddMemberRequest.
         """
         return self._call(m.CreateProjectResponse, "project/create", {
             "path": path or None,
@@ -5919,7 +5908,7 @@ class ProjectService(Service):
         quiet: Sends no welcome mail.
 
         imported: The membership is copied from another system. An identity source that finds the user in a
-        mapped group adopts it, and ends it when the user leaves the group. Requires format 6.
+        mapped group adopts it, and ends it when the user leaves the group.
         """
         return self._call(m.AddMemberResponse, "project/add-member", {
             "project": project or None,
@@ -5941,7 +5930,7 @@ class ProjectService(Service):
         """AddMembers adds and invites many people, all or none. Those who are members already are no error:
         their end date only ever moves to a later one. Permissions are as for AddMember.
 
-        members: 1 to 2000, or to 1000 before format 5.
+        members: 1 to 2000.
 
         quiet: Sends no welcome mail. Invitations are still sent.
         """
@@ -6557,12 +6546,12 @@ class RequestService(Service):
         idempotency_key: str = "",
     ) -> m.MakeRequestResponse:
         """Make creates a request. Requires no permission. Reads, calls with secrets and cluster administration
-        cannot be requested. From format 4, the command is tried first, and refused if nobody could approve
-        it now. A lack of funds or quota does not refuse it.
+        cannot be requested. The command is tried first, and refused if nobody could approve it now. A lack
+        of funds or quota does not refuse it.
 
         command: The request message of the call, such as an AddMemberRequest. At most 64 KiB.
 
-        reason: The justification, which the site can require. At most 8192 bytes; 1024 before format 4.
+        reason: The justification, which the site can require. At most 8192 bytes.
 
         until_unix_nanos: When the request expires, at most 366 days from now; 0 means in 30 days.
         """
@@ -6768,10 +6757,9 @@ class SourceService(Service):
         the bind DN or client are unchanged.
 
         end_local_passwords: A provider from before format 4 keeps its users' local passwords, even if
-        local_passwords is not set. This ends them. Requires format 5.
+        local_passwords is not set. This ends them.
 
         admit_guests: Makes an existing provider admit guests. A new one does unless no_guests is set.
-        Requires format 6.
         """
         return self._call(m.PutSourceResponse, "source/put", {
             "source": source,
@@ -6791,7 +6779,6 @@ class SourceService(Service):
     ) -> m.PutSourceResponse:
         """Change changes some settings of a source, or its secret, and keeps the others. It is refused as a
         conflict if somebody else changes the source meanwhile. Checks and permissions are as for Put.
-        Requires format 7.
 
         source: The source's name, and the new values. Setting a field that is not in fields is an error.
 
@@ -6843,7 +6830,7 @@ class SourceService(Service):
         force: Also apply the losses of access that a sync holds back as suspicious.
 
         adopt: Up to 1000 projects, roles or users, each with everything below it. The directory adopts their
-        memberships and roles that a group maps to, so users outside the group lose them. Requires format 6.
+        memberships and roles that a group maps to, so users outside the group lose them.
         """
         return self._call(m.SyncSourceResponse, "source/sync", {
             "name": name or None,
@@ -7008,7 +6995,7 @@ class UsageService(Service):
         revenue account.
 
         replace_unused: If the plan's only version has started and nothing has used it, replace that version
-        at once and keep its start. It has no effect if from_unix_nanos is set. It requires format 6.
+        at once and keep its start. It has no effect if from_unix_nanos is set.
         """
         return self._call(m.PutPlanResponse, "usage/put-plan", {
             "plan": plan,
@@ -7293,8 +7280,8 @@ class UsageService(Service):
 
         ids: 1 to 1000.
 
-        reason: For the audit log, 1 to 255 bytes. From format 4, voiding a corrected record requires another
-        reason than the one for which its predecessor was voided, so that a repeated request cannot void it.
+        reason: For the audit log, 1 to 255 bytes. Voiding a corrected record requires another reason than
+        the one for which its predecessor was voided, so that a repeated request cannot void it.
 
         refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
         on the revenue account.
@@ -7605,7 +7592,7 @@ class UsageService(Service):
         refund_to: The account that takes a refund if the one that paid is frozen or closed. Requires Spend
         on the revenue account.
 
-        project: Filters, as in SlurmJobsRequest. These and the following fields require format 5.
+        project: Filters, as in SlurmJobsRequest.
 
         step_size: Works in steps of at most this many runs, up to 500. With 0, the call changes all runs or
         none, and refuses too many as `exhausted`, with the detail `limit` set to `step`.
@@ -7616,10 +7603,9 @@ class UsageService(Service):
         with that JobIDRaw.
 
         amount: Refunds only this much of one run, as a credit for it. The run stays charged, and a later
-        refund returns the rest. Requires format 6.
+        refund returns the rest.
 
-        undo: Takes back what was refunded of one run with an amount: this amount, or all of it. Requires
-        format 6.
+        undo: Takes back what was refunded of one run with an amount: this amount, or all of it.
         """
         return self._call(m.CorrectSlurmJobsResponse, "usage/refund-slurm-jobs", {
             "resource": resource or None,
@@ -7842,7 +7828,7 @@ class UsageService(Service):
 
         undo: Takes back the amount, latest credit first, and charges it again. An empty amount is all. With
         a day it applies to the credits for that day, and otherwise to those for the month. The response has
-        only postings. Requires format 6.
+        only postings.
         """
         return self._call(m.CreditResponse, "usage/credit", {
             "project": project or None,
@@ -9115,7 +9101,7 @@ class UsageService(Service):
 
 class UserLimitService(Service):
     """UserLimit manages per-user limits, which keep one user or workload from using up what the whole
-    cluster shares. It needs format 4.
+    cluster shares.
     """
 
     def list(

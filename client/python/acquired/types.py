@@ -106,8 +106,8 @@ class Annotate:
     it, and project roles cannot be applied this way. For a role, a grant of ApplyRole on the user or
     workload can take the place of Admin. A clause requires UseRole on every role in it and in the clause
     that it replaces; for a project role, Admin on the project instead. Admin that comes only from a
-    grant does not cover clauses for View or Admin. From format 7, adding a second "email" or
-    "display-name" to a principal is a conflict: use Notify.SetContact, or give the first one's unique.
+    grant does not cover clauses for View or Admin. Adding a second "email" or "display-name" to a
+    principal is a conflict: use Notify.SetContact, or give the first one's unique.
     """
     path: str = ""
     annotation: t.Optional[Annotation] = None
@@ -405,7 +405,7 @@ class ExportResponse:
     nodes: t.List[ExportedNode] = dc.field(default_factory=builtins.list)
     cursor: str = ""
     format: int = 0
-    """The cluster's format. Nodes of releases before format 7 leave it unset."""
+    """The cluster's format."""
 
 
 @dc.dataclass
@@ -458,7 +458,7 @@ class WatchResponse:
     check_again: t.Optional[bool] = None
     """True if Check may now answer differently for a path at or below "under", about any principal: clear
     your cache of permissions. It also covers changes that have no event, such as an expired role or a
-    disabled user. Nodes of releases before format 6 leave it unset.
+    disabled user.
     """
 
 
@@ -644,7 +644,7 @@ class ProjectAllocation:
     sets it.
     """
     standing: t.Optional[AllocationStanding] = None
-    """Only List sets it, and nodes before format 6 do not."""
+    """Only List sets it."""
     imported_as: str = ""
     """The description that an import gave it, if its text was edited since. Only List sets it."""
 
@@ -735,7 +735,7 @@ class TransactResponse:
     dry_run: bool = False
     """Nothing was kept, so the ids that the cluster chose in the responses must not be used."""
     repeated: bool = False
-    """A step's permanent id shows that it was done before, and no step did anything new. Requires format 7."""
+    """A step's permanent id shows that it was done before, and no step did anything new."""
 
 
 @dc.dataclass
@@ -1127,9 +1127,9 @@ class PlaceClaimsResponse:
     bound: t.Optional[ClaimBound] = None
     """The quota that prevented more claims."""
     existing: int = 0
-    """How many of the claims already existed. They come first. Requires format 7."""
+    """How many of the claims already existed. They come first."""
     paid_before: bool = False
-    """The steps of pay already existed, so this call paid nothing. Requires format 7."""
+    """The steps of pay already existed, so this call paid nothing."""
 
 
 @dc.dataclass
@@ -1533,9 +1533,7 @@ class NodeHash:
     error: str = ""
     """Why there is no hash."""
     audit_head: t.Optional[AuditPosition] = None
-    """The end of the node's audit log, which the hash does not cover. A node of format 8 or earlier does
-    not report it.
-    """
+    """The end of the node's audit log, which the hash does not cover."""
 
 
 @dc.dataclass
@@ -1652,9 +1650,7 @@ class RestoreSnapshotResponse:
     paused: t.List[PausedPart] = dc.field(default_factory=builtins.list)
     """What is paused or read-only now."""
     rebuild: bool = False
-    """This and the following fields are set from format 4. Set if the cluster had no record of what
-    happened after the backup, as after a rebuild.
-    """
+    """Set if the cluster had no record of what happened after the backup, as after a rebuild."""
     dropped_audit_lines: int = 0
     """How many of the cluster's audit lines the restore dropped."""
     still_revoked: t.List[AccessCount] = dc.field(default_factory=builtins.list)
@@ -1743,7 +1739,7 @@ class ResumeRequest:
     """Take over the stores that belong to another cluster, which can then only read them."""
     discard: t.List[str] = dc.field(default_factory=builtins.list)
     """The kinds of held work to give up: "jobs" cancels the held jobs, and "notifications" deletes the held
-    mail and webhook calls. Requires format 5.
+    mail and webhook calls.
     """
     supersede: bool = False
     """With take_over, a rebuilt cluster also raises its generation, which stops the nodes of the original.
@@ -1873,7 +1869,7 @@ class FolderProbe:
     step: str = ""
     """"write" creates a small hidden file in each folder store, "find" looks for the files of other nodes,
     and "remove" deletes the node's own. "upload" needs no other step: it writes, reads and deletes an
-    object as uploads do, in S3 stores too. Nodes before v0.9.0 refuse it as invalid.
+    object as uploads do, in S3 stores too.
     """
     nodes: t.List[str] = dc.field(default_factory=builtins.list)
     """For "find": the nodes whose files to look for, at most 256."""
@@ -2945,7 +2941,7 @@ class HistoryStatusRequest:
 @dc.dataclass
 class HistoryStatus:
     start_unix_nanos: int = 0
-    """The earliest time that can be asked about; 0 below format 4."""
+    """The earliest time that can be asked about."""
     retention_days: int = 0
     gaps: t.List[HistoryPeriod] = dc.field(default_factory=builtins.list)
     """Periods that are unknown, because the cluster was rebuilt from a backup."""
@@ -3321,9 +3317,7 @@ class LoginStatus:
     disabling: t.Optional[Disabling] = None
     """Set while the principal is disabled."""
     reset_revokes_logins: bool = False
-    """RemovePassword revokes the logins that a directory's user makes with two factors. False before format
-    9.
-    """
+    """RemovePassword revokes the logins that a directory's user makes with two factors."""
 
 
 @dc.dataclass
@@ -3394,16 +3388,15 @@ class CreateAccessKeyRequest:
     resource. With a project, it can spend only the funds of that project.
     """
     read_only: bool = False
-    """The key can only read. Requires format 7."""
+    """The key can only read."""
     under: t.List[str] = dc.field(default_factory=builtins.list)
     """Limits the key to at most 64 paths and what is below them, for the calls about files, datasets, jobs,
     usage, transfers and checks. It is refused all other calls. A project includes its drives, jobs and
-    funds. The limits follow renames, and do not cover a new node at the path of a removed one. Requires
-    format 7.
+    funds. The limits follow renames, and do not cover a new node at the path of a removed one.
     """
     name: str = ""
     """Says what the key is for, such as "microscope 2": one line of at most 128 bytes. Several keys may
-    have the same name. Requires format 8.
+    have the same name.
     """
 
 
@@ -3851,7 +3844,7 @@ class CreateQueueRequest:
     """Whether the queue is offered to jobs with a max_cost. If unset, it is while its workers forward."""
     count_cores: str = ""
     """The resources against whose quotas running jobs count their cores, memory, GPUs and number. Each
-    requires Meter or Admin on the resource, and format 6. With any of them, a job needs a project.
+    requires Meter or Admin on the resource. With any of them, a job needs a project.
     """
     count_memory: str = ""
     count_gpus: str = ""
@@ -4090,8 +4083,8 @@ class JobDescription:
     host: str = ""
     """The machine of the latest run, if that started at format 7 or later."""
     report: t.Optional[RunReport] = None
-    """Only from Show: the worker's report on the latest run, which is empty until that has finished. Older
-    workers send none. An array has the highest memory and CPU time of any of its tasks.
+    """Only from Show: the worker's report on the latest run, which is empty until that has finished. Runs
+    from before format 9 have none. An array has the highest memory and CPU time of any of its tasks.
     """
     discard_unix_nanos: t.Optional[int] = None
     """Set if the job has finished and cannot store its results: about when they will be discarded.
@@ -4269,23 +4262,21 @@ class JoinWorkersRequest:
     instead of when its lease expires. Ignored if it no longer exists or belongs to someone else.
     """
     host: str = ""
-    """The name of its machine, at most 255 bytes. Requires format 3."""
+    """The name of its machine, at most 255 bytes."""
     forwards: bool = False
     """The worker runs its jobs elsewhere, and finds them again there. Its runs have no time limit here, and
-    losing one counts neither as a loss nor against fail_when_lost. Requires format 3.
+    losing one counts neither as a loss nor against fail_when_lost.
     """
     kept: t.List[int] = dc.field(default_factory=builtins.list)
     """The tokens of finished runs whose results the caller still has. They are not lost with the worker
-    named by before. Requires format 4.
+    named by before.
     """
     partner: str = ""
     """With forwards: identifies where its jobs run, in at most 255 bytes. Until a run is completed, only
-    workers with the same partner can take its job again. Requires format 4.
+    workers with the same partner can take its job again.
     """
     until_unix_nanos: int = 0
-    """When the worker will stop, if it knows. It gets only jobs whose time limit ends by then. Requires
-    format 4.
-    """
+    """When the worker will stop, if it knows. It gets only jobs whose time limit ends by then."""
 
 
 @dc.dataclass
@@ -4309,7 +4300,7 @@ class TakeJobsResponse:
     jobs: t.List[TakenJob] = dc.field(default_factory=builtins.list)
     index: int = 0
     format: int = 0
-    """The cluster's format, or 0 below format 3. It tells the worker which calls and fields it may use."""
+    """The cluster's format. It tells the worker which calls and fields it may use."""
 
 
 @dc.dataclass
@@ -4373,19 +4364,16 @@ class CompleteJobRequest:
     """The location of its log, at most 1 KiB, and the tail of its standard error, at most 2 KiB."""
     tail: str = ""
     output: str = ""
-    """The tail of its standard output, at most 2 KiB. Requires format 3."""
+    """The tail of its standard output, at most 2 KiB."""
     refused: bool = False
     """The provider declines the job, free of charge. A job with max_cost moves to the next provider, and
-    any other fails. Requires format 3.
+    any other fails.
     """
     output_bytes: int = 0
-    """How much output the run wrote, so that a follower can tell whether it missed the end. Requires format
-    3.
-    """
+    """How much output the run wrote, so that a follower can tell whether it missed the end."""
     not_started: bool = False
-    """The job failed before its command was started, so the run is not charged. Requires format 4."""
+    """The job failed before its command was started, so the run is not charged."""
     report: t.Optional[RunReport] = None
-    """Requires format 9."""
 
 
 @dc.dataclass
@@ -4424,14 +4412,12 @@ class GiveBackJobRequest:
     id: str = ""
     token: int = 0
     not_started: bool = False
-    """Nothing of the job was executed, so it may run elsewhere even with fail_when_lost. Requires format 3."""
+    """Nothing of the job was executed, so it may run elsewhere even with fail_when_lost."""
     lost: bool = False
-    """The worker failed during the run. This counts as a loss, because the job may be the cause. Requires
-    format 3.
-    """
+    """The worker failed during the run. This counts as a loss, because the job may be the cause."""
     waits_for: str = ""
     """With not_started: why the job cannot start yet, at most 1 KiB. It is offered again after a backoff of
-    up to about five minutes. Requires format 4.
+    up to about five minutes.
     """
 
 
@@ -4448,8 +4434,7 @@ class ReclaimJobRequest:
     """The caller's current worker number."""
     storing: t.Optional[StoringResults] = None
     """Set once the run has finished and only its results are left to store. From then on it has no time
-    limit and needs no heartbeats, and fails after seven days instead of running again. Requires format
-    4.
+    limit and needs no heartbeats, and fails after seven days instead of running again.
     """
 
 
@@ -4524,9 +4509,7 @@ class WaitForJobsRequest:
     seconds: int = 0
     """The timeout, at most 240."""
     streams: bool = False
-    """The worker can send output, and already knows that the runs with these tokens are followed. Requires
-    format 3.
-    """
+    """The worker can send output, and already knows that the runs with these tokens are followed."""
     following: t.List[int] = dc.field(default_factory=builtins.list)
 
 
@@ -4635,8 +4618,8 @@ class JobFile:
     and as far as the submitter's permissions go.
     """
     levels: str = ""
-    """The security levels that its drive requires, such as "high/none/none". Empty if they are unknown: the
-    submitter has lost access, or the leader is older than v0.7.0.
+    """The security levels that its drive requires, such as "high/none/none". Empty if the submitter has
+    lost access.
     """
 
 
@@ -5296,9 +5279,7 @@ class AuditResponse:
     chain: t.Optional[AuditChain] = None
     """Set if the request has with_chain or erasures."""
     searched: bool = False
-    """Set if the request has text or refused. A node of an older release ignores those, and leaves this
-    out.
-    """
+    """Set if the request has text or refused."""
 
 
 @dc.dataclass
@@ -5896,8 +5877,7 @@ class PayInvoice:
 @dc.dataclass
 class CreditInvoice:
     """CreditInvoice issues a credit note, which reduces an invoice's total. If the invoice was already
-    paid, it is overpaid until the payment is refunded. In format 1, at most the open amount can be
-    credited. Requires Spend on revenue.
+    paid, it is overpaid until the payment is refunded. Requires Spend on revenue.
     """
     id: str = ""
     invoice: str = ""
@@ -6657,7 +6637,7 @@ class CreateProjectRequest:
     quiet: bool = False
     """Sends no welcome mail."""
     imported: bool = False
-    """The memberships are imported, as in AddMemberRequest. Requires format 6."""
+    """The memberships are imported, as in AddMemberRequest."""
 
 
 @dc.dataclass
@@ -6677,7 +6657,7 @@ class AddMemberRequest:
     """Sends no welcome mail."""
     imported: bool = False
     """The membership is copied from another system. An identity source that finds the user in a mapped
-    group adopts it, and ends it when the user leaves the group. Requires format 6.
+    group adopts it, and ends it when the user leaves the group.
     """
 
 
@@ -7177,7 +7157,7 @@ class LevelsResponse:
 class AddMembersRequest:
     project: str = ""
     members: t.List[NewMember] = dc.field(default_factory=builtins.list)
-    """1 to 2000, or to 1000 before format 5."""
+    """1 to 2000."""
     quiet: bool = False
     """Sends no welcome mail. Invitations are still sent."""
 
@@ -7228,8 +7208,8 @@ class ChangeMemberResponse:
 
 @dc.dataclass
 class MembershipEffects:
-    """MembershipEffects lists what ended because somebody left a project or stopped leading it. It is set
-    from format 6, and leaves out the subprojects that are hidden from the caller.
+    """MembershipEffects lists what ended because somebody left a project or stopped leading it. It leaves
+    out the subprojects that are hidden from the caller.
     """
     left_subprojects: t.List[str] = dc.field(default_factory=builtins.list)
     """The subprojects in which the person had given themselves a membership, which has ended."""
@@ -7317,7 +7297,7 @@ class MakeRequestRequest:
     command: t.Optional[t.Dict[str, object]] = None
     """The request message of the call, such as an AddMemberRequest. At most 64 KiB."""
     reason: str = ""
-    """The justification, which the site can require. At most 8192 bytes; 1024 before format 4."""
+    """The justification, which the site can require. At most 8192 bytes."""
     until_unix_nanos: int = 0
     """When the request expires, at most 366 days from now; 0 means in 30 days."""
 
@@ -7519,7 +7499,7 @@ class RequestPolicy:
     allocation_commands: t.List[str] = dc.field(default_factory=builtins.list)
     """The commands that need a reason under "allocations"."""
     supported: bool = False
-    """The cluster has format 4, which changed approvals, comments, renewals and this policy require."""
+    """Always true: changed approvals, comments, renewals and this policy are supported."""
 
 
 @dc.dataclass
@@ -7614,8 +7594,8 @@ class SourceConfig:
     key_lifetime_seconds: int = 0
     """The longest lifetime of the keys and certificates that users create for themselves; 0 is no limit."""
     no_guests: bool = False
-    """OpenID and SAML: an invitation to a project does not create an account. From format 6 on, it stays
-    set until a put has admit_guests. Requires format 5.
+    """OpenID and SAML: an invitation to a project does not create an account. It stays set until a put has
+    admit_guests.
     """
 
 
@@ -7628,10 +7608,10 @@ class PutSourceRequest:
     """
     end_local_passwords: bool = False
     """A provider from before format 4 keeps its users' local passwords, even if local_passwords is not set.
-    This ends them. Requires format 5.
+    This ends them.
     """
     admit_guests: bool = False
-    """Makes an existing provider admit guests. A new one does unless no_guests is set. Requires format 6."""
+    """Makes an existing provider admit guests. A new one does unless no_guests is set."""
 
 
 @dc.dataclass
@@ -7642,7 +7622,7 @@ class PutSourceResponse:
     kept_local_passwords: bool = False
     """Local passwords still work, although the request did not ask for them: see end_local_passwords."""
     changed: t.List[ChangedSourceSetting] = dc.field(default_factory=builtins.list)
-    """The settings that now have another value. Empty for a new source, and before format 7."""
+    """The settings that now have another value. Empty for a new source."""
 
 
 @dc.dataclass
@@ -7780,7 +7760,7 @@ class SyncSourceRequest:
     """Also apply the losses of access that a sync holds back as suspicious."""
     adopt: t.List[str] = dc.field(default_factory=builtins.list)
     """Up to 1000 projects, roles or users, each with everything below it. The directory adopts their
-    memberships and roles that a group maps to, so users outside the group lose them. Requires format 6.
+    memberships and roles that a group maps to, so users outside the group lose them.
     """
 
 
@@ -7910,7 +7890,7 @@ class UsageRecord:
     """1 to 32, each name once."""
     slurm_task: str = ""
     """For a source slurm/CLUSTER: sacct's JobID of an array task (12_3) or of a component of a
-    heterogeneous job (12+1). A duplicate adds it to a stored record that has none. Requires format 5.
+    heterogeneous job (12+1). A duplicate adds it to a stored record that has none.
     """
 
 
@@ -7966,7 +7946,7 @@ class UsageResult:
     first_index: int = 0
     """The log index at which the first record was counted."""
     retried: bool = False
-    """A record with this id had failed before, and was tried again. Requires format 7."""
+    """A record with this id had failed before, and was tried again."""
 
 
 @dc.dataclass
@@ -8428,15 +8408,15 @@ class RosterResponse:
     """The connector that last called Allow, if any, and its position."""
     position: t.Optional[ConnectorPosition] = None
     restored: t.Optional[int] = None
-    """The index at which a backup was last restored, or 0. Absent below format 4."""
+    """The index at which a backup was last restored, or 0."""
     mode_accepted: bool = False
-    """Whether AllowRequest may have a mode, which requires format 5."""
+    """Always true: AllowRequest may have a mode."""
     hold_jobs_before_unix_nanos: t.Optional[int] = None
     """Set between a restore and Cluster.Resume. If a user who is to be blocked has a waiting job that was
     submitted before this time, the connector cancels nothing, and saves until_resume.
     """
     has_managers: bool = False
-    """The projects name their managers, which older releases do not."""
+    """Always true: the projects name their managers."""
 
 
 @dc.dataclass
@@ -8586,8 +8566,8 @@ class VoidUsageRequest:
     ids: t.List[str] = dc.field(default_factory=builtins.list)
     """1 to 1000."""
     reason: str = ""
-    """For the audit log, 1 to 255 bytes. From format 4, voiding a corrected record requires another reason
-    than the one for which its predecessor was voided, so that a repeated request cannot void it.
+    """For the audit log, 1 to 255 bytes. Voiding a corrected record requires another reason than the one
+    for which its predecessor was voided, so that a repeated request cannot void it.
     """
     refund_to: str = ""
     """The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
@@ -8820,7 +8800,7 @@ class CreditRequest:
     undo: bool = False
     """Takes back the amount, latest credit first, and charges it again. An empty amount is all. With a day
     it applies to the credits for that day, and otherwise to those for the month. The response has only
-    postings. Requires format 6.
+    postings.
     """
 
 
@@ -9064,8 +9044,8 @@ class UsageReceiptResponse:
 
 @dc.dataclass
 class DueChanges:
-    """DueChanges says how a correction has changed what projects owe and are owed. A response has it from
-    format 6, if anything changed.
+    """DueChanges says how a correction has changed what projects owe and are owed. A response has it if
+    anything changed.
     """
     bills: t.List[DueChange] = dc.field(default_factory=builtins.list)
     incomplete: bool = False
@@ -9126,9 +9106,9 @@ class UsageImportsResponse:
     cursor: str = ""
     """Empty on the last page."""
     labels_accepted: bool = False
-    """The cluster's format is 4 or later, so calls may have an ImportLabel."""
+    """Always true: calls may have an ImportLabel."""
     slurm_tasks_accepted: bool = False
-    """Records may have a slurm_task: the cluster is at format 5 or later."""
+    """Always true: records may have a slurm_task."""
 
 
 @dc.dataclass
@@ -9305,8 +9285,8 @@ class UsagePlan:
     name: str = ""
     """1 to 64 bytes of A-Z, a-z, 0-9 and ._~:/@+-"""
     version: int = 0
-    """Chosen by the cluster: 1, 2 and so on, in the order in which the versions were added. From format 4,
-    a version keeps its number, and the number of a withdrawn version is not used again.
+    """Chosen by the cluster: 1, 2 and so on, in the order in which the versions were added. A version keeps
+    its number, and the number of a withdrawn version is not used again.
     """
     from_unix_nanos: int = 0
     """The version counts for usage that ends at this time or later. The first begins whenever it says, 0 is
@@ -9352,9 +9332,7 @@ class UsageMetric:
     class_prices: t.List[ClassPrice] = dc.field(default_factory=builtins.list)
     """Up to 112 prices that replace those above for a class of customer: see Usage.SetClass."""
     per_multiplier: int = 0
-    """Multiplies per, for a unit that does not fit into 64 bits, such as a TiB-month; 0 is 1. It requires
-    format 6.
-    """
+    """Multiplies per, for a unit that does not fit into 64 bits, such as a TiB-month; 0 is 1."""
 
 
 @dc.dataclass
@@ -9401,7 +9379,7 @@ class PutPlanRequest:
     plan: t.Optional[UsagePlan] = None
     replace_unused: bool = False
     """If the plan's only version has started and nothing has used it, replace that version at once and keep
-    its start. It has no effect if from_unix_nanos is set. It requires format 6.
+    its start. It has no effect if from_unix_nanos is set.
     """
 
 
@@ -9528,9 +9506,7 @@ class SlurmJobsResponse:
     queues: t.List[SlurmQueue] = dc.field(default_factory=builtins.list)
     """One for each resource with a connector. Later pages repeat only those that are not current."""
     filters_accepted: bool = False
-    """Refunds and moves may have filters and whole_arrays: the cluster is at format 5 or later. Only set if
-    the request has from_unix_nanos. A node of an older release ignores these fields.
-    """
+    """Refunds and moves may have filters and whole_arrays. Only set if the request has from_unix_nanos."""
 
 
 @dc.dataclass
@@ -9617,7 +9593,7 @@ class RefundSlurmJobsRequest:
     revenue account.
     """
     project: str = ""
-    """Filters, as in SlurmJobsRequest. These and the following fields require format 5."""
+    """Filters, as in SlurmJobsRequest."""
     user: str = ""
     partition: str = ""
     from_unix_nanos: int = 0
@@ -9634,10 +9610,10 @@ class RefundSlurmJobsRequest:
     """
     amount: t.Optional[Decimal] = None
     """Refunds only this much of one run, as a credit for it. The run stays charged, and a later refund
-    returns the rest. Requires format 6.
+    returns the rest.
     """
     undo: bool = False
-    """Takes back what was refunded of one run with an amount: this amount, or all of it. Requires format 6."""
+    """Takes back what was refunded of one run with an amount: this amount, or all of it."""
 
 
 @dc.dataclass
@@ -9859,7 +9835,7 @@ class EnforceProjectResponse:
     cluster: str = ""
     connector_mode: str = ""
     """The mode of the cluster's last connector, as in AllowRequest, or "none" if it has no connector. Empty
-    if unknown, and below format 5.
+    if unknown.
     """
 
 
@@ -9920,7 +9896,7 @@ class SavedAssociation:
     waiting jobs, "jobs" for cancelling them, or empty.
     """
     until_resume: t.Optional[bool] = None
-    """The jobs are held because of a restore, so Cluster.Resume confirms them too. Requires format 5."""
+    """The jobs are held because of a restore, so Cluster.Resume confirms them too."""
 
 
 @dc.dataclass

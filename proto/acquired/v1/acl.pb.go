@@ -593,8 +593,8 @@ func (x *MoveNode) GetParent() string {
 // ApplyRole on it, and project roles cannot be applied this way. For a role, a grant of ApplyRole on
 // the user or workload can take the place of Admin. A clause requires UseRole on every role in it and
 // in the clause that it replaces; for a project role, Admin on the project instead. Admin that comes
-// only from a grant does not cover clauses for View or Admin. From format 7, adding a second "email" or
-// "display-name" to a principal is a conflict: use Notify.SetContact, or give the first one's unique.
+// only from a grant does not cover clauses for View or Admin. Adding a second "email" or "display-name" to a
+// principal is a conflict: use Notify.SetContact, or give the first one's unique.
 type Annotate struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Path       string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -2555,7 +2555,7 @@ type ExportResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Nodes  []*ExportedNode        `protobuf:"bytes,1,rep,name=nodes,proto3" json:"nodes,omitempty"`
 	Cursor string                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// The cluster's format. Nodes of releases before format 7 leave it unset.
+	// The cluster's format.
 	Format        uint32 `protobuf:"varint,3,opt,name=format,proto3" json:"format,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2886,7 +2886,7 @@ type WatchResponse struct {
 	Events []*Event `protobuf:"bytes,2,rep,name=events,proto3" json:"events,omitempty"`
 	// True if Check may now answer differently for a path at or below "under", about any principal:
 	// clear your cache of permissions. It also covers changes that have no event, such as an expired
-	// role or a disabled user. Nodes of releases before format 6 leave it unset.
+	// role or a disabled user.
 	CheckAgain    *bool `protobuf:"varint,3,opt,name=check_again,json=checkAgain,proto3,oneof" json:"check_again,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -660,7 +660,7 @@ type ProjectAllocation struct {
 	RenewedBy string `protobuf:"bytes,32,opt,name=renewed_by,json=renewedBy,proto3" json:"renewed_by,omitempty"`
 	// Its project is archived, so it pays only for work that had started and for stored data. Only List sets it.
 	Archived bool `protobuf:"varint,33,opt,name=archived,proto3" json:"archived,omitempty"`
-	// Only List sets it, and nodes before format 6 do not.
+	// Only List sets it.
 	Standing *AllocationStanding `protobuf:"bytes,34,opt,name=standing,proto3" json:"standing,omitempty"`
 	// The description that an import gave it, if its text was edited since. Only List sets it.
 	ImportedAs    string `protobuf:"bytes,35,opt,name=imported_as,json=importedAs,proto3" json:"imported_as,omitempty"`

@@ -366,7 +366,7 @@ type TransactResponse struct {
 	Responses []*anypb.Any `protobuf:"bytes,2,rep,name=responses,proto3" json:"responses,omitempty"`
 	// Nothing was kept, so the ids that the cluster chose in the responses must not be used.
 	DryRun bool `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	// A step's permanent id shows that it was done before, and no step did anything new. Requires format 7.
+	// A step's permanent id shows that it was done before, and no step did anything new.
 	Repeated      bool `protobuf:"varint,4,opt,name=repeated,proto3" json:"repeated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

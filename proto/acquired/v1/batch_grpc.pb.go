@@ -41,13 +41,12 @@ type BatchClient interface {
 	// Transact runs commands in order, all or nothing. Each step sees the changes of those before it,
 	// and has its usual permissions and audit line. They share one request id and one budget of work.
 	// If a step is refused, even in part, the call fails with that step's fault. Its details "step"
-	// (from 0) and "command" name the step. Requires format 6.
+	// (from 0) and "command" name the step.
 	//
-	// From format 7, if a permanent id, such as that of a transfer, shows that a step was done before, no
-	// step without a new id may change anything. If one would, the call fails as "conflict". This and any other
-	// refusal of such a transaction has the detail "repeated_step", unless it has a new id, or a refused step
-	// has an id that may be new. The detail names the step whose id was used before. It means "already done"
-	// only if that id belongs to this order alone.
+	// If a permanent id, such as that of a transfer, shows that a step was done before, no step without a new id may
+	// change anything. If one would, the call fails as "conflict". This and any other refusal of such a transaction has
+	// the detail "repeated_step", unless it has a new id, or a refused step has an id that may be new. The detail names
+	// the step whose id was used before. It means "already done" only if that id belongs to this order alone.
 	Transact(ctx context.Context, in *TransactRequest, opts ...grpc.CallOption) (*TransactResponse, error)
 }
 
@@ -106,13 +105,12 @@ type BatchServer interface {
 	// Transact runs commands in order, all or nothing. Each step sees the changes of those before it,
 	// and has its usual permissions and audit line. They share one request id and one budget of work.
 	// If a step is refused, even in part, the call fails with that step's fault. Its details "step"
-	// (from 0) and "command" name the step. Requires format 6.
+	// (from 0) and "command" name the step.
 	//
-	// From format 7, if a permanent id, such as that of a transfer, shows that a step was done before, no
-	// step without a new id may change anything. If one would, the call fails as "conflict". This and any other
-	// refusal of such a transaction has the detail "repeated_step", unless it has a new id, or a refused step
-	// has an id that may be new. The detail names the step whose id was used before. It means "already done"
-	// only if that id belongs to this order alone.
+	// If a permanent id, such as that of a transfer, shows that a step was done before, no step without a new id may
+	// change anything. If one would, the call fails as "conflict". This and any other refusal of such a transaction has
+	// the detail "repeated_step", unless it has a new id, or a refused step has an id that may be new. The detail names
+	// the step whose id was used before. It means "already done" only if that id belongs to this order alone.
 	Transact(context.Context, *TransactRequest) (*TransactResponse, error)
 	mustEmbedUnimplementedBatchServer()
 }

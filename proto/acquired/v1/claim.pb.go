@@ -546,9 +546,9 @@ type PlaceClaimsResponse struct {
 	Claims []*PlacedClaim `protobuf:"bytes,2,rep,name=claims,proto3" json:"claims,omitempty"`
 	// The quota that prevented more claims.
 	Bound *ClaimBound `protobuf:"bytes,3,opt,name=bound,proto3,oneof" json:"bound,omitempty"`
-	// How many of the claims already existed. They come first. Requires format 7.
+	// How many of the claims already existed. They come first.
 	Existing uint32 `protobuf:"varint,4,opt,name=existing,proto3" json:"existing,omitempty"`
-	// The steps of pay already existed, so this call paid nothing. Requires format 7.
+	// The steps of pay already existed, so this call paid nothing.
 	PaidBefore    bool `protobuf:"varint,5,opt,name=paid_before,json=paidBefore,proto3" json:"paid_before,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -494,8 +494,7 @@ type NodeHash struct {
 	Hash string `protobuf:"bytes,3,opt,name=hash,proto3" json:"hash,omitempty"`
 	// Why there is no hash.
 	Error string `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
-	// The end of the node's audit log, which the hash does not cover. A node of format 8 or earlier does
-	// not report it.
+	// The end of the node's audit log, which the hash does not cover.
 	AuditHead     *AuditPosition `protobuf:"bytes,5,opt,name=audit_head,json=auditHead,proto3" json:"audit_head,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1287,8 +1286,6 @@ type RestoreSnapshotResponse struct {
 	RemovedIssuers []string `protobuf:"bytes,3,rep,name=removed_issuers,json=removedIssuers,proto3" json:"removed_issuers,omitempty"`
 	// What is paused or read-only now.
 	Paused []*PausedPart `protobuf:"bytes,10,rep,name=paused,proto3" json:"paused,omitempty"`
-	// This and the following fields are set from format 4.
-	//
 	// Set if the cluster had no record of what happened after the backup, as after a rebuild.
 	Rebuild bool `protobuf:"varint,4,opt,name=rebuild,proto3" json:"rebuild,omitempty"`
 	// How many of the cluster's audit lines the restore dropped.
@@ -1858,7 +1855,7 @@ type ResumeRequest struct {
 	// Take over the stores that belong to another cluster, which can then only read them.
 	TakeOver bool `protobuf:"varint,1,opt,name=take_over,json=takeOver,proto3" json:"take_over,omitempty"`
 	// The kinds of held work to give up: "jobs" cancels the held jobs, and "notifications" deletes the
-	// held mail and webhook calls. Requires format 5.
+	// held mail and webhook calls.
 	Discard []string `protobuf:"bytes,60,rep,name=discard,proto3" json:"discard,omitempty"`
 	// With take_over, a rebuilt cluster also raises its generation, which stops the nodes of the
 	// original. If the original is still serving, that requires supersede too.
@@ -2632,7 +2629,7 @@ type FolderProbe struct {
 	Id uint64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	// "write" creates a small hidden file in each folder store, "find" looks for the files of other nodes,
 	// and "remove" deletes the node's own. "upload" needs no other step: it writes, reads and deletes an object
-	// as uploads do, in S3 stores too. Nodes before v0.9.0 refuse it as invalid.
+	// as uploads do, in S3 stores too.
 	Step string `protobuf:"bytes,2,opt,name=step,proto3" json:"step,omitempty"`
 	// For "find": the nodes whose files to look for, at most 256.
 	Nodes         []string `protobuf:"bytes,3,rep,name=nodes,proto3" json:"nodes,omitempty"`

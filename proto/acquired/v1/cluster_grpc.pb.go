@@ -66,7 +66,7 @@ type ClusterClient interface {
 	// SaveSnapshot streams the state of the answering node as a tar file.
 	SaveSnapshot(ctx context.Context, in *SaveSnapshotRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[SnapshotChunk], error)
 	// ConfirmBackup records that a snapshot was stored, so that Doctor and the metrics count it as the last
-	// backup. It requires Backup or Admin on /, and format 8.
+	// backup. It requires Backup or Admin on /.
 	ConfirmBackup(ctx context.Context, in *ConfirmBackupRequest, opts ...grpc.CallOption) (*ConfirmBackupResponse, error)
 	// RestoreSnapshot replaces the state of the whole cluster. Only the leader accepts it; other
 	// nodes return unavailable and name the leader.
@@ -345,7 +345,7 @@ type ClusterServer interface {
 	// SaveSnapshot streams the state of the answering node as a tar file.
 	SaveSnapshot(*SaveSnapshotRequest, grpc.ServerStreamingServer[SnapshotChunk]) error
 	// ConfirmBackup records that a snapshot was stored, so that Doctor and the metrics count it as the last
-	// backup. It requires Backup or Admin on /, and format 8.
+	// backup. It requires Backup or Admin on /.
 	ConfirmBackup(context.Context, *ConfirmBackupRequest) (*ConfirmBackupResponse, error)
 	// RestoreSnapshot replaces the state of the whole cluster. Only the leader accepts it; other
 	// nodes return unavailable and name the leader.

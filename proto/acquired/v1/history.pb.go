@@ -1563,7 +1563,7 @@ func (*HistoryStatusRequest) Descriptor() ([]byte, []int) {
 
 type HistoryStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The earliest time that can be asked about; 0 below format 4.
+	// The earliest time that can be asked about.
 	StartUnixNanos int64  `protobuf:"varint,1,opt,name=start_unix_nanos,json=startUnixNanos,proto3" json:"start_unix_nanos,omitempty"`
 	RetentionDays  uint32 `protobuf:"varint,2,opt,name=retention_days,json=retentionDays,proto3" json:"retention_days,omitempty"`
 	// Periods that are unknown, because the cluster was rebuilt from a backup.

@@ -33,7 +33,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// History answers questions about permissions in the past. It needs format 4.
+// History answers questions about permissions in the past.
 //
 // A question about a time that the history does not cover is refused as a conflict. Every question
 // writes a line to the audit log before it is answered, so it needs a leader. Paths and principals
@@ -158,7 +158,7 @@ func (c *historyClient) SetRetention(ctx context.Context, in *SetHistoryRetentio
 // All implementations must embed UnimplementedHistoryServer
 // for forward compatibility.
 //
-// History answers questions about permissions in the past. It needs format 4.
+// History answers questions about permissions in the past.
 //
 // A question about a time that the history does not cover is refused as a conflict. Every question
 // writes a line to the audit log before it is answered, so it needs a leader. Paths and principals

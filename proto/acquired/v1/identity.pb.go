@@ -2342,7 +2342,7 @@ type LoginStatus struct {
 	LastLoginUnixNanos int64 `protobuf:"varint,3,opt,name=last_login_unix_nanos,json=lastLoginUnixNanos,proto3" json:"last_login_unix_nanos,omitempty"`
 	// Set while the principal is disabled.
 	Disabling *Disabling `protobuf:"bytes,4,opt,name=disabling,proto3" json:"disabling,omitempty"`
-	// RemovePassword revokes the logins that a directory's user makes with two factors. False before format 9.
+	// RemovePassword revokes the logins that a directory's user makes with two factors.
 	ResetRevokesLogins bool `protobuf:"varint,5,opt,name=reset_revokes_logins,json=resetRevokesLogins,proto3" json:"reset_revokes_logins,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache

@@ -146,15 +146,14 @@ type CreateAccessKeyRequest struct {
 	// Limits the key to one service: only Authenticate and Usage.Reserve accept it, and only for this
 	// resource. With a project, it can spend only the funds of that project.
 	Resource string `protobuf:"bytes,4,opt,name=resource,proto3" json:"resource,omitempty"`
-	// The key can only read. Requires format 7.
+	// The key can only read.
 	ReadOnly bool `protobuf:"varint,5,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
 	// Limits the key to at most 64 paths and what is below them, for the calls about files, datasets, jobs,
 	// usage, transfers and checks. It is refused all other calls. A project includes its drives, jobs and
 	// funds. The limits follow renames, and do not cover a new node at the path of a removed one.
-	// Requires format 7.
 	Under []string `protobuf:"bytes,6,rep,name=under,proto3" json:"under,omitempty"`
 	// Says what the key is for, such as "microscope 2": one line of at most 128 bytes. Several keys may
-	// have the same name. Requires format 8.
+	// have the same name.
 	Name          string `protobuf:"bytes,7,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

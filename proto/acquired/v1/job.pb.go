@@ -391,7 +391,7 @@ type CreateQueueRequest struct {
 	// Whether the queue is offered to jobs with a max_cost. If unset, it is while its workers forward.
 	Brokered *bool `protobuf:"varint,8,opt,name=brokered,proto3,oneof" json:"brokered,omitempty"`
 	// The resources against whose quotas running jobs count their cores, memory, GPUs and number. Each
-	// requires Meter or Admin on the resource, and format 6. With any of them, a job needs a project.
+	// requires Meter or Admin on the resource. With any of them, a job needs a project.
 	CountCores    string `protobuf:"bytes,9,opt,name=count_cores,json=countCores,proto3" json:"count_cores,omitempty"`
 	CountMemory   string `protobuf:"bytes,10,opt,name=count_memory,json=countMemory,proto3" json:"count_memory,omitempty"`
 	CountGpus     string `protobuf:"bytes,11,opt,name=count_gpus,json=countGpus,proto3" json:"count_gpus,omitempty"`
@@ -1847,8 +1847,8 @@ type JobDescription struct {
 	TimeLimitSeconds uint64   `protobuf:"varint,71,opt,name=time_limit_seconds,json=timeLimitSeconds,proto3" json:"time_limit_seconds,omitempty"`
 	// The machine of the latest run, if that started at format 7 or later.
 	Host string `protobuf:"bytes,72,opt,name=host,proto3" json:"host,omitempty"`
-	// Only from Show: the worker's report on the latest run, which is empty until that has finished. Older
-	// workers send none. An array has the highest memory and CPU time of any of its tasks.
+	// Only from Show: the worker's report on the latest run, which is empty until that has finished. Runs from before
+	// format 9 have none. An array has the highest memory and CPU time of any of its tasks.
 	Report *RunReport `protobuf:"bytes,73,opt,name=report,proto3" json:"report,omitempty"`
 	// Set if the job has finished and cannot store its results: about when they will be discarded.
 	// Cancelling the job discards them too. An array has that of its oldest active task.

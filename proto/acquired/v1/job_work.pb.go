@@ -95,19 +95,18 @@ type JoinWorkersRequest struct {
 	// immediately, instead of when its lease expires. Ignored if it no longer exists or belongs to
 	// someone else.
 	Before uint64 `protobuf:"varint,4,opt,name=before,proto3" json:"before,omitempty"`
-	// The name of its machine, at most 255 bytes. Requires format 3.
+	// The name of its machine, at most 255 bytes.
 	Host string `protobuf:"bytes,5,opt,name=host,proto3" json:"host,omitempty"`
 	// The worker runs its jobs elsewhere, and finds them again there. Its runs have no time limit
-	// here, and losing one counts neither as a loss nor against fail_when_lost. Requires format 3.
+	// here, and losing one counts neither as a loss nor against fail_when_lost.
 	Forwards bool `protobuf:"varint,6,opt,name=forwards,proto3" json:"forwards,omitempty"`
 	// The tokens of finished runs whose results the caller still has. They are not lost with the worker
-	// named by before. Requires format 4.
+	// named by before.
 	Kept []uint64 `protobuf:"varint,10,rep,packed,name=kept,proto3" json:"kept,omitempty"`
 	// With forwards: identifies where its jobs run, in at most 255 bytes. Until a run is completed, only
-	// workers with the same partner can take its job again. Requires format 4.
+	// workers with the same partner can take its job again.
 	Partner string `protobuf:"bytes,7,opt,name=partner,proto3" json:"partner,omitempty"`
-	// When the worker will stop, if it knows. It gets only jobs whose time limit ends by then. Requires
-	// format 4.
+	// When the worker will stop, if it knows. It gets only jobs whose time limit ends by then.
 	UntilUnixNanos int64 `protobuf:"varint,8,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -325,7 +324,7 @@ type TakeJobsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Jobs  []*TakenJob            `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	Index uint64                 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
-	// The cluster's format, or 0 below format 3. It tells the worker which calls and fields it may use.
+	// The cluster's format. It tells the worker which calls and fields it may use.
 	Format        uint32 `protobuf:"varint,3,opt,name=format,proto3" json:"format,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -641,16 +640,15 @@ type CompleteJobRequest struct {
 	// The location of its log, at most 1 KiB, and the tail of its standard error, at most 2 KiB.
 	Log  string `protobuf:"bytes,9,opt,name=log,proto3" json:"log,omitempty"`
 	Tail string `protobuf:"bytes,10,opt,name=tail,proto3" json:"tail,omitempty"`
-	// The tail of its standard output, at most 2 KiB. Requires format 3.
+	// The tail of its standard output, at most 2 KiB.
 	Output string `protobuf:"bytes,11,opt,name=output,proto3" json:"output,omitempty"`
 	// The provider declines the job, free of charge. A job with max_cost moves to the next provider,
-	// and any other fails. Requires format 3.
+	// and any other fails.
 	Refused bool `protobuf:"varint,12,opt,name=refused,proto3" json:"refused,omitempty"`
-	// How much output the run wrote, so that a follower can tell whether it missed the end. Requires format 3.
+	// How much output the run wrote, so that a follower can tell whether it missed the end.
 	OutputBytes uint64 `protobuf:"varint,13,opt,name=output_bytes,json=outputBytes,proto3" json:"output_bytes,omitempty"`
-	// The job failed before its command was started, so the run is not charged. Requires format 4.
-	NotStarted bool `protobuf:"varint,14,opt,name=not_started,json=notStarted,proto3" json:"not_started,omitempty"`
-	// Requires format 9.
+	// The job failed before its command was started, so the run is not charged.
+	NotStarted    bool       `protobuf:"varint,14,opt,name=not_started,json=notStarted,proto3" json:"not_started,omitempty"`
 	Report        *RunReport `protobuf:"bytes,15,opt,name=report,proto3" json:"report,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -966,13 +964,12 @@ type GiveBackJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Token uint64                 `protobuf:"varint,2,opt,name=token,proto3" json:"token,omitempty"`
-	// Nothing of the job was executed, so it may run elsewhere even with fail_when_lost. Requires format 3.
+	// Nothing of the job was executed, so it may run elsewhere even with fail_when_lost.
 	NotStarted bool `protobuf:"varint,3,opt,name=not_started,json=notStarted,proto3" json:"not_started,omitempty"`
 	// The worker failed during the run. This counts as a loss, because the job may be the cause.
-	// Requires format 3.
 	Lost bool `protobuf:"varint,4,opt,name=lost,proto3" json:"lost,omitempty"`
 	// With not_started: why the job cannot start yet, at most 1 KiB. It is offered again after a backoff
-	// of up to about five minutes. Requires format 4.
+	// of up to about five minutes.
 	WaitsFor      string `protobuf:"bytes,5,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1094,7 +1091,7 @@ type ReclaimJobRequest struct {
 	// The caller's current worker number.
 	Worker uint64 `protobuf:"varint,3,opt,name=worker,proto3" json:"worker,omitempty"`
 	// Set once the run has finished and only its results are left to store. From then on it has no time
-	// limit and needs no heartbeats, and fails after seven days instead of running again. Requires format 4.
+	// limit and needs no heartbeats, and fails after seven days instead of running again.
 	Storing       *StoringResults `protobuf:"bytes,4,opt,name=storing,proto3" json:"storing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1629,7 +1626,6 @@ type WaitForJobsRequest struct {
 	// The timeout, at most 240.
 	Seconds uint32 `protobuf:"varint,4,opt,name=seconds,proto3" json:"seconds,omitempty"`
 	// The worker can send output, and already knows that the runs with these tokens are followed.
-	// Requires format 3.
 	Streams       bool     `protobuf:"varint,5,opt,name=streams,proto3" json:"streams,omitempty"`
 	Following     []uint64 `protobuf:"varint,6,rep,packed,name=following,proto3" json:"following,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2383,8 +2379,7 @@ type JobFile struct {
 	// The path by which calls of Drive reach it. It works only for the run's worker, while the run lasts,
 	// and as far as the submitter's permissions go.
 	Share string `protobuf:"bytes,3,opt,name=share,proto3" json:"share,omitempty"`
-	// The security levels that its drive requires, such as "high/none/none". Empty if they are unknown:
-	// the submitter has lost access, or the leader is older than v0.7.0.
+	// The security levels that its drive requires, such as "high/none/none". Empty if the submitter has lost access.
 	Levels        string `protobuf:"bytes,4,opt,name=levels,proto3" json:"levels,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -699,7 +699,7 @@ type AuditResponse struct {
 	DroppedUntilUnixNanos int64 `protobuf:"varint,6,opt,name=dropped_until_unix_nanos,json=droppedUntilUnixNanos,proto3" json:"dropped_until_unix_nanos,omitempty"`
 	// Set if the request has with_chain or erasures.
 	Chain *AuditChain `protobuf:"bytes,7,opt,name=chain,proto3" json:"chain,omitempty"`
-	// Set if the request has text or refused. A node of an older release ignores those, and leaves this out.
+	// Set if the request has text or refused.
 	Searched      bool `protobuf:"varint,8,opt,name=searched,proto3" json:"searched,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -2078,8 +2078,7 @@ func (x *PayInvoice) GetDescription() string {
 }
 
 // CreditInvoice issues a credit note, which reduces an invoice's total. If the invoice was already
-// paid, it is overpaid until the payment is refunded. In format 1, at most the open amount can be
-// credited. Requires Spend on revenue.
+// paid, it is overpaid until the payment is refunded. Requires Spend on revenue.
 type CreditInvoice struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Id                 string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`

@@ -36,7 +36,7 @@ const (
 //
 // An operation is allowed if no denial names the principal, the principal meets every clause that is
 // not a default, and either it has a grant, or at least one clause applies and it meets the defaults
-// too. Every operation also requires View. Changes need format 7.
+// too. Every operation also requires View.
 type PermissionClient interface {
 	// Grant gives operations. Repeating it succeeds. Requires Admin on the path, and UseRole on a role,
 	// Admin on a project, or View on a user or workload. A grant that a clause blocks is stored, with a
@@ -141,7 +141,7 @@ func (c *permissionClient) Preview(ctx context.Context, in *PreviewPermissionsRe
 //
 // An operation is allowed if no denial names the principal, the principal meets every clause that is
 // not a default, and either it has a grant, or at least one clause applies and it meets the defaults
-// too. Every operation also requires View. Changes need format 7.
+// too. Every operation also requires View.
 type PermissionServer interface {
 	// Grant gives operations. Repeating it succeeds. Requires Admin on the path, and UseRole on a role,
 	// Admin on a project, or View on a user or workload. A grant that a clause blocks is stored, with a

@@ -43,7 +43,7 @@ type CreateProjectRequest struct {
 	Fields []*ProjectField `protobuf:"bytes,20,rep,name=fields,proto3" json:"fields,omitempty"`
 	// Sends no welcome mail.
 	Quiet bool `protobuf:"varint,16,opt,name=quiet,proto3" json:"quiet,omitempty"`
-	// The memberships are imported, as in AddMemberRequest. Requires format 6.
+	// The memberships are imported, as in AddMemberRequest.
 	Imported      bool `protobuf:"varint,21,opt,name=imported,proto3" json:"imported,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -211,7 +211,7 @@ type AddMemberRequest struct {
 	// Sends no welcome mail.
 	Quiet bool `protobuf:"varint,4,opt,name=quiet,proto3" json:"quiet,omitempty"`
 	// The membership is copied from another system. An identity source that finds the user in a mapped
-	// group adopts it, and ends it when the user leaves the group. Requires format 6.
+	// group adopts it, and ends it when the user leaves the group.
 	Imported      bool `protobuf:"varint,5,opt,name=imported,proto3" json:"imported,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

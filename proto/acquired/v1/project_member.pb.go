@@ -24,7 +24,7 @@ const (
 type AddMembersRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Project string                 `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
-	// 1 to 2000, or to 1000 before format 5.
+	// 1 to 2000.
 	Members []*NewMember `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
 	// Sends no welcome mail. Invitations are still sent.
 	Quiet         bool `protobuf:"varint,3,opt,name=quiet,proto3" json:"quiet,omitempty"`
@@ -374,8 +374,8 @@ func (x *ChangeMemberResponse) GetEffects() *MembershipEffects {
 	return nil
 }
 
-// MembershipEffects lists what ended because somebody left a project or stopped leading it. It is set from format 6,
-// and leaves out the subprojects that are hidden from the caller.
+// MembershipEffects lists what ended because somebody left a project or stopped leading it. It leaves out the
+// subprojects that are hidden from the caller.
 type MembershipEffects struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The subprojects in which the person had given themselves a membership, which has ended.

@@ -26,7 +26,7 @@ type MakeRequestRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The request message of the call, such as an AddMemberRequest. At most 64 KiB.
 	Command *anypb.Any `protobuf:"bytes,1,opt,name=command,proto3" json:"command,omitempty"`
-	// The justification, which the site can require. At most 8192 bytes; 1024 before format 4.
+	// The justification, which the site can require. At most 8192 bytes.
 	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	// When the request expires, at most 366 days from now; 0 means in 30 days.
 	UntilUnixNanos int64 `protobuf:"varint,3,opt,name=until_unix_nanos,json=untilUnixNanos,proto3" json:"until_unix_nanos,omitempty"`
@@ -1301,7 +1301,7 @@ type RequestPolicy struct {
 	Offered []*RequestPool `protobuf:"bytes,4,rep,name=offered,proto3" json:"offered,omitempty"`
 	// The commands that need a reason under "allocations".
 	AllocationCommands []string `protobuf:"bytes,5,rep,name=allocation_commands,json=allocationCommands,proto3" json:"allocation_commands,omitempty"`
-	// The cluster has format 4, which changed approvals, comments, renewals and this policy require.
+	// Always true: changed approvals, comments, renewals and this policy are supported.
 	Supported     bool `protobuf:"varint,6,opt,name=supported,proto3" json:"supported,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -40,8 +40,8 @@ const (
 // can see a request. Once it is closed, so can all who administer or audit its project.
 type RequestClient interface {
 	// Make creates a request. Requires no permission. Reads, calls with secrets and cluster
-	// administration cannot be requested. From format 4, the command is tried first, and refused if
-	// nobody could approve it now. A lack of funds or quota does not refuse it.
+	// administration cannot be requested. The command is tried first, and refused if nobody could approve it now. A
+	// lack of funds or quota does not refuse it.
 	Make(ctx context.Context, in *MakeRequestRequest, opts ...grpc.CallOption) (*MakeRequestResponse, error)
 	// Approve runs the whole command, or none of it. It requires the command's permissions, and a
 	// caller who had no part in asking. If the command is refused, the request stays open and says why.
@@ -173,8 +173,8 @@ func (c *requestClient) Requests(ctx context.Context, in *RequestsRequest, opts 
 // can see a request. Once it is closed, so can all who administer or audit its project.
 type RequestServer interface {
 	// Make creates a request. Requires no permission. Reads, calls with secrets and cluster
-	// administration cannot be requested. From format 4, the command is tried first, and refused if
-	// nobody could approve it now. A lack of funds or quota does not refuse it.
+	// administration cannot be requested. The command is tried first, and refused if nobody could approve it now. A
+	// lack of funds or quota does not refuse it.
 	Make(context.Context, *MakeRequestRequest) (*MakeRequestResponse, error)
 	// Approve runs the whole command, or none of it. It requires the command's permissions, and a
 	// caller who had no part in asking. If the command is refused, the request stays open and says why.

@@ -99,8 +99,8 @@ type SourceConfig struct {
 	LocalPasswords bool `protobuf:"varint,83,opt,name=local_passwords,json=localPasswords,proto3" json:"local_passwords,omitempty"`
 	// The longest lifetime of the keys and certificates that users create for themselves; 0 is no limit.
 	KeyLifetimeSeconds uint32 `protobuf:"varint,84,opt,name=key_lifetime_seconds,json=keyLifetimeSeconds,proto3" json:"key_lifetime_seconds,omitempty"`
-	// OpenID and SAML: an invitation to a project does not create an account. From format 6 on, it stays
-	// set until a put has admit_guests. Requires format 5.
+	// OpenID and SAML: an invitation to a project does not create an account. It stays set until a put has
+	// admit_guests.
 	NoGuests      bool `protobuf:"varint,85,opt,name=no_guests,json=noGuests,proto3" json:"no_guests,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -409,9 +409,9 @@ type PutSourceRequest struct {
 	// bind DN or client are unchanged.
 	Secret string `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
 	// A provider from before format 4 keeps its users' local passwords, even if local_passwords is not
-	// set. This ends them. Requires format 5.
+	// set. This ends them.
 	EndLocalPasswords bool `protobuf:"varint,3,opt,name=end_local_passwords,json=endLocalPasswords,proto3" json:"end_local_passwords,omitempty"`
-	// Makes an existing provider admit guests. A new one does unless no_guests is set. Requires format 6.
+	// Makes an existing provider admit guests. A new one does unless no_guests is set.
 	AdmitGuests   bool `protobuf:"varint,4,opt,name=admit_guests,json=admitGuests,proto3" json:"admit_guests,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -482,7 +482,7 @@ type PutSourceResponse struct {
 	Register string `protobuf:"bytes,2,opt,name=register,proto3" json:"register,omitempty"`
 	// Local passwords still work, although the request did not ask for them: see end_local_passwords.
 	KeptLocalPasswords bool `protobuf:"varint,3,opt,name=kept_local_passwords,json=keptLocalPasswords,proto3" json:"kept_local_passwords,omitempty"`
-	// The settings that now have another value. Empty for a new source, and before format 7.
+	// The settings that now have another value. Empty for a new source.
 	Changed       []*ChangedSourceSetting `protobuf:"bytes,4,rep,name=changed,proto3" json:"changed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1455,7 +1455,7 @@ type SyncSourceRequest struct {
 	// Also apply the losses of access that a sync holds back as suspicious.
 	Force bool `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`
 	// Up to 1000 projects, roles or users, each with everything below it. The directory adopts their
-	// memberships and roles that a group maps to, so users outside the group lose them. Requires format 6.
+	// memberships and roles that a group maps to, so users outside the group lose them.
 	Adopt         []string `protobuf:"bytes,4,rep,name=adopt,proto3" json:"adopt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -43,7 +43,6 @@ type SourceClient interface {
 	Put(ctx context.Context, in *PutSourceRequest, opts ...grpc.CallOption) (*PutSourceResponse, error)
 	// Change changes some settings of a source, or its secret, and keeps the others. It is refused as a
 	// conflict if somebody else changes the source meanwhile. Checks and permissions are as for Put.
-	// Requires format 7.
 	Change(ctx context.Context, in *ChangeSourceRequest, opts ...grpc.CallOption) (*PutSourceResponse, error)
 	// Remove removes a source. Its users keep their principals, roles and keys. Requires Admin on /.
 	Remove(ctx context.Context, in *RemoveSourceRequest, opts ...grpc.CallOption) (*RemoveSourceResponse, error)
@@ -186,7 +185,6 @@ type SourceServer interface {
 	Put(context.Context, *PutSourceRequest) (*PutSourceResponse, error)
 	// Change changes some settings of a source, or its secret, and keeps the others. It is refused as a
 	// conflict if somebody else changes the source meanwhile. Checks and permissions are as for Put.
-	// Requires format 7.
 	Change(context.Context, *ChangeSourceRequest) (*PutSourceResponse, error)
 	// Remove removes a source. Its users keep their principals, roles and keys. Requires Admin on /.
 	Remove(context.Context, *RemoveSourceRequest) (*RemoveSourceResponse, error)

@@ -44,7 +44,7 @@ type UsageRecord struct {
 	// 1 to 32, each name once.
 	Measures []*UsageMeasure `protobuf:"bytes,12,rep,name=measures,proto3" json:"measures,omitempty"`
 	// For a source slurm/CLUSTER: sacct's JobID of an array task (12_3) or of a component of a
-	// heterogeneous job (12+1). A duplicate adds it to a stored record that has none. Requires format 5.
+	// heterogeneous job (12+1). A duplicate adds it to a stored record that has none.
 	SlurmTask     string `protobuf:"bytes,13,opt,name=slurm_task,json=slurmTask,proto3" json:"slurm_task,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -416,7 +416,7 @@ type UsageResult struct {
 	Differs bool `protobuf:"varint,3,opt,name=differs,proto3" json:"differs,omitempty"`
 	// The log index at which the first record was counted.
 	FirstIndex uint64 `protobuf:"varint,4,opt,name=first_index,json=firstIndex,proto3" json:"first_index,omitempty"`
-	// A record with this id had failed before, and was tried again. Requires format 7.
+	// A record with this id had failed before, and was tried again.
 	Retried       bool `protobuf:"varint,5,opt,name=retried,proto3" json:"retried,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

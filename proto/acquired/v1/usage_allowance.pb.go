@@ -510,14 +510,14 @@ type RosterResponse struct {
 	// The connector that last called Allow, if any, and its position.
 	Connector string             `protobuf:"bytes,3,opt,name=connector,proto3" json:"connector,omitempty"`
 	Position  *ConnectorPosition `protobuf:"bytes,4,opt,name=position,proto3" json:"position,omitempty"`
-	// The index at which a backup was last restored, or 0. Absent below format 4.
+	// The index at which a backup was last restored, or 0.
 	Restored *uint64 `protobuf:"varint,5,opt,name=restored,proto3,oneof" json:"restored,omitempty"`
-	// Whether AllowRequest may have a mode, which requires format 5.
+	// Always true: AllowRequest may have a mode.
 	ModeAccepted bool `protobuf:"varint,20,opt,name=mode_accepted,json=modeAccepted,proto3" json:"mode_accepted,omitempty"`
 	// Set between a restore and Cluster.Resume. If a user who is to be blocked has a waiting job that
 	// was submitted before this time, the connector cancels nothing, and saves until_resume.
 	HoldJobsBeforeUnixNanos *int64 `protobuf:"varint,60,opt,name=hold_jobs_before_unix_nanos,json=holdJobsBeforeUnixNanos,proto3,oneof" json:"hold_jobs_before_unix_nanos,omitempty"`
-	// The projects name their managers, which older releases do not.
+	// Always true: the projects name their managers.
 	HasManagers   bool `protobuf:"varint,70,opt,name=has_managers,json=hasManagers,proto3" json:"has_managers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

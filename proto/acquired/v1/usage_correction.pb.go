@@ -28,8 +28,8 @@ type VoidUsageRequest struct {
 	Source string `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
 	// 1 to 1000.
 	Ids []string `protobuf:"bytes,3,rep,name=ids,proto3" json:"ids,omitempty"`
-	// For the audit log, 1 to 255 bytes. From format 4, voiding a corrected record requires another reason
-	// than the one for which its predecessor was voided, so that a repeated request cannot void it.
+	// For the audit log, 1 to 255 bytes. Voiding a corrected record requires another reason than the one for which its
+	// predecessor was voided, so that a repeated request cannot void it.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
 	// revenue account.

@@ -44,8 +44,7 @@ type CreditRequest struct {
 	// default month. Jobs on acquired's own queues and prepaid storage cannot be credited by day.
 	DayUnixNanos int64 `protobuf:"varint,9,opt,name=day_unix_nanos,json=dayUnixNanos,proto3" json:"day_unix_nanos,omitempty"`
 	// Takes back the amount, latest credit first, and charges it again. An empty amount is all. With a
-	// day it applies to the credits for that day, and otherwise to those for the
-	// month. The response has only postings. Requires format 6.
+	// day it applies to the credits for that day, and otherwise to those for the month. The response has only postings.
 	Undo          bool `protobuf:"varint,10,opt,name=undo,proto3" json:"undo,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1539,8 +1538,7 @@ func (x *UsageReceiptResponse) GetDocuments() []string {
 	return nil
 }
 
-// DueChanges says how a correction has changed what projects owe and are owed. A response has it from
-// format 6, if anything changed.
+// DueChanges says how a correction has changed what projects owe and are owed. A response has it if anything changed.
 type DueChanges struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Bills []*DueChange           `protobuf:"bytes,1,rep,name=bills,proto3" json:"bills,omitempty"`

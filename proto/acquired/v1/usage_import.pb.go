@@ -153,9 +153,9 @@ type UsageImportsResponse struct {
 	Imports []*UsageImport         `protobuf:"bytes,1,rep,name=imports,proto3" json:"imports,omitempty"`
 	// Empty on the last page.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// The cluster's format is 4 or later, so calls may have an ImportLabel.
+	// Always true: calls may have an ImportLabel.
 	LabelsAccepted bool `protobuf:"varint,3,opt,name=labels_accepted,json=labelsAccepted,proto3" json:"labels_accepted,omitempty"`
-	// Records may have a slurm_task: the cluster is at format 5 or later.
+	// Always true: records may have a slurm_task.
 	SlurmTasksAccepted bool `protobuf:"varint,4,opt,name=slurm_tasks_accepted,json=slurmTasksAccepted,proto3" json:"slurm_tasks_accepted,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache

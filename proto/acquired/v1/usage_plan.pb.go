@@ -29,8 +29,8 @@ type UsagePlan struct {
 	Resource string `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
 	// 1 to 64 bytes of A-Z, a-z, 0-9 and ._~:/@+-
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// Chosen by the cluster: 1, 2 and so on, in the order in which the versions were added. From format 4,
-	// a version keeps its number, and the number of a withdrawn version is not used again.
+	// Chosen by the cluster: 1, 2 and so on, in the order in which the versions were added. A version keeps its number,
+	// and the number of a withdrawn version is not used again.
 	Version uint32 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
 	// The version counts for usage that ends at this time or later. The first begins whenever it
 	// says, 0 is always. Each other begins on the next day (UTC) or later, and 0 is then.
@@ -158,7 +158,7 @@ type UsageMetric struct {
 	CorrectedPrices []*CorrectedPrice `protobuf:"bytes,8,rep,name=corrected_prices,json=correctedPrices,proto3" json:"corrected_prices,omitempty"`
 	// Up to 112 prices that replace those above for a class of customer: see Usage.SetClass.
 	ClassPrices []*ClassPrice `protobuf:"bytes,9,rep,name=class_prices,json=classPrices,proto3" json:"class_prices,omitempty"`
-	// Multiplies per, for a unit that does not fit into 64 bits, such as a TiB-month; 0 is 1. It requires format 6.
+	// Multiplies per, for a unit that does not fit into 64 bits, such as a TiB-month; 0 is 1.
 	PerMultiplier uint64 `protobuf:"varint,10,opt,name=per_multiplier,json=perMultiplier,proto3" json:"per_multiplier,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -517,7 +517,7 @@ type PutPlanRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Plan  *UsagePlan             `protobuf:"bytes,1,opt,name=plan,proto3" json:"plan,omitempty"`
 	// If the plan's only version has started and nothing has used it, replace that version at once and
-	// keep its start. It has no effect if from_unix_nanos is set. It requires format 6.
+	// keep its start. It has no effect if from_unix_nanos is set.
 	ReplaceUnused bool `protobuf:"varint,2,opt,name=replace_unused,json=replaceUnused,proto3" json:"replace_unused,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

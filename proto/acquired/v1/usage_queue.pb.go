@@ -483,8 +483,7 @@ type SlurmJobsResponse struct {
 	User string `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
 	// One for each resource with a connector. Later pages repeat only those that are not current.
 	Queues []*SlurmQueue `protobuf:"bytes,4,rep,name=queues,proto3" json:"queues,omitempty"`
-	// Refunds and moves may have filters and whole_arrays: the cluster is at format 5 or later. Only set
-	// if the request has from_unix_nanos. A node of an older release ignores these fields.
+	// Refunds and moves may have filters and whole_arrays. Only set if the request has from_unix_nanos.
 	FiltersAccepted bool `protobuf:"varint,5,opt,name=filters_accepted,json=filtersAccepted,proto3" json:"filters_accepted,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -898,7 +897,7 @@ type RefundSlurmJobsRequest struct {
 	// The account that takes a refund if the one that paid is frozen or closed. Requires Spend on the
 	// revenue account.
 	RefundTo string `protobuf:"bytes,5,opt,name=refund_to,json=refundTo,proto3" json:"refund_to,omitempty"`
-	// Filters, as in SlurmJobsRequest. These and the following fields require format 5.
+	// Filters, as in SlurmJobsRequest.
 	Project        string `protobuf:"bytes,6,opt,name=project,proto3" json:"project,omitempty"`
 	User           string `protobuf:"bytes,7,opt,name=user,proto3" json:"user,omitempty"`
 	Partition      string `protobuf:"bytes,8,opt,name=partition,proto3" json:"partition,omitempty"`
@@ -912,9 +911,9 @@ type RefundSlurmJobsRequest struct {
 	// The id of an array or a heterogeneous job names all its tasks, and not only the one with that JobIDRaw.
 	WholeArrays bool `protobuf:"varint,13,opt,name=whole_arrays,json=wholeArrays,proto3" json:"whole_arrays,omitempty"`
 	// Refunds only this much of one run, as a credit for it. The run stays charged, and a later refund
-	// returns the rest. Requires format 6.
+	// returns the rest.
 	Amount string `protobuf:"bytes,14,opt,name=amount,proto3" json:"amount,omitempty"`
-	// Takes back what was refunded of one run with an amount: this amount, or all of it. Requires format 6.
+	// Takes back what was refunded of one run with an amount: this amount, or all of it.
 	Undo          bool `protobuf:"varint,15,opt,name=undo,proto3" json:"undo,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -268,8 +268,7 @@ type EnforceProjectResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Index   uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Cluster string                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	// The mode of the cluster's last connector, as in AllowRequest, or "none" if it has no connector.
-	// Empty if unknown, and below format 5.
+	// The mode of the cluster's last connector, as in AllowRequest, or "none" if it has no connector. Empty if unknown.
 	ConnectorMode string `protobuf:"bytes,3,opt,name=connector_mode,json=connectorMode,proto3" json:"connector_mode,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -573,7 +572,7 @@ type SavedAssociation struct {
 	// What waits for an administrator's confirmation: "block" for blocking the user and cancelling the
 	// waiting jobs, "jobs" for cancelling them, or empty.
 	Held string `protobuf:"bytes,6,opt,name=held,proto3" json:"held,omitempty"`
-	// The jobs are held because of a restore, so Cluster.Resume confirms them too. Requires format 5.
+	// The jobs are held because of a restore, so Cluster.Resume confirms them too.
 	UntilResume   *bool `protobuf:"varint,60,opt,name=until_resume,json=untilResume,proto3,oneof" json:"until_resume,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -27,8 +27,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// UserLimit manages per-user limits, which keep one user or workload from using up what the whole
-// cluster shares. It needs format 4.
+// UserLimit manages per-user limits, which keep one user or workload from using up what the whole cluster shares.
 type UserLimitClient interface {
 	// List returns the limits, and how much of them is used. Principals may list their own; anything
 	// else requires Read on "/".
@@ -70,8 +69,7 @@ func (c *userLimitClient) Set(ctx context.Context, in *SetUserLimitRequest, opts
 // All implementations must embed UnimplementedUserLimitServer
 // for forward compatibility.
 //
-// UserLimit manages per-user limits, which keep one user or workload from using up what the whole
-// cluster shares. It needs format 4.
+// UserLimit manages per-user limits, which keep one user or workload from using up what the whole cluster shares.
 type UserLimitServer interface {
 	// List returns the limits, and how much of them is used. Principals may list their own; anything
 	// else requires Read on "/".

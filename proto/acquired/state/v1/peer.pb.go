@@ -24,9 +24,9 @@ const (
 
 type HelloRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The caller's site. Absent from releases before format 5.
+	// The caller's site.
 	Site *Site `protobuf:"bytes,60,opt,name=site,proto3" json:"site,omitempty"`
-	// The disks that the caller knows. Absent from releases before format 6, like the next two fields.
+	// The disks that the caller knows.
 	Disks *DiskReport `protobuf:"bytes,61,opt,name=disks,proto3" json:"disks,omitempty"`
 	// Where other nodes reach the caller.
 	Address string `protobuf:"bytes,62,opt,name=address,proto3" json:"address,omitempty"`
@@ -225,7 +225,7 @@ func (x *Disk) GetSaved() bool {
 // A Site is one Raft cluster among those that share a name and a CA: the original, or a rebuilt one.
 type Site struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Zero below format 5, and while the node has no state.
+	// Zero while the node has no state.
 	Id uint64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	// It never had a format from 2 to 4.
 	FormedWithId bool `protobuf:"varint,2,opt,name=formed_with_id,json=formedWithId,proto3" json:"formed_with_id,omitempty"`
@@ -350,7 +350,7 @@ type HelloResponse struct {
 	Certain bool `protobuf:"varint,11,opt,name=certain,proto3" json:"certain,omitempty"`
 	// The members in the newest configuration that it has; none while it has none.
 	Members []string `protobuf:"bytes,12,rep,name=members,proto3" json:"members,omitempty"`
-	// The nodes with which it would form a cluster, sorted. Empty if it only joins, and from releases before format 6.
+	// The nodes with which it would form a cluster, sorted. Empty if it only joins.
 	InitialNodes []string `protobuf:"bytes,62,rep,name=initial_nodes,json=initialNodes,proto3" json:"initial_nodes,omitempty"`
 	// When its certificate expires.
 	CertificateExpiresUnix int64 `protobuf:"varint,19,opt,name=certificate_expires_unix,json=certificateExpiresUnix,proto3" json:"certificate_expires_unix,omitempty"`
@@ -362,11 +362,9 @@ type HelloResponse struct {
 	Authorities []string `protobuf:"bytes,23,rep,name=authorities,proto3" json:"authorities,omitempty"`
 	// Its state comes from a restore that the cluster did not complete. It needs a
 	// snapshot of the current term.
-	NeedsSnapshot bool `protobuf:"varint,24,opt,name=needs_snapshot,json=needsSnapshot,proto3" json:"needs_snapshot,omitempty"`
-	// Absent from releases before format 5.
-	Site *Site `protobuf:"bytes,60,opt,name=site,proto3" json:"site,omitempty"`
-	// Absent from releases before format 6.
-	Disks *DiskReport `protobuf:"bytes,61,opt,name=disks,proto3" json:"disks,omitempty"`
+	NeedsSnapshot bool        `protobuf:"varint,24,opt,name=needs_snapshot,json=needsSnapshot,proto3" json:"needs_snapshot,omitempty"`
+	Site          *Site       `protobuf:"bytes,60,opt,name=site,proto3" json:"site,omitempty"`
+	Disks         *DiskReport `protobuf:"bytes,61,opt,name=disks,proto3" json:"disks,omitempty"`
 	// How old its state may be. Absent when it has none to serve, and from releases
 	// that do not know.
 	AgeMilliseconds *uint64 `protobuf:"varint,21,opt,name=age_milliseconds,json=ageMilliseconds,proto3,oneof" json:"age_milliseconds,omitempty"`
@@ -374,18 +372,17 @@ type HelloResponse struct {
 	Behind bool `protobuf:"varint,22,opt,name=behind,proto3" json:"behind,omitempty"`
 	// It is configured as a standby.
 	Standby bool `protobuf:"varint,40,opt,name=standby,proto3" json:"standby,omitempty"`
-	// The format of the cluster, as far as it has applied the log. Zero from releases before format 4.
+	// The format of the cluster, as far as it has applied the log.
 	ClusterFormat uint32 `protobuf:"varint,41,opt,name=cluster_format,json=clusterFormat,proto3" json:"cluster_format,omitempty"`
 	// Where REST clients reach it; empty if it has no HTTPS port.
 	HttpsUrl string `protobuf:"bytes,42,opt,name=https_url,json=httpsUrl,proto3" json:"https_url,omitempty"`
 	// Its data directory has less free space than its configured minimum.
 	DiskLow bool `protobuf:"varint,30,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"`
-	// The median of its newest writes to the log. Zero before the first, and from releases before format 7.
+	// The median of its newest writes to the log. Zero before the first.
 	LogWriteMicroseconds uint64 `protobuf:"varint,70,opt,name=log_write_microseconds,json=logWriteMicroseconds,proto3" json:"log_write_microseconds,omitempty"`
 	// Its disk is much slower than those of the other voters.
 	DiskSlow bool `protobuf:"varint,71,opt,name=disk_slow,json=diskSlow,proto3" json:"disk_slow,omitempty"`
-	// Its recorded address, if it runs at another and has met no voter that runs at its own. Absent
-	// from releases before format 8.
+	// Its recorded address, if it runs at another and has met no voter that runs at its own.
 	MovedFrom     string `protobuf:"bytes,85,opt,name=moved_from,json=movedFrom,proto3" json:"moved_from,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -665,7 +662,7 @@ func (x *ReadIndexRequest) GetTerm() uint64 {
 type ReadIndexResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// The term of the entry at the index, which is the leader's. Zero before format 3.
+	// The term of the entry at the index, which is the leader's.
 	Term          uint64 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -840,11 +837,10 @@ func (x *HashAtRequest) GetIndex() uint64 {
 }
 
 type HashAtResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Index uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	Hash  []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`
-	// Since format 9.
-	AuditHead     *v1.AuditPosition `protobuf:"bytes,3,opt,name=audit_head,json=auditHead,proto3" json:"audit_head,omitempty"`
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Hash          []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`
+	AuditHead     *v1.AuditPosition      `protobuf:"bytes,3,opt,name=audit_head,json=auditHead,proto3" json:"audit_head,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -906,7 +902,7 @@ type JoinRequest struct {
 	Address string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
 	// The node has nothing on disk: a vote it gave before is forgotten.
 	Empty bool `protobuf:"varint,2,opt,name=empty,proto3" json:"empty,omitempty"`
-	// The node must never become a voter. Since format 4.
+	// The node must never become a voter.
 	Standby       bool `protobuf:"varint,3,opt,name=standby,proto3" json:"standby,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

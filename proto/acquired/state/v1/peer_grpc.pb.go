@@ -57,7 +57,7 @@ type PeerClient interface {
 	// Record makes the leader put into the log what the node found out about a login.
 	Record(ctx context.Context, in *RecordRequest, opts ...grpc.CallOption) (*RecordResponse, error)
 	// Forward has the leader apply the commands of a follower's callers. An empty answer was too
-	// large to be returned with the others. Since format 3.
+	// large to be returned with the others.
 	Forward(ctx context.Context, in *ForwardRequest, opts ...grpc.CallOption) (*v1.BatchResponse, error)
 }
 
@@ -194,7 +194,7 @@ type PeerServer interface {
 	// Record makes the leader put into the log what the node found out about a login.
 	Record(context.Context, *RecordRequest) (*RecordResponse, error)
 	// Forward has the leader apply the commands of a follower's callers. An empty answer was too
-	// large to be returned with the others. Since format 3.
+	// large to be returned with the others.
 	Forward(context.Context, *ForwardRequest) (*v1.BatchResponse, error)
 	mustEmbedUnimplementedPeerServer()
 }
