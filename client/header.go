@@ -26,9 +26,9 @@ const (
 	headerGeneration    = "acquired-generation"
 )
 
-// knownFormat is the newest cluster format that this client understands. It is sent with every call, so
-// that a newer cluster can respond compatibly.
-const knownFormat = "9"
+// knownFormat is the newest cluster format that this client understands. It is sent with every call, which also tells
+// a node not to hold the call while the leader changes, because this client fails over by itself.
+const knownFormat = "10"
 
 // maxRequestID is the maximum length of a request id or fingerprint, in bytes.
 const maxRequestID = 64

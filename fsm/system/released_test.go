@@ -26,6 +26,7 @@ func TestFormatOf(t *testing.T) {
 		"batch.transact":                     6,
 		"permission.grant":                   7,
 		"system.complete_backup":             8,
+		"identity.require_two_factor":        9,
 		"acquired.v1.Issuer.never_released":  system.Format,
 	} {
 		if got := system.FormatOf(name); got != want {

@@ -19,8 +19,8 @@ import (
 // an older release could not apply, and set that command's Since to it. A release
 // raises it once, whatever is new in it: format 1 is commit 944a194, format 2 is e30de22,
 // format 3 is b6ca6a2, format 4 is 11e01494, format 5 is 13c6e9b8, format 6 is fbf0d770,
-// format 7 is 97df41c6, and format 8 is 01211b33.
-const Format = 9
+// format 7 is 97df41c6, format 8 is 01211b33, and format 9 is 470710fb.
+const Format = 10
 
 // Commands of the package.
 var Commands command.Set
