@@ -25,7 +25,7 @@ func TestGuidesDescribeThisRelease(t *testing.T) {
 		}
 		prose := withoutCodeBlocks(clitest.ReadFile(t, page))
 		for _, mention := range olderRelease.FindAllString(prose, -1) {
-			t.Errorf("%s mentions %q: move that to docs/reference/upgraded-clusters.md", page, mention)
+			t.Errorf("%s mentions %q: move that to CHANGELOG.md or docs/reference/upgraded-clusters.md", page, mention)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func TestLinksWorkInThePackages(t *testing.T) {
 			t.Errorf("%s needs %s: add %s to nfpm.yaml", by, name, top)
 		}
 	}
-	for _, name := range []string{"README.md", "proto/acquired/v1/ledger.proto", "client/python/acquired/__init__.py"} {
+	for _, name := range []string{"README.md", "CHANGELOG.md", "proto/acquired/v1/ledger.proto", "client/python/acquired/__init__.py"} {
 		want(name, "a user")
 	}
 	err = fs.WalkDir(files, ".", func(name string, _ fs.DirEntry, err error) error {

@@ -24,6 +24,7 @@ contents:
   - {src: completions/acquired.fish, dst: /usr/share/fish/vendor_completions.d/acquired.fish}
   - {src: completions/_acquired, dst: /usr/share/zsh/vendor-completions/_acquired}
   - {src: LICENSE, dst: /usr/share/doc/acquired/copyright}
+  - {src: CHANGELOG.md, dst: /usr/share/doc/acquired/CHANGELOG.md}
   - {src: CONTRIBUTING.md, dst: /usr/share/doc/acquired/CONTRIBUTING.md}
   - {src: SECURITY.md, dst: /usr/share/doc/acquired/SECURITY.md}
   - {src: README.md, dst: /usr/share/doc/acquired/README.md}
