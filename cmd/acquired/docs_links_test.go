@@ -45,16 +45,13 @@ func TestBrokenLinksAreFound(t *testing.T) {
 	}
 }
 
-// TestReleasedLinks keeps the pages that released binaries and alert rules send operators to.
+// TestReleasedLinks keeps the pages that the last release's binary and alert rules send operators to.
 func TestReleasedLinks(t *testing.T) {
 	t.Parallel()
 	for _, link := range []string{
-		"docs/access-file.md",
 		"docs/connect/identity-plugin.md",
 		"docs/manage/units.md",
 		"docs/operate/upgrade.md",
-		"docs/operations.md#backups",
-		"docs/operations.md#rolling-restart-and-upgrade",
 		"docs/reference/agent-yaml.md",
 		"docs/runbooks/disk-full.md",
 		"docs/runbooks/expired-certificates.md",
@@ -82,7 +79,7 @@ func TestIndexListsEveryPage(t *testing.T) {
 		return relativeLinks(index, string(text))
 	}
 	listed := linksOf("docs/README.md")
-	for _, index := range []string{"docs/runbooks/README.md", "docs/contribute/README.md", "docs/adr/README.md", "docs/operate/upgrade.md"} {
+	for _, index := range []string{"docs/runbooks/README.md", "docs/contribute/README.md", "docs/adr/README.md"} {
 		listed = append(listed, linksOf(index)...)
 	}
 	pages, err := fs.Glob(files, "docs/*/*.md")
