@@ -101,7 +101,7 @@ func TestEntriesOfNodesThatCannotFollow(t *testing.T) {
 			&statev1.Command{Name: create.Name, Body: append(create.Body, 0x78, 1)},
 		},
 		{
-			"a format number of a newer release", "this release is too old for the cluster",
+			"a format number of a newer release", "but this release supports only up to format",
 			&statev1.Command{
 				Name: system.RaiseFormat.Name, Body: []byte{0x08, system.Format + 1},
 				Caller: &statev1.Caller{Principal: string(command.System)},

@@ -19,7 +19,7 @@ func newLaterTables() *laterTables {
 	l := new(laterTables)
 	// Its name sorts last, so it is loaded after the tables that depend on it.
 	l.format = kv.NewTable(&l.schema, "z/format", (*record).fields, func(record) number { return 0 }, kv.Resident).
-		HoldsFormat(func(r *record) uint32 { return uint32(r.value) })
+		HoldsFormat(func(r *record) uint32 { return uint32(r.value) }, 9)
 	name := func(r record) kv.StringKey { return kv.StringKey(r.name) }
 	l.tables = append(l.tables,
 		kv.NewTable(&l.schema, "stored", (*record).fields, name, 0).Since(6),

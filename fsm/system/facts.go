@@ -6,5 +6,5 @@ import "acquired/fsm/internal/facts"
 
 var (
 	_ = facts.Ignore(facts.InLine, formats, removed, standbys, drills, restores)
-	_ = facts.Ignore(facts.Derived, origins, sites, backups)
+	_ = facts.Ignore(facts.Derived, origins, sites, backups, fences)
 )

@@ -22,6 +22,10 @@ import (
 // format 7 is 97df41c6, format 8 is 01211b33, and format 9 is 470710fb.
 const Format = 10
 
+// OldestServedFormat is the oldest format at which a node serves its users. Below it, a cluster can only be
+// administered, backed up and upgraded. Code outside the state machine's commands may therefore assume this format.
+const OldestServedFormat = 9
+
 // Commands of the package.
 var Commands command.Set
 
@@ -88,13 +92,13 @@ const defaultsFormat = 5
 
 func raiseFormat(tx *command.Tx, req *statev1.RaiseFormatRequest) (*statev1.RaiseFormatResponse, error) {
 	if req.Format > Format {
-		panic("system.raise_format: this release is too old for the cluster")
+		panic(&kv.LaterFormatError{Stored: req.Format, Newest: Format})
 	}
 	current := CurrentFormat(tx)
 	if req.Format < current {
 		return nil, fault.Conflict.New("cannot lower the cluster's format from %d to %d", current, req.Format)
 	}
-	formats.Put(tx.Tx, format{number: req.Format})
+	setFormat(tx.Tx, req.Format)
 	// Initialize the records that the new formats introduce. Every log begins at format 1, so a cluster that is
 	// raised from format 1 is treated as new.
 	if current < 4 && req.Format >= 4 {
@@ -161,7 +165,7 @@ func Inherit(tx *command.Tx, cluster kv.Reader) {
 	}
 	inheritStandbys(tx, cluster)
 	if current := CurrentFormat(cluster); current > CurrentFormat(tx) {
-		formats.Put(tx.Tx, format{number: current})
+		setFormat(tx.Tx, current)
 	}
 }
 

@@ -1484,6 +1484,10 @@ class NodeStatus:
     lag: int = 0
     """How many entries it is behind the leader, or behind the newest known when there is no leader."""
     version: str = ""
+    format: int = 0
+    """The newest format that its release supports; 0 if that is unknown. It must not be below the cluster's
+    format.
+    """
     certificate_expires_unix: int = 0
     """When its certificate expires; 0 if it did not respond, or its release does not report this."""
     gossip_keys: t.List[str] = dc.field(default_factory=builtins.list)

@@ -19,8 +19,7 @@ const (
 	healthyPollInterval   = 300 * time.Millisecond
 )
 
-// showWhenHealthy implements `cluster status --wait`. It polls until every member is healthy and has caught up. It
-// relies only on fields that every release reports, because it runs during rolling upgrades.
+// showWhenHealthy implements `cluster status --wait`. It polls until every member is healthy and has caught up.
 func showWhenHealthy(cmd *cobra.Command, g *cli.Globals) error {
 	timeout := defaultHealthyTimeout
 	if g.Flags.Changed("timeout") {
@@ -77,11 +76,13 @@ func whyUnhealthy(status *pb.StatusResponse, waited time.Duration) string {
 		case node.Suffrage == "none" && !answers: // gossip remembers nodes that were removed
 		case !answers:
 			reasons = append(reasons, node.Id+" does not answer")
+		case isTooOld(node.Format, status.Format):
+			reasons = append(reasons, node.Id+": "+describeTooOld(node.Format, status.Format))
 		case node.Suffrage == "none", node.Suffrage == "nonvoter":
 			reasons = append(reasons, node.Id+" is still joining")
 		case !node.Healthy:
 			reasons = append(reasons, node.Id+" is not healthy")
-		case status.Leader != "" && !hasCaughtUp(node, status.Format, waited):
+		case status.Leader != "" && !hasCaughtUp(node, waited):
 			reasons = append(reasons, fmt.Sprintf("%s has not caught up (lag %d)", node.Id, node.Lag))
 		}
 	}
@@ -91,9 +92,6 @@ func whyUnhealthy(status *pb.StatusResponse, waited time.Duration) string {
 // hasCaughtUp reports whether the node has all writes from before the wait began, which is so if its state is less
 // stale than the time waited. The lag in entries is a poor test: it is rarely 0 on a busy cluster, and on an idle
 // cluster it is 0 even before the leader has reached the node.
-func hasCaughtUp(node *pb.NodeStatus, format uint32, waited time.Duration) bool {
-	if node.AgeMilliseconds == nil {
-		return format <= 1 && node.Lag == 0 // the first release reports no age
-	}
-	return time.Duration(*node.AgeMilliseconds)*time.Millisecond < waited
+func hasCaughtUp(node *pb.NodeStatus, waited time.Duration) bool {
+	return node.AgeMilliseconds != nil && time.Duration(*node.AgeMilliseconds)*time.Millisecond < waited
 }

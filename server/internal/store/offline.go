@@ -10,7 +10,6 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/command"
-	"acquired/fsm/system"
 	"acquired/proto/fault"
 	"acquired/server/archive"
 	"acquired/server/engine"
@@ -122,9 +121,6 @@ func (c *offlineCopy) build(ctx context.Context, fatal func(error)) (err error) 
 	defer func() { err = errors.Join(err, nodeState.close()) }()
 
 	applied := nodeState.Position()
-	if applied.Format > system.Format {
-		return fault.Conflict.New("the data directory has format %d, but this release supports only up to format %d", applied.Format, system.Format)
-	}
 	c.log, err = openOfflineLog(logs, c.source, applied)
 	if err != nil {
 		return err

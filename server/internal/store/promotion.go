@@ -19,7 +19,7 @@ func (s *Store) promoteNonvoters(ctx context.Context) {
 	if future.Error() != nil || !s.HasAppliedTerm() {
 		return
 	}
-	applied := s.machine.Position().Index
+	at := s.machine.Position()
 	for _, member := range future.Configuration().Servers {
 		if member.Suffrage != raft.Nonvoter || s.isStandby(string(member.ID)) {
 			continue
@@ -29,7 +29,10 @@ func (s *Store) promoteNonvoters(ctx context.Context) {
 		answer, err := s.peers.hello(ask, string(member.ID))
 		cancel()
 		// Unsound means that the node's disk is stalled.
-		if err != nil || answer.Unsound || answer.Standby || answer.Applied+caughtUpLag < applied {
+		if err != nil || answer.Unsound || answer.Standby || answer.Applied+caughtUpLag < at.Index {
+			continue
+		}
+		if answer.Format < at.Format { // its release is too old, so it will stop before it has caught up
 			continue
 		}
 		if answer.Phase != phaseFresh && s.isDiskRemembered(ctx, string(member.ID), answer.Disks) {
@@ -56,8 +59,7 @@ func (s *Store) isDiskRemembered(ctx context.Context, id string, report *statev1
 	witnesses := 0
 	for _, answer := range answers {
 		known := answer.Disks.GetNodes()[id]
-		isOlderRelease := answer.Disks == nil
-		if isOlderRelease || known.GetNumber() == number && known.GetSaved() {
+		if known.GetNumber() == number && known.GetSaved() {
 			witnesses++
 		}
 	}

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"acquired/fsm"
+	"acquired/fsm/system"
 	"acquired/server/engine"
 )
 
@@ -46,6 +48,11 @@ func (r replica) ApplyBatch(logs []*raft.Log) []any {
 		r.store.metrics.applied(results, took)
 		r.store.config.Hooks.Applied(results)
 		responses[i] = results
+		if slices.ContainsFunc(results, isFormatRaise) {
+			// An older release must find the new format in the state, and refuse to start. It would otherwise
+			// serve and vote until it reached this entry in the log.
+			r.store.engine.use((*engine.Pebble).Flush)
+		}
 		r.store.unflushed += took
 		if r.store.unflushed >= flushAfter {
 			r.store.engine.use((*engine.Pebble).FlushSoon)
@@ -55,6 +62,8 @@ func (r replica) ApplyBatch(logs []*raft.Log) []any {
 	r.store.applied.notify()
 	return responses
 }
+
+func isFormatRaise(result fsm.Result) bool { return result.Command == system.RaiseFormat.Name }
 
 // Apply implements raft.FSM.
 func (r replica) Apply(log *raft.Log) any { return r.ApplyBatch([]*raft.Log{log})[0] }

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"acquired/fsm"
+	"acquired/fsm/kv"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
 	"acquired/server/engine"
@@ -96,6 +97,9 @@ type Store struct {
 	lastStepDown     time.Time // when this node last stepped down because of its clock; used by leaderLoop only
 	lastSlowHandover time.Time // when it last tried to hand over because of its disk; used by leaderLoop only
 	due              dueCache  // used by leaderLoop only
+
+	// reachedServedFormat caches a positive result of HasServedFormat.
+	reachedServedFormat atomic.Bool
 }
 
 // New returns a store that has opened nothing yet. Start it with Open, StartGossip, ServeRaft and Join,
@@ -281,7 +285,10 @@ func (s *Store) openStorage(ctx context.Context) (err error) {
 // here.
 func openMachine(e *engine.Pebble) (m *fsm.Machine, err error) {
 	defer func() {
-		if reason := recover(); reason != nil {
+		reason := recover()
+		if later, ok := reason.(*kv.LaterFormatError); ok {
+			err = fault.Invalid.New("%v: an upgrade cannot be undone, so install the newer release again", later)
+		} else if reason != nil {
 			err = fmt.Errorf("%v", reason)
 		}
 	}()

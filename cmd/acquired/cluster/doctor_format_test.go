@@ -1,0 +1,32 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+func TestDiagnoseFormats(t *testing.T) {
+	for _, test := range []struct {
+		name                   string
+		cluster, formatOfNode2 uint32
+		want                   []string
+	}{
+		{"upgraded", 10, 10, nil},
+		{"before the upgrade", 9, 9, nil},
+		{"not reported", 10, 0, nil},
+		{"rolled back too late", 10, 9, []string{"node2: its release supports only up to format 9, but the cluster is at format 10"}},
+		{"not served", 8, 10, []string{": the cluster is at format 8, at which this release serves only cluster administration and backups"}},
+	} {
+		nodes := healthyNodes(time.Time{})
+		nodes[1].Format = test.formatOfNode2
+		var got []string
+		for _, f := range diagnoseFormats(test.cluster, "node1", nodes) {
+			got = append(got, f.Node+": "+f.Problem)
+		}
+		if diff := cmp.Diff(test.want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", test.name, diff)
+		}
+	}
+}
