@@ -27,9 +27,15 @@ func (n *Node) startSSH(ctx context.Context, logins *identityapi.API) error {
 	if err != nil {
 		return err
 	}
+	issue := func(ctx context.Context, principal string, key ssh.PublicKey) (string, error) {
+		if err := n.store.RequireServedFormat(ctx); err != nil {
+			return "", err
+		}
+		return logins.LoginSSH(ctx, principal, key)
+	}
 	n.ssh, err = sshlogin.Start(sshlogin.Config{
 		Listener: n.ports.ssh, HostKey: hostKey, Log: n.log,
-		Known: logins.KnowsSSHKey, Issue: logins.LoginSSH, Exists: n.authn.Exists,
+		Known: logins.KnowsSSHKey, Issue: issue, Exists: n.authn.Exists,
 	})
 	if err != nil {
 		return err

@@ -138,7 +138,7 @@ func putLocalStore(ctx context.Context, operator cli.ContextFile) error {
 		_, err = c.Bucket.PutStore(ctx, &pb.PutStoreRequest{Store: local, TakeOver: true})
 	}
 	if fault.NeedsUpgrade(err) {
-		return nil // the data of an older release has no drives until it is upgraded
+		return nil // the data of an older release is not served until it is upgraded
 	}
 	return err
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
@@ -122,7 +121,7 @@ type checkedUpgrade struct {
 	Format    uint32        `json:"format"`
 	NewFormat uint32        `json:"new_format"`
 	Notes     []upgradeNote `json:"notes" csv:"rows"`
-	// Documents are the pages of the manual with the upgrade notes, oldest first.
+	// Documents names the changelog if the cluster needs an upgrade.
 	Documents []string `json:"documents,omitempty" csv:"-"`
 }
 
@@ -134,8 +133,8 @@ func (u checkedUpgrade) Table(w io.Writer) {
 		fmt.Fprintf(w, "The cluster is at format %d.\n", u.Format)
 	}
 	if len(u.Documents) > 0 {
-		fmt.Fprintln(w, "\nRead the upgrade notes for further steps, and for results that change. The package has them in /usr/share/doc/acquired:")
-		fmt.Fprintf(w, "  %s\n", strings.Join(u.Documents, "\n  "))
+		fmt.Fprintf(w, "\nFor further steps, and for results that change, read about the releases after format %d in %s.\n", u.Format, changelog)
+		fmt.Fprintln(w, "The package has it in /usr/share/doc/acquired.")
 	}
 	u.printNotes(w, beforeUpgrade)
 	if !isUpgraded {
@@ -157,23 +156,36 @@ func (u checkedUpgrade) printNotes(w io.Writer, when string) {
 	}
 }
 
+// changelog is the file with the upgrade steps of every release.
+const changelog = "CHANGELOG.md"
+
+// uncheckedNote replaces all other notes if the nodes refuse the calls of the checks.
+var uncheckedNote = upgradeNote{
+	Topic: "unchecked", When: afterUpgrade, Commands: []string{"acquired cluster upgrade --check"},
+	Text: "Nothing was checked, because the nodes serve only cluster administration at this format. " +
+		"Follow the steps in " + changelog + ", and check the access tree after the upgrade",
+}
+
 // checkUpgrade runs the checks that apply to the cluster's format. It uses only calls that already existed at that
 // format, so it also works before the nodes are restarted with the new release.
 func checkUpgrade(ctx context.Context, c *client.Client) (checkedUpgrade, error) {
-	me, err := c.Identity.Whoami(ctx, &pb.WhoamiRequest{})
-	if err != nil {
-		return checkedUpgrade{}, err
-	}
-	if !me.Operator {
-		return checkedUpgrade{}, fault.Denied.New("upgrade --check requires an operator: it would miss anything that is hidden from %s", me.Principal)
-	}
 	status, err := c.Cluster.Status(ctx, &pb.StatusRequest{})
 	if err != nil {
 		return checkedUpgrade{}, err
 	}
 	result := checkedUpgrade{Format: status.Format, NewFormat: max(status.Format, system.Format), Notes: []upgradeNote{}}
-	for format := max(status.Format, 1); format < system.Format; format++ {
-		result.Documents = append(result.Documents, "docs/upgrade/"+fmt.Sprintf("from-%d.md", format))
+	if status.Format < system.Format {
+		result.Documents = []string{changelog}
+	}
+	me, err := c.Identity.Whoami(ctx, &pb.WhoamiRequest{})
+	switch {
+	case fault.NeedsUpgrade(err):
+		result.Notes = append(result.Notes, uncheckedNote)
+		return result, nil
+	case err != nil:
+		return checkedUpgrade{}, err
+	case !me.Operator:
+		return checkedUpgrade{}, fault.Denied.New("upgrade --check requires an operator: it would miss anything that is hidden from %s", me.Principal)
 	}
 	for _, check := range upgradeChecks {
 		if len(check.formats) > 0 && !slices.Contains(check.formats, status.Format) {

@@ -61,6 +61,8 @@ type methodInfo struct {
 	// inClusterService is set for the Cluster service, which operators need most when there is no
 	// leader.
 	inClusterService bool
+	// servedAtAnyFormat is set for the methods that work below system.OldestServedFormat.
+	servedAtAnyFormat bool
 }
 
 // readOnlyTokenCalls lists the reads with a custom handler that a read-only token may call. They must be
@@ -106,6 +108,8 @@ func describeMethod(service string, m grpc.MethodInfo, authenticateHealth bool, 
 	info.isDoctor = c.Name == pb.Cluster_Doctor_FullMethodName
 	info.isRead = c.Read && !c.Open
 	info.inClusterService = service == pb.Cluster_ServiceDesc.ServiceName
+	isDialCheck := c.Name == pb.Identity_Inspect_FullMethodName // the Go client calls it to connect
+	info.servedAtAnyFormat = info.inClusterService || info.peerOnly || info.builtin || isDialCheck
 	info.readsBeforeWriting = info.needsLeader && c.Alone && !info.inClusterService && service != pb.Batch_ServiceDesc.ServiceName
 	return info
 }
@@ -145,6 +149,11 @@ func (s *Server) intercept(service any, stream grpc.ServerStream, info *grpc.Str
 	}
 	if err := s.checkGeneration(ctx, m, c); err != nil {
 		return err
+	}
+	if !m.servedAtAnyFormat {
+		if err := s.store.RequireServedFormat(ctx); err != nil {
+			return err
+		}
 	}
 	if info.IsServerStream && s.store.CheckCurrent() == nil {
 		var stopWatching func()

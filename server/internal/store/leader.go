@@ -90,20 +90,20 @@ func (s *Store) leaderLoop(ctx context.Context) {
 	defer ticker.Stop()
 	leadingSince := time.Now()
 	serviceTick := s.config.Hooks.Lead()
-	isNewCluster := s.machine.Position().Index == 0
-	if isNewCluster && s.config.History != nil {
+	if s.machine.Position().Index == 0 && s.config.History != nil {
 		s.writeHistory(ctx)
 	}
 	for {
-		if isNewCluster { // start at the newest format that all nodes support
-			_, err := s.raiseFormat(ctx)
-			isNewCluster = err != nil
+		if awaitsFirstFormat(s.machine.Position()) {
+			s.chooseFirstFormat(ctx)
 		}
 		if !s.HasAppliedTerm() || s.isTickDue() {
 			s.proposeTick(ctx)
 			s.reportHealth() // the first tick of a term makes the leader ready
 		}
-		serviceTick(ctx)
+		if s.HasServedFormat() {
+			serviceTick(ctx)
+		}
 		if s.clock.IsWrong() && time.Since(s.lastStepDown) >= stepDownInterval {
 			s.lastStepDown = time.Now()
 			s.stepDownForClock(ctx)
@@ -141,16 +141,12 @@ func (s *Store) awaitRound(ctx context.Context, round <-chan time.Time) bool {
 	}
 }
 
-// shortStepFormat is the first cluster format in which each tick does only a small step of billing work. From that
-// format on, one tick per round would not keep up.
-const shortStepFormat = 5
-
 // hasBacklog reports whether the last entry left background work unfinished.
 func (s *Store) hasBacklog() bool {
 	view := s.machine.View(command.Caller{})
 	defer view.Close()
 	at, ok := s.due.nextDue(view)
-	return ok && at <= view.Time+1 && system.CurrentFormat(view) >= shortStepFormat
+	return ok && at <= view.Time+1
 }
 
 // AdvanceBacklog does up to maxSteps steps of the background work that is due, without waiting for the

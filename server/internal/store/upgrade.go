@@ -16,13 +16,20 @@ import (
 // This file raises the cluster's format, the version number that says which commands and fields may appear in the
 // log. system.Format is the newest format that this release supports.
 
-// raiseFormat raises the format to the newest that all members support, and returns it.
-func (s *Store) raiseFormat(ctx context.Context) (uint32, error) {
-	newest, err := s.commonFormat(ctx)
-	if err != nil {
-		return 0, err
+// chooseFirstFormat raises a new cluster's format to the newest that all members support. After a failure, the
+// leader's next round tries again.
+func (s *Store) chooseFirstFormat(ctx context.Context) {
+	// A new leader may not have applied its predecessor's entries yet, and they may hold data of format 1.
+	if s.machine.Position().Index > 0 && !s.HasAppliedTerm() {
+		return
 	}
-	return newest, s.proposeFormat(newest)
+	newest, err := s.commonFormat(ctx)
+	if err == nil {
+		err = s.proposeFormat(newest)
+	}
+	if err != nil {
+		s.log.LogAttrs(ctx, slog.LevelWarn, "the new cluster cannot choose its format yet", slog.Any("error", err))
+	}
 }
 
 func (s *Store) proposeFormat(format uint32) error {
