@@ -6,8 +6,11 @@ import (
 	"io"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/acl"
+	"acquired/fsm/command"
+	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/internal/rpc"
 )
@@ -25,9 +28,18 @@ func New(server *rpc.Server) rpc.Service {
 	guards["people.export"] = a.recordExport
 	return rpc.Service{
 		Register:    func(to grpc.ServiceRegistrar) { pb.RegisterAclServer(to, a) },
+		Validate:    refusePlaceholders,
 		Guards:      guards,
+		Annotations: map[string]func(proto.Message){acl.Export.Name: a.noteFormat},
 		InsideCalls: []string{pb.Acl_CheckStream_FullMethodName, pb.Acl_Watch_FullMethodName},
 	}
+}
+
+// noteFormat adds the cluster's format to a page of the exported tree.
+func (a *API) noteFormat(page proto.Message) {
+	v := a.server.View(command.Caller{})
+	defer v.Close()
+	page.(*pb.ExportResponse).Format = system.CurrentFormat(v)
 }
 
 // CheckStream answers batches of permission checks in order. It verifies the caller's credential again for each

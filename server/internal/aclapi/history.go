@@ -54,11 +54,7 @@ func (a *API) recordRead(ctx context.Context, query string, req proto.Message) e
 
 	v := a.server.View(command.Caller{})
 	definition := v.Commands[recordReadCommand]
-	err := a.server.CheckFormat(v, definition, record)
 	v.Close()
-	if err != nil {
-		return err
-	}
 	if err := a.server.SubmitAnywhere(call.With(ctx, &own), definition, record); err != nil {
 		return err
 	}

@@ -62,9 +62,6 @@ func (a *api) prepareKeys(ctx context.Context, s *bucket.Store) error {
 	if err := bucket.RequireAdmin(v); err != nil {
 		return err
 	}
-	if err := a.server.CheckFormat(v, bucket.RecordStore.Definition, &statev1.RecordStoreRequest{}); err != nil {
-		return err
-	}
 	if err := bucket.CheckStore(v, v.Hooks, s); err != nil {
 		return acl.NamesFor(v, &v.Caller, v.Time).Refusal(fault.Reworded(err).(*fault.Fault))
 	}

@@ -148,7 +148,7 @@ func checkToken(name, token string) error {
 	return nil
 }
 
-// UnknownCommand returns the refusal of a command that this release lacks. Released clients match its text.
+// UnknownCommand returns the refusal of a command that this release lacks.
 func UnknownCommand(name string) error {
 	return fault.Invalid.New("no command %q", Truncate(name)).With("unknown_command", "true")
 }

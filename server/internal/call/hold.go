@@ -16,7 +16,7 @@ import (
 const (
 	// headerHold says whether a call may be held. A client that fails over to other nodes itself sends "false".
 	headerHold = "acquired-hold"
-	// headerFormat is sent by released Go clients. Its presence changes the default of headerHold to false.
+	// headerFormat is sent by the Go client. Its presence changes the default of headerHold to false.
 	headerFormat = "acquired-format"
 
 	detailLeaderChange = "leader_change"

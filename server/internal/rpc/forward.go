@@ -50,9 +50,6 @@ func (s *Server) forward(ctx context.Context, name string, req proto.Message) (a
 	return res, err
 }
 
-// forwardBatchFormat is the cluster format from which every leader accepts forwarded commands in batches.
-const forwardBatchFormat = 4
-
 // commandForBatch returns the call as a command for a forwarded batch, or nil if it must be forwarded whole.
 func (s *Server) commandForBatch(ctx context.Context, name string, req proto.Message) *statev1.Command {
 	d := s.commands[name]
@@ -63,8 +60,6 @@ func (s *Server) commandForBatch(ctx context.Context, name string, req proto.Mes
 		return nil // forwardWhole refuses a second hop
 	case call.IsTraced(ctx):
 		return nil // a batch would lose the trace
-	case s.store.Position().Format < forwardBatchFormat:
-		return nil // the leader may be too old for batches
 	case proto.Size(req) > SmallRequestBytes:
 		return nil // the leader must reserve memory for it
 	}

@@ -45,6 +45,9 @@ type Service struct {
 	Routes func(*http.ServeMux)
 	// SystemCommands names the commands that a follower may send with ForwardSystem.
 	SystemCommands []string
+	// Validate refuses a request that is invalid in any state, although old logs may have it. It sees the request of
+	// every command and of every step of a transaction.
+	Validate func(req proto.Message) error
 	// Guards are keyed by the name of a command or query. Transactions refuse a command that has one.
 	Guards map[string]Guard
 	// OptionalGuards are the keys of the Guards that check nothing. Transactions run those commands without them.

@@ -70,9 +70,6 @@ func (a *API) authenticateUser(ctx context.Context, req *pb.ReserveRequest) (*st
 }
 
 func (a *API) userIn(ctx context.Context, v *command.Reading, req *pb.ReserveRequest) (*statev1.Caller, error) {
-	if err := a.server.CheckFormat(v, usage.Reserve.Definition, req); err != nil {
-		return nil, err
-	}
 	user, err := a.authn.ServiceUser(ctx, v, req.Resource, req.Authorization)
 	if err != nil {
 		return nil, err

@@ -168,7 +168,7 @@ func (a *Annotation) check() error {
 		return badUnique
 	case len(a.Text) > maxText:
 		return fault.Invalid.New("the text is too long: it has %[2]d bytes, and the limit is %[1]d", maxText, len(a.Text))
-	case a.Tag == tagDenialPlaceholder:
+	case a.Tag == tree.DenialPlaceholder:
 		if _, err := a.denial(); err != nil {
 			return err
 		}

@@ -188,6 +188,9 @@ func TestPlanOfPermissions(t *testing.T) {
 		"older denial": {node: `annotations: [{tag: denial-of-format-7, text: '{"deny":"Write","to":"/user/ben"}'}]`, mode: universe.Merge, want: []string{
 			"+ /data/x denial Write to /user/ben",
 		}},
+		"older clause": {node: `annotations: [{tag: clause-of-format-3, text: '{"allow":"Share","to":[["/role/b","/role/a"]],"local":true}'}]`, mode: universe.Merge, want: []string{
+			"+ /data/x clause Share to /role/a or /role/b, local",
+		}},
 		"expired":         {node: "grants: [{allow: Read, to: /user/gone, end: 2001-01-01T00:00:00Z}]", mode: universe.Merge, says: "has expired"},
 		"missing project": {node: "grants: [{allow: Read, to: /project/p}]", mode: universe.Merge, says: "/role/in/p/+member is left out"},
 		"unheld role":     {node: "roles: /role/a", mode: universe.Merge, says: "permission grant", want: []string{"+ /data/x role /role/a"}},
@@ -224,15 +227,18 @@ func TestPlanOfPermissions(t *testing.T) {
 func TestParseRefusesPermissions(t *testing.T) {
 	t.Parallel()
 	for node, want := range map[string]string{
-		"grants: [{allow: Read}]":                                 `needs "to"`,
-		"grants: [{to: everyone}]":                                `needs "allow"`,
-		"grants: [{allow: Read, to: nobody}]":                     "a grant must name a role",
-		"grants: [{allow: Read, to: [/role/a, /role/a]}]":         "twice",
-		"grants: [{allow: Audit, to: /role/a}]":                   "cannot be granted",
-		"denials: [{deny: Read, to: /role/a}]":                    "write a clause",
-		"denials: [{deny: Read, to: everyone}]":                   "write a clause",
-		"denials: [{deny: Read, to: /user/a, end: 1}]":            `unknown key "end"`,
-		"annotations: [{tag: denial-of-format-7, text: nothing}]": "reserved",
+		"grants: [{allow: Read}]":                                                                `needs "to"`,
+		"grants: [{to: everyone}]":                                                               `needs "allow"`,
+		"grants: [{allow: Read, to: nobody}]":                                                    "a grant must name a role",
+		"grants: [{allow: Read, to: [/role/a, /role/a]}]":                                        "twice",
+		"grants: [{allow: Audit, to: /role/a}]":                                                  "cannot be granted",
+		"denials: [{deny: Read, to: /role/a}]":                                                   "write a clause",
+		"denials: [{deny: Read, to: everyone}]":                                                  "write a clause",
+		"denials: [{deny: Read, to: /user/a, end: 1}]":                                           `unknown key "end"`,
+		"annotations: [{tag: denial-of-format-7, text: nothing}]":                                "reserved",
+		`annotations: [{tag: clause-of-format-3, text: '{"allow":"Share"}'}]`:                    "reserved",
+		`annotations: [{tag: clause-of-format-3, text: '{"allow":"Share","to":[["/user/a"]]}'}]`: "role",
+		`annotations: [{tag: clause-of-format-3, text: '{"allow":"Fly","to":[]}'}]`:              "Fly",
 		"source: uni": "only a user",
 	} {
 		_, err := universe.Parse([]byte("nodes:\n  /: {"+node+"}"), "test")

@@ -48,7 +48,7 @@ keys that an identity source manages are marked with "source", and acl load leav
 }
 
 func dumpTree(ctx context.Context, c *client.Client, notes io.Writer, under string) (universe.Universe, error) {
-	cluster, format, err := readCluster(ctx, c, under, true)
+	cluster, err := readCluster(ctx, c, under, true)
 	if err != nil {
 		return universe.Universe{}, cli.HintRead(cli.HintVisible(err))
 	}
@@ -56,7 +56,7 @@ func dumpTree(ctx context.Context, c *client.Client, notes io.Writer, under stri
 		fmt.Fprintf(notes, "note: the dump has %d nodes, but acl load accepts at most %d per file: dump it in parts, by path\n", count, universe.MaxNodes)
 	}
 	u, err := universe.FromCluster(cluster)
-	if err != nil || format < grantsFileFormat {
+	if err != nil {
 		return u, err
 	}
 	foreign, err := firstForeignNode(ctx, c, u.Nodes)
