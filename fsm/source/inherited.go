@@ -22,8 +22,8 @@ func (i *inherited) fields(f kv.Fields) kv.Fields { return f.Bool(&i.passwords).
 
 // NamesByUnverifiedAddress reports whether a new user can be named after an address that the provider
 // does not call verified.
-func (s *Source) NamesByUnverifiedAddress(format uint32) bool {
-	return format < 4 || s.inherited.addressNames
+func (s *Source) NamesByUnverifiedAddress() bool {
+	return s.inherited.addressNames
 }
 
 func keepFormat3(tx *command.Tx) {

@@ -109,12 +109,6 @@ func (h *Hasher) HashWithParameters(key, salt []byte, password string) []byte {
 	return currentCost.appendTo(h.hash(key, salt, password, currentCost))
 }
 
-// Hash is HashWithParameters in the form that clusters below format 3 store: the parameters are
-// fixed, and left out.
-func (h *Hasher) Hash(key, salt []byte, password string) []byte {
-	return h.hash(key, salt, password, legacyCost)
-}
-
 func (h *Hasher) hash(key, salt []byte, password string, c cost) []byte {
 	input := c.appendTo(append(salt[:saltBytes:saltBytes], mac(key, norm.NFKC.String(password))...))
 	hash, err := h.ask(input)
@@ -124,7 +118,7 @@ func (h *Hasher) hash(key, salt []byte, password string, c cost) []byte {
 	return append(salt[:saltBytes:saltBytes], hash...)
 }
 
-// Is reports whether the password matches a hash from Hash or HashWithParameters. It takes equally long for a nil
+// Is reports whether the password matches a stored hash, with or without parameters. It takes equally long for a nil
 // hash, so that its duration does not reveal whether a user exists.
 func (h *Hasher) Is(key, hash []byte, password string) bool {
 	const end = saltBytes + hashBytes

@@ -40,7 +40,7 @@ func TestPasswords(t *testing.T) {
 	var here *password.Hasher
 	key := []byte("key")
 	salt := password.Salt(key, "/user/rosa")
-	hash := here.Hash(key, salt, "cafe\u0301 au lait, s'il vous plait")
+	hash := here.HashWithParameters(key, salt, "cafe\u0301 au lait, s'il vous plait")
 	for _, test := range []struct {
 		key, hash []byte
 		text      string
@@ -93,7 +93,9 @@ func TestHashesRecordTheirParameters(t *testing.T) {
 	var here *password.Hasher
 	key, salt, words := []byte("key"), make([]byte, 16), "correct horse battery staple"
 	cheap := here.HashWithCost(key, salt, words, 64, 1)
-	for name, hash := range map[string][]byte{"current": here.HashWithParameters(key, salt, words), "other": cheap} {
+	// Formats 1 and 2 stored only the salt and the digest.
+	unrecorded := here.HashWithCost(key, salt, words, 19<<10, 2)[:48]
+	for name, hash := range map[string][]byte{"current": here.HashWithParameters(key, salt, words), "other": cheap, "unrecorded": unrecorded} {
 		if !here.Is(key, hash, words) || here.Is(key, hash, words+"!") {
 			t.Errorf("a hash with the %s parameters does not tell the password from another", name)
 		}
@@ -108,7 +110,7 @@ func TestHasher(t *testing.T) {
 	t.Parallel()
 	var here *password.Hasher
 	key, salt, words := []byte("key"), make([]byte, 16), "correct horse battery staple"
-	want := here.Hash(key, salt, words)
+	want := here.HashWithParameters(key, salt, words)
 	for _, test := range []struct {
 		hasher *password.Hasher
 		works  bool
@@ -117,7 +119,7 @@ func TestHasher(t *testing.T) {
 		{password.NewHasher("/none"), false},
 		{password.NewHasher("head", "-c", "1"), false},
 	} {
-		if got := test.hasher.Hash(key, salt, words); !bytes.Equal(got, want) {
+		if got := test.hasher.HashWithParameters(key, salt, words); !bytes.Equal(got, want) {
 			t.Errorf("the hash is %x, in the node %x", got, want)
 		}
 		if got := test.hasher.Works(); got != test.works {

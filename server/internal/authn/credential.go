@@ -11,7 +11,6 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/path"
-	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/internal/secrets"
@@ -32,9 +31,6 @@ func (a *Authenticator) Issue(ctx context.Context, v *command.Reading, claims to
 	}
 	if identity.Disabled(v, path.Path(claims.Subject)) {
 		return nil, fault.Unauthenticated.New("%s is disabled", claims.Subject)
-	}
-	if system.CurrentFormat(v) < 3 {
-		claims.Origin = "" // older nodes refuse the claim
 	}
 	key, stored, err := a.keyring.Signer(v, now)
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
-	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/server/token"
 )
@@ -23,7 +22,7 @@ const (
 // that admins can get into a cluster that cannot write.
 func (a *Authenticator) noteLogin(ctx context.Context, v *command.Reading, claims *token.Claims) {
 	isLogin := !claims.Delegated && claims.Method != command.ByVouching && claims.Method != command.ByOAuth
-	if !isLogin || system.CurrentFormat(v) < identity.NoteLogin.Since {
+	if !isLogin {
 		return
 	}
 	if claims.IssuedAt.Sub(time.Unix(0, identity.LastLogin(v, claims.Born))) < loginPrecision {

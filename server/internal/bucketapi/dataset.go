@@ -11,7 +11,6 @@ import (
 	"acquired/fsm/bucket"
 	"acquired/fsm/command"
 	"acquired/fsm/path"
-	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -57,9 +56,6 @@ func (a *api) open(ctx context.Context, name string, operations []command.Operat
 	access, err := bucket.Authorize(v, name, operations, start+int64(lifetime))
 	if err != nil {
 		return nil, err
-	}
-	if system.CurrentFormat(v) < 4 { // the stored placement gets this flag only at the upgrade to format 4
-		access.CurrentOnly = true
 	}
 	record, _ := bucket.StoreNamed(v, access.Store)
 	opened, err := a.stores.Open(v, record)

@@ -64,8 +64,7 @@ type Clock struct {
 	// the log time was ahead.
 	log    Reading
 	behind time.Duration
-	// heard holds the other nodes' clock readings. Nanos are 0 for a release that does not report
-	// its clock.
+	// heard holds the other nodes' clock readings.
 	heard map[string]Reading
 }
 
@@ -268,7 +267,7 @@ func (c *Clock) OffsetOf(node string) (ahead time.Duration, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	told, heard := c.heard[node]
-	if !c.IsKnown() || !heard || told.Nanos == 0 || moment.Sub(told.Moment) > clockHeardFor {
+	if !c.IsKnown() || !heard || moment.Sub(told.Moment) > clockHeardFor {
 		return 0, false
 	}
 	return time.Duration(told.at(moment) - c.time.at(moment)), true
@@ -281,9 +280,8 @@ func (c *Clock) RecordPeer(node string, told Reading) {
 	c.heard[node] = told
 }
 
-// VoterTimes returns the voters' times at a moment, and how many voters count. Voters whose release
-// does not report its clock are excluded.
-func (c *Clock) VoterTimes(moment time.Time, self string, voters []string) (told []int64, count int) {
+// VoterTimes returns the voters' times at a moment. It leaves out the voters without a recent reading.
+func (c *Clock) VoterTimes(moment time.Time, self string, voters []string) (told []int64) {
 	own := c.Read()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -292,16 +290,13 @@ func (c *Clock) VoterTimes(moment time.Time, self string, voters []string) (told
 		switch {
 		case voter == self:
 			told = append(told, own.at(moment))
-		// A voter without a recent reading counts toward the total, but contributes no time.
 		case !ok || moment.Sub(heard.Moment) > clockHeardFor:
-		case heard.Nanos == 0:
 			continue
 		case near(heard.at(moment), own.at(moment)):
 			told = append(told, own.at(moment)) // a small difference may just be network delay
 		default:
 			told = append(told, heard.at(moment))
 		}
-		count++
 	}
-	return told, count
+	return told
 }

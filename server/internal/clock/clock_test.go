@@ -96,27 +96,23 @@ func TestClockFollowsTheTime(t *testing.T) {
 	}
 }
 
-// TestClocksThatCount: a release that does not tell its clock does not keep the others
-// from agreeing, and a node that is silent does.
-func TestClocksThatCount(t *testing.T) {
+func TestOnlyRecentReadingsCount(t *testing.T) {
 	t.Parallel()
 	moment := time.Now()
 	c := New(func() time.Time { return moment })
-	c.RecordPeer("old", Reading{0, moment})
 	c.RecordPeer("new", Reading{moment.UnixNano(), moment})
 	c.RecordPeer("gone", Reading{moment.UnixNano(), moment.Add(-2 * clockHeardFor)})
 	for _, test := range []struct {
-		voters      []string
-		told, count int
+		voters []string
+		told   int
 	}{
-		{[]string{"self"}, 1, 1},
-		{[]string{"self", "old"}, 1, 1},
-		{[]string{"self", "old", "new"}, 2, 2},
-		{[]string{"self", "silent", "gone"}, 1, 3},
-		{[]string{"new", "old"}, 1, 1},
+		{[]string{"self"}, 1},
+		{[]string{"self", "new"}, 2},
+		{[]string{"self", "silent", "gone"}, 1},
+		{[]string{"new", "silent"}, 1},
 	} {
-		if told, count := c.VoterTimes(moment, "self", test.voters); len(told) != test.told || count != test.count {
-			t.Errorf("of %v %d tell a time and %d count, want %d and %d", test.voters, len(told), count, test.told, test.count)
+		if told := c.VoterTimes(moment, "self", test.voters); len(told) != test.told {
+			t.Errorf("of %v %d tell a time, want %d", test.voters, len(told), test.told)
 		}
 	}
 }

@@ -85,14 +85,13 @@ func contains(outer, inner *resource) bool {
 	return strings.HasPrefix(norm.NFC.String(inner.path)+"/", norm.NFC.String(outer.path)+"/")
 }
 
-// makeRoom decides what happens to an existing destination. From format 4, a file that replaces a file becomes its
-// new version, and replace is true. Anything else that is in the way goes to the trash, through the returned
-// steps.
+// makeRoom decides what happens to an existing destination. A file that replaces a file becomes its new version, and
+// replace is true. Anything else that is in the way goes to the trash, through the returned steps.
 func (q *request) makeRoom(from, to *resource) (steps []*pb.FileStep, replace bool, err error) {
 	switch {
 	case to.file == nil:
 		return nil, false, q.checkUnlocked(to, changesName)
-	case !to.file.Folder && !from.file.Folder && q.format >= 4:
+	case !to.file.Folder && !from.file.Folder:
 		return nil, true, q.checkUnlocked(to, changesContent)
 	}
 	return []*pb.FileStep{removeStep(to)}, false, q.checkRemovable(to)

@@ -76,8 +76,6 @@ type request struct {
 	Mount
 	w http.ResponseWriter
 	r *http.Request
-	// format is the cluster's format version. Locks, and moves that replace a file, require format 4.
-	format uint32
 	// tokens are the lock tokens that the request shows.
 	tokens []string
 	// checksETag is set if a precondition ties the request to the file's current version. A PUT then fails if the
@@ -126,14 +124,14 @@ func (q *request) serve() error {
 }
 
 // Options answers an OPTIONS without a login, in the same way for every path.
-func Options(w http.ResponseWriter, format uint32) error {
-	return (&request{w: w, format: format}).options(nil)
+func Options(w http.ResponseWriter) error {
+	return (&request{w: w}).options(nil)
 }
 
 func (q *request) options(*resource) error {
 	// WebDAV compliance class 2 means that the server supports locks.
 	classes := "1, 2"
-	if q.ReadOnly || q.format < 4 {
+	if q.ReadOnly {
 		classes = "1" // Finder mounts read-only without locks
 	}
 	h := q.w.Header()

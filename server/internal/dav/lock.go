@@ -256,8 +256,7 @@ func (q *request) unlock(target *resource) error {
 		return fault.Invalid.New("UNLOCK requires a Lock-Token header")
 	}
 	// The request breaks another user's lock if it presents the BreakToken, which only permitted callers can see.
-	breaks := q.format >= drive.MountFormat &&
-		slices.ContainsFunc(target.locks, func(l drive.Lock) bool { return l.Covers() && l.BreakToken == token })
+	breaks := slices.ContainsFunc(target.locks, func(l drive.Lock) bool { return l.Covers() && l.BreakToken == token })
 	if _, own := target.ownLock(token); !own && !breaks {
 		return fault.Conflict.New("you have no lock with this token on %s", target.path)
 	}

@@ -9,7 +9,6 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/drive"
-	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -59,7 +58,6 @@ func (q *request) resolve(urlPath string) (*resource, error) {
 	}
 	res := &resource{url: strings.TrimSuffix(urlPath, "/"), path: path}
 	err = q.Files.Read(q.r.Context(), func(v *command.Reading, access *drive.Access) (err error) {
-		q.format = system.CurrentFormat(v)
 		if path != drivesRoot {
 			if res.locks, err = access.Locks(path); err == nil {
 				res.isRoot = access.IsRoot(path)

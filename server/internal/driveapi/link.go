@@ -15,7 +15,6 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/drive"
-	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -65,18 +64,13 @@ func (a *API) Links() http.Handler { return handler(a.serveLink) }
 func (a *API) serveLink(w http.ResponseWriter, r *http.Request) error {
 	token, below, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, linkPrefix), "/")
 	var l drive.Link
-	var atFormat3 bool
 	err := a.inLatest(r.Context(), func(v *command.Reading) (err error) {
 		l, err = a.checkToken(v, token)
-		atFormat3 = system.CurrentFormat(v) < 4
 		return err
 	})
 	if err != nil {
 		a.failedPuts.Add(r)
 		return err
-	}
-	if atFormat3 { // the stored link gets this flag only at the upgrade to format 4
-		l.FromFormat3 = true
 	}
 	target := l.Root() // the name after a link to a file is decoration, so renaming does not break it
 	if l.File == "" {
@@ -92,7 +86,7 @@ func (a *API) serveLink(w http.ResponseWriter, r *http.Request) error {
 	if mountable && (dav.IsMethod(r.Method) || r.Method == http.MethodPut && putsAsWebDAV) {
 		dav.Mount{
 			Prefix: linkPrefix + token, Root: l.Root(), Files: linkFiles{a, l}, ContentType: contentTypeOf,
-			ReadOnly: !l.Write || atFormat3, LenientPut: true, FailedPuts: &a.failedPuts,
+			ReadOnly: !l.Write, LenientPut: true, FailedPuts: &a.failedPuts,
 		}.ServeHTTP(w, r)
 		return nil
 	}

@@ -10,9 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"acquired/fsm/command"
 	"acquired/fsm/drive"
-	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -93,7 +91,7 @@ func (a *API) prepareUploads(ctx context.Context, res *pb.BeginUploadsResponse, 
 			}
 			isPresent[tier] = true
 		}
-		options := blob.Options{Label: labelWithHash(v, u.Path, u.SHA256), Class: tier.Class}
+		options := blob.Options{Label: labelWithHash(u.Path, u.SHA256), Class: tier.Class}
 		tasks = append(tasks, func() (err error) {
 			opened[i], err = prepareUpload(ctx, tier, &u, options, begun)
 			if err == errKeyInUse {
@@ -144,12 +142,8 @@ func prepareUpload(ctx context.Context, tier *filestore.Tier, u *drive.Upload, o
 // label returns what is stored with an object whose hash is not known yet.
 func label(path string) string { return filestore.Label{Path: path}.String() }
 
-// labelWithHash returns a label that includes the hash, so that a salvage can recognize a damaged object. It omits
-// the hash before format 4, because older nodes would read it as part of the path.
-func labelWithHash(v *command.Reading, path string, sha256 []byte) string {
-	if system.CurrentFormat(v) < 4 {
-		return label(path)
-	}
+// labelWithHash returns a label that includes the hash, so that a salvage can recognize a damaged object.
+func labelWithHash(path string, sha256 []byte) string {
 	return filestore.Label{Path: path, SHA256: sha256}.String()
 }
 
@@ -198,7 +192,7 @@ func (a *API) SignUpload(ctx context.Context, req *pb.SignUploadRequest) (*pb.Si
 			return nil, err
 		}
 		put := filestore.Upload{
-			Key: drive.ObjectKey(u.Object), Content: content, Label: labelWithHash(v, u.Target, u.SHA256), Relay: relay,
+			Key: drive.ObjectKey(u.Object), Content: content, Label: labelWithHash(u.Target, u.SHA256), Relay: relay,
 			Grant: encodeGrant(v, &statev1.DriveGrant{Upload: part.Upload}),
 		}
 		if u.Parts() > 1 {

@@ -11,7 +11,6 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/drive"
-	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
@@ -28,7 +27,7 @@ func (a *API) WebDAV(authenticator *authn.Authenticator) http.Handler {
 	logins := newDAVLogins(authenticator)
 	return handler(func(w http.ResponseWriter, r *http.Request) error {
 		if r.Method == http.MethodOptions && isAnonymous(r) {
-			return a.serveOptions(w, r)
+			return serveOptions(w, r)
 		}
 		caller, authorization, ok := logins.authenticate(w, r)
 		if !ok {
@@ -37,7 +36,7 @@ func (a *API) WebDAV(authenticator *authn.Authenticator) http.Handler {
 		}
 		mount := dav.Mount{
 			Prefix: davPrefix, Root: string(tree.Drives), ContentType: contentTypeOf, ReadOnly: caller.ReadOnly, FailedPuts: &a.failedPuts,
-			Files: userFiles{a, caller, &mountClient{DriveClient: pb.NewDriveClient(a.server.REST().As(r, authorization, ""))}},
+			Files: userFiles{a, caller, mountClient{pb.NewDriveClient(a.server.REST().As(r, authorization, ""))}},
 		}
 		if top, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, davPrefix+"/"), "/"); strings.HasPrefix(top, "share:") {
 			mount.Prefix, mount.Root = davPrefix+"/"+top, top
@@ -48,11 +47,9 @@ func (a *API) WebDAV(authenticator *authn.Authenticator) http.Handler {
 }
 
 // WebDAVOptions returns the handler of OPTIONS /, which Windows asks before it opens a path.
-func (a *API) WebDAVOptions() http.Handler { return handler(a.serveOptions) }
+func (a *API) WebDAVOptions() http.Handler { return handler(serveOptions) }
 
-func (a *API) serveOptions(w http.ResponseWriter, r *http.Request) error {
-	return a.inLatest(r.Context(), func(v *command.Reading) error { return dav.Options(w, system.CurrentFormat(v)) })
-}
+func serveOptions(w http.ResponseWriter, _ *http.Request) error { return dav.Options(w) }
 
 // isMount reports whether a request is from a file system driver, which may not follow a redirect.
 func isMount(r *http.Request) bool {
@@ -69,18 +66,14 @@ func contentTypeOf(name string) string {
 type userFiles struct {
 	api    *API
 	caller command.Caller
-	client *mountClient
+	client mountClient
 }
 
 // mountClient marks the operations that it sends as coming from a mounted file system.
-type mountClient struct {
-	pb.DriveClient
-	// format is the cluster's format, as seen by the read that precedes every write.
-	format uint32
-}
+type mountClient struct{ pb.DriveClient }
 
-func (c *mountClient) Op(ctx context.Context, req *pb.DriveOpRequest, options ...grpc.CallOption) (*pb.DriveOpResponse, error) {
-	req.Mounted = c.format >= drive.MountFormat
+func (c mountClient) Op(ctx context.Context, req *pb.DriveOpRequest, options ...grpc.CallOption) (*pb.DriveOpResponse, error) {
+	req.Mounted = true
 	return c.DriveClient.Op(ctx, req, options...)
 }
 
@@ -92,7 +85,6 @@ func (f userFiles) Read(ctx context.Context, read func(*command.Reading, *drive.
 		return err
 	}
 	defer v.Close()
-	f.client.format = system.CurrentFormat(v)
 	return read(v, drive.AccessOf(v))
 }
 

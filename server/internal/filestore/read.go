@@ -52,9 +52,6 @@ func (t *Tier) Read(ctx context.Context, d Download) (*Reader, error) {
 	}
 	r := &Reader{ctx: ctx, tier: t, key: d.Key, size: d.Size, sha256: d.SHA256, sum: sha256.New()}
 	object, err := t.Stat(ctx, d.Key)
-	if d.SHA256 == nil { // the URL was signed by a node of an older release
-		r.size = object.Size
-	}
 	switch {
 	case err != nil:
 		return nil, r.explain(err)
@@ -119,7 +116,7 @@ func (r *Reader) Read(p []byte) (n int, err error) {
 	}
 	r.offset += int64(n)
 	switch {
-	case r.hashed == r.size && r.sha256 != nil && !bytes.Equal(r.sum.Sum(nil), r.sha256):
+	case r.hashed == r.size && !bytes.Equal(r.sum.Sum(nil), r.sha256):
 		return 0, r.fail(WrongChecksum)
 	case err == io.EOF && r.offset < r.size:
 		return 0, io.ErrUnexpectedEOF

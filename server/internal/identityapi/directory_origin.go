@@ -6,16 +6,12 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/path"
-	"acquired/fsm/system"
 )
 
 // directoryOrigin returns the origin (the claim that says how a session began) for an LDAP login that was checked
 // against v. The origin of a two-factor login names the second factor, so that removing the factor revokes the
 // session.
 func (a *API) directoryOrigin(ctx context.Context, v *command.Reading, p path.Path, hasJustEnrolled bool) (string, error) {
-	if system.CurrentFormat(v) < identity.CodesOriginFormat {
-		return identity.DirectoryOrigin, nil
-	}
 	if hasJustEnrolled { // v predates the user's two-factor setup
 		latest, err := a.server.LatestView(ctx, command.Caller{})
 		if err != nil {

@@ -10,7 +10,6 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/path"
-	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
@@ -90,7 +89,7 @@ func (a *API) recordAttempt(ctx context.Context, v *command.Reading, try loginAt
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordLoginTimeout)
 	defer cancel()
 	req := &statev1.RecordLoginRequest{Principal: string(name), Remembered: try.remembered, Failure: failure, Source: try.source}
-	if system.CurrentFormat(v) < identity.RecordLogin.Since || a.server.ForwardSystem(ctx, identity.RecordLogin.Name, req) != nil {
+	if a.server.ForwardSystem(ctx, identity.RecordLogin.Name, req) != nil {
 		a.passwords.names.Attempt(try.nameKey(), now, failure != "")
 	}
 }

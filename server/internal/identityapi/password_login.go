@@ -17,7 +17,6 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/path"
-	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -190,7 +189,7 @@ func (a *API) loginPassword(ctx context.Context, v *command.Reading, attempt log
 	}
 	claims := token.Claims{ID: token.NewID(), Subject: string(attempt.principal), Method: command.ByPassword, Origin: record.Origin()}
 	showedCode := record.Codes != "" || factor.recovery != nil
-	if showedCode && system.CurrentFormat(v) >= identity.TwoFactorRoleFormat {
+	if showedCode {
 		claims.Origin = record.OriginWithCode()
 	}
 	credential, err := a.authn.Issue(ctx, v, claims, lifetime, 0)
@@ -330,14 +329,13 @@ func (a *API) SetPassword(ctx context.Context, req *pb.SetPasswordRequest) (*pb.
 	}
 	seed, _ := identity.CurrentSeed(v)
 	record := &statev1.RecordPasswordRequest{Principal: string(p), Seed: seed.ID}
-	hash := a.config.Hasher.HashWithParameters
-	// Before format 3, a stored hash does not include its parameters.
-	if system.CurrentFormat(v) < 3 {
-		hash = a.config.Hasher.Hash
-	}
 	// The salt is deterministic, so a retried request produces the same hash.
 	salt := password.Salt(key, string(p)+" "+c.RequestID)
-	if err := a.passwords.hash(ctx, func() error { record.Hash = hash(key, salt, req.Password); return nil }); err != nil {
+	hash := func() error {
+		record.Hash = a.config.Hasher.HashWithParameters(key, salt, req.Password)
+		return nil
+	}
+	if err := a.passwords.hash(ctx, hash); err != nil {
 		return nil, err
 	}
 	before, there := identity.PasswordOf(v, p)

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"acquired/fsm/identity"
-	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/internal/call"
 )
@@ -17,10 +16,7 @@ func (a *API) Vouch(ctx context.Context, req *pb.VouchRequest) (*pb.Credential, 
 		return nil, err
 	}
 	defer v.Close()
-	// Older formats have no command for the audit record.
-	if system.CurrentFormat(v) < identity.RecordVouch.Since {
-		call.SetIndex(ctx, v.Index)
-	} else if err := a.server.SubmitAnywhere(ctx, identity.RecordVouch.Definition, req); err != nil {
+	if err := a.server.SubmitAnywhere(ctx, identity.RecordVouch.Definition, req); err != nil {
 		return nil, err
 	}
 	return a.vouch(ctx, v, req)

@@ -2,14 +2,12 @@ package sourceapi
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
-	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
@@ -20,18 +18,12 @@ import (
 // grant that someone else gave, the user's groups decide from then on whether the user keeps the grant.
 
 const (
-	// adoptFormat is the first format in which a directory adopts memberships and roles.
-	adoptFormat = 6
 	// maxAdoptPaths is how many paths one sync may name.
 	maxAdoptPaths = 1000
 )
 
 // parseAdopt returns the projects, roles and users whose grants a sync is asked to adopt.
 func parseAdopt(v *command.Reading, names []string) (map[path.Path]bool, error) {
-	if format := system.CurrentFormat(v); len(names) > 0 && format < adoptFormat {
-		return nil, fault.Unserved(fault.Definite, "--adopt needs format %d, and the cluster is at %d: upgrade it", adoptFormat, format).
-			With("needs_format", strconv.Itoa(adoptFormat))
-	}
 	if len(names) > maxAdoptPaths {
 		return nil, fault.Invalid.New("too many paths for --adopt: %d given, and the limit is %d", len(names), maxAdoptPaths)
 	}

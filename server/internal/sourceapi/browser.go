@@ -99,7 +99,7 @@ func (a *API) Begin(ctx context.Context, start Start) (Started, error) {
 		a.authn.LogLoginFailure(ctx, command.BySource, path.Path(s.config.Into), start.Address, err.Error())
 		return started, forUser(s, err)
 	}
-	started.Secret, started.Tag = secret, a.tag(state)
+	started.Secret, started.Tag = secret, TagOf(state.text)
 	return started, nil
 }
 

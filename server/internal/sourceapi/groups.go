@@ -259,9 +259,9 @@ func (p *syncPlan) chooseGroup(name string, candidates []*idp.Group) {
 	}
 }
 
-// pin adds a pin to the plan, or removes the name's pin if group has no DN. Pins are stored from format 4 on.
+// pin adds a pin to the plan, or removes the name's pin if group has no DN.
 func (p *syncPlan) pin(group *statev1.SourceGroup) {
-	if p.tx.Format < 4 || !source.CanPin(group.Name) {
+	if !source.CanPin(group.Name) {
 		return
 	}
 	p.source.PinGroup(p.tx, group)

@@ -16,14 +16,8 @@ import (
 // This file links a login through an OpenID or SAML provider to the same person's entry in an LDAP directory, so that
 // both lead to one principal. The two are matched by user name, or by the value of the source's link attribute.
 
-// linkFormat is the first format that links accounts by identifiers and attributes.
-const linkFormat = 4
-
 // addIdentifiers copies the user's identifiers and link values, by which the account is recognized, into want.
 func (p *planner) addIdentifiers(want *statev1.SourceUser, user idp.User) {
-	if p.tx.Format < linkFormat {
-		return
-	}
 	for _, one := range user.Identifiers {
 		want.Identifiers = append(want.Identifiers, &statev1.SourceIdentifier{Id: strings.ToValidUTF8(one.ID, "\x00"), Reassignable: one.Reassignable})
 	}
@@ -56,7 +50,7 @@ type entrySearch struct {
 func (p *planner) newEntrySearch(want *statev1.SourceUser) *entrySearch {
 	s := p.source
 	realm := s.Realm(p.tx)
-	if p.tx.Format < linkFormat || s.Kind == source.LDAP || realm.Directory == nil {
+	if s.Kind == source.LDAP || realm.Directory == nil {
 		return nil
 	}
 	lookup := s.LookupOf(want)

@@ -103,7 +103,7 @@ func (a *API) admitEntry(ctx context.Context, s loaded, entry idp.User) (p path.
 	// Keep all existing grants, because only a sync can tell whether a missing group was hidden from the search.
 	held, _ := s.Grants(plan.tx, s.Principal(v, entry.ID))
 	want.Grants = union(want.Grants, held)
-	want.LoggedIn = plan.tx.Format >= linkFormat
+	want.LoggedIn = true
 	o := plan.try(entry.DN, want)
 	if err := o.LoginError(plan.tx); err != nil {
 		return "", err.Error(), nil

@@ -7,7 +7,6 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/source"
-	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -173,9 +172,6 @@ func (a *API) ensureSeed(record *statev1.RecordSourceRequest) error {
 	defer v.Close()
 	if _, err := source.Record.Needs(v, record); err != nil {
 		return err
-	}
-	if format := system.CurrentFormat(v); format < source.Record.Since {
-		return fault.Unserved(fault.Definite, "identity sources need format %d, and the cluster is at %d: upgrade it", source.Record.Since, format).With("needs_format", "3")
 	}
 	return a.keyring.EnsureSeed()
 }

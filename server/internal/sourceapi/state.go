@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"acquired/fsm/command"
-	"acquired/fsm/system"
 	"acquired/proto/fault"
 )
 
@@ -66,17 +65,6 @@ func (s loginState) id() string {
 func TagOf(stateOrTicket string) string {
 	text, _, _ := strings.Cut(stateOrTicket, "~")
 	return "-" + loginState{text: text}.id()[:12]
-}
-
-// tag returns TagOf the state. Before format 4 it returns "", because an older node, which knows only one cookie
-// name, may finish the login.
-func (a *API) tag(state loginState) string {
-	v := a.server.View(command.Caller{})
-	defer v.Close()
-	if system.CurrentFormat(v) < 4 {
-		return ""
-	}
-	return TagOf(state.text)
 }
 
 // derive returns a secret that depends only on the texts and the cluster's seed, so every node computes the same

@@ -18,16 +18,13 @@ import (
 // This file handles browser logins by strangers: people who have an account at a provider but no principal in the
 // cluster. A stranger may bring an invitation. The names of a stranger who is refused stay out of the logs.
 
-// guestFormat is the first format in which a login can carry an invitation.
-const guestFormat = 5
-
 // invitationOf returns the id of the invitation that a code belongs to. For an invalid code it returns the zero id,
 // so the login proceeds without an invitation.
 func (a *API) invitationOf(code string) command.ID {
 	v := a.server.View(command.Caller{})
 	defer v.Close()
 	text, err := invitation.Verify(v, a.keyring, code)
-	if err != nil || system.CurrentFormat(v) < guestFormat {
+	if err != nil {
 		return command.ID{}
 	}
 	id, _ := command.ParseID(text)

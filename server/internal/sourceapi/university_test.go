@@ -369,7 +369,7 @@ func (u *university) passwordLogin(p *person) (err error) {
 	u.View(func(v *command.Reading) {
 		plan := u.planner(v, "uni")
 		want := plan.convert(u.entryOf(p))
-		want.LoggedIn = plan.tx.Format >= linkFormat
+		want.LoggedIn = u.format() >= linkFormat
 		o := plan.try(p.name, want)
 		err = o.LoginError(plan.tx)
 		req = &statev1.UpdateSourceUsersRequest{Source: "uni", Version: plan.source.Version, Users: []*statev1.SourceUser{want}}
@@ -478,6 +478,9 @@ func (u *university) tidyUp() {
 		}
 	}
 }
+
+// linkFormat is the first format that links accounts by identifiers and attributes.
+const linkFormat = 4
 
 func (u *university) format() (format uint32) {
 	u.View(func(v *command.Reading) { format = system.CurrentFormat(v) })

@@ -35,7 +35,8 @@ func newProviderSite(t *testing.T, format uint32) providerSite {
 	s := providerSite{fsmtest.New(t), t}
 	s.raiseTo(format)
 	fsmtest.Must(s.Operator, source.Record, providerRecord())
-	s.wantLogin(unverifiedRosa, true)
+	// Formats 3 and 4 could not mark an address as unverified.
+	s.wantLogin(idp.User{ID: unverifiedRosa.ID, Name: "rosa", Email: unverifiedRosa.UnverifiedEmail}, true)
 	return s
 }
 
@@ -122,17 +123,14 @@ func TestPasswordsThatFormat4EndedStayEnded(t *testing.T) {
 	s.wantPasswords("restored", false)
 }
 
-func TestAnUnverifiedAddressSurvivesEachFormat(t *testing.T) {
+func TestAnAddressOfFormat3IsMarkedAtTheNextLogin(t *testing.T) {
 	s := newProviderSite(t, 3)
-	for format := uint32(3); format <= system.Format; format++ {
-		s.raiseTo(format)
-		s.wantLogin(unverifiedRosa, true)
-		s.wantAddress("rosa@example.org", format >= unverifiedEmailFormat)
-	}
+	s.Upgrade()
+	s.wantAddress("rosa@example.org", false)
+	s.wantLogin(unverifiedRosa, true)
+	s.wantAddress("rosa@example.org", true)
 	s.wantLogin(idp.User{ID: unverifiedRosa.ID, Name: "rosa", Email: "rosa@example.org"}, true)
 	s.wantAddress("rosa@example.org", false)
-
-	newProviderSite(t, 4).wantAddress("", false)
 }
 
 func TestAnUnverifiedAddressNamesOnlyNewUsersOfAnOlderSource(t *testing.T) {

@@ -97,7 +97,7 @@ func (p *planner) convert(user idp.User) *statev1.SourceUser {
 		Email:         cleanText("e-mail address", user.Email),
 		DisplayName:   cleanText("display name", user.DisplayName),
 	}
-	want.UnverifiedEmail = user.UnverifiedEmail != "" && p.tx.Format >= unverifiedEmailFormat
+	want.UnverifiedEmail = user.UnverifiedEmail != ""
 	p.addIdentifiers(want, user)
 	if err := notify.CheckEmail(want.Email); err != nil && want.Email != "" {
 		p.skip(user.Name, "%v", err)
@@ -118,11 +118,8 @@ func (p *planner) convert(user idp.User) *statev1.SourceUser {
 	for _, problem := range user.Problems {
 		p.skip(user.Name, "%s", problem)
 	}
-	// Expiry and Unix names are stored from format 4 on.
-	if p.tx.Format >= 4 {
-		want.Expired = user.Expired
-		want.UnixName = clipText(strings.ToValidUTF8(user.UnixName, "?"))
-	}
+	want.Expired = user.Expired
+	want.UnixName = clipText(strings.ToValidUTF8(user.UnixName, "?"))
 	want.Grants = p.grantsOf(user)
 	// A fallback server may be out of date, so its data must not enable a disabled user.
 	if user.FromFallback {

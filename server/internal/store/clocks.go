@@ -5,9 +5,6 @@ import (
 	"log/slog"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/internal/clock"
@@ -39,9 +36,9 @@ func (s *Store) watchClocks() {
 			leaderLogTime = s.pollClocks(voters)()
 		}
 		now := time.Now()
-		voterTimes, voterCount := s.clock.VoterTimes(now, s.config.Node, voters)
-		s.clock.Follow(now, voterTimes, voterCount, max(leaderLogTime, s.machine.Position().Time))
-		loggedState = s.logClockChanges(loggedState, voterTimes, voterCount)
+		voterTimes := s.clock.VoterTimes(now, s.config.Node, voters)
+		s.clock.Follow(now, voterTimes, len(voters), max(leaderLogTime, s.machine.Position().Time))
+		loggedState = s.logClockChanges(loggedState, voterTimes, len(voters))
 		wait := clock.Interval
 		if !s.clock.IsKnown() {
 			wait = clock.FirstRetry
@@ -83,11 +80,10 @@ func (s *Store) pollClock(ctx context.Context, node string) (logTime int64) {
 	}
 	sentAt := time.Now()
 	res, err := client.Clock(ctx, &statev1.ClockRequest{})
-	if err != nil && status.Code(err) != codes.Unimplemented {
+	if err != nil {
 		return 0
 	}
-	// Assume that the peer read its clock halfway through the round trip. A release without the Clock call
-	// is recorded with a reading of 0.
+	// Assume that the peer read its clock halfway through the round trip.
 	s.clock.RecordPeer(node, clock.Reading{Nanos: res.GetUnixNanos(), Moment: sentAt.Add(time.Since(sentAt) / 2)})
 	return res.GetLogUnixNanos()
 }

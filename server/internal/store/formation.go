@@ -248,15 +248,6 @@ func (s *Store) join(ctx context.Context, leader string, empty bool) error {
 	if err != nil {
 		return err
 	}
-	if s.config.Standby {
-		answer, err := client.Hello(ctx, &statev1.HelloRequest{})
-		if err != nil {
-			return fault.FromGRPC(err)
-		}
-		if err := checkAcceptsStandby(answer); err != nil {
-			return err
-		}
-	}
 	joined, err := client.Join(ctx, &statev1.JoinRequest{Address: s.address, Empty: empty, Standby: s.config.Standby})
 	if err == nil && empty { // inherit the pause, or a node added to a clone could delete files: see moved.go
 		s.setMovedFrom(joined.MovedFrom)

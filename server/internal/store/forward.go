@@ -24,8 +24,7 @@ import (
 // retry with the same request id returns the stored response.
 var ErrAnswerLeftOut = fault.Unserved(fault.Unknown, "the response is too large for a batch")
 
-// Forward sends a caller's command to the leader in a batch, and returns its result. Older leaders do
-// not accept batches: see forwardBatchFormat in package rpc.
+// Forward sends a caller's command to the leader in a batch, and returns its result.
 func (s *Store) Forward(ctx context.Context, c *statev1.Command) fsm.Result {
 	if leader := s.LeaderID(); leader == "" || leader == s.config.Node {
 		return fsm.Result{Err: s.NotLeader()}

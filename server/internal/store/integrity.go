@@ -95,8 +95,8 @@ type hashAnswer struct {
 // nodeHashes describes a node's data after one log entry.
 type nodeHashes struct {
 	hash kv.Hash
-	// auditHead is the end of the audit log, or nil for a node of format 8 or earlier. A different audit head is
-	// only reported. The node keeps serving, because its balances and permissions are still correct.
+	// auditHead is the end of the audit log. A different audit head is only reported. The node keeps
+	// serving, because its balances and permissions are still correct.
 	auditHead *pb.AuditPosition
 }
 

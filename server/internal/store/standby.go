@@ -1,8 +1,6 @@
 package store
 
 import (
-	"fmt"
-
 	"acquired/fsm/command"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
@@ -24,13 +22,4 @@ func (s *Store) recordStandby(id string, standby bool) error {
 		return nil
 	}
 	return s.ProposeSystem(system.SetStandby.Name, &statev1.SetStandbyRequest{Id: id, Standby: standby})
-}
-
-// checkAcceptsStandby returns an error if the cluster's format predates standbys. Its leader might then ignore the
-// request to stay a standby, and promote the node.
-func checkAcceptsStandby(leader *statev1.HelloResponse) error {
-	if leader.ClusterFormat < system.SetStandby.Since {
-		return fmt.Errorf("a standby requires format %d: upgrade every node, then run `acquired cluster upgrade`", system.SetStandby.Since)
-	}
-	return nil
 }

@@ -70,11 +70,11 @@ func (m *mover) round(ctx context.Context) (more bool, err error) {
 				continue
 			}
 			if source, ok := drive.FindObject(v, u.Source); !ok || source.State != drive.Live {
-				obsolete.Uploads = append(obsolete.Uploads, &statev1.ArrivedUpload{Upload: u.ID.String()})
+				obsolete.Stalled = append(obsolete.Stalled, &statev1.StalledMove{Upload: u.ID.String()})
 			} else if source.Damage == "" {
 				batch = append(batch, u)
 			}
-			more = len(batch)+len(obsolete.Uploads) == moveBatch
+			more = len(batch)+len(obsolete.Stalled) == moveBatch
 			if more {
 				break
 			}
@@ -84,17 +84,9 @@ func (m *mover) round(ctx context.Context) (more bool, err error) {
 		return false, err
 	}
 	// A move is obsolete if its version was deleted. The state machine discards such a move when it is reported, so
-	// nothing needs to be copied.
-	if len(obsolete.Uploads) > 0 {
-		// From format 4 on, report these moves as stalled instead of arrived. The state machine discards them either
-		// way. But if restoring a backup has meanwhile brought the version back, "arrived" would complete the move
-		// although no copy exists.
-		if m.isFormat4() {
-			for _, u := range obsolete.Uploads {
-				obsolete.Stalled = append(obsolete.Stalled, &statev1.StalledMove{Upload: u.Upload})
-			}
-			obsolete.Uploads = nil
-		}
+	// nothing needs to be copied. It is reported as stalled: if a restore has meanwhile brought the version back,
+	// "arrived" would complete the move although no copy exists.
+	if len(obsolete.Stalled) > 0 {
 		if err := m.backend.ProposeSystem(drive.Arrived.Name, obsolete); err != nil {
 			return false, err
 		}
@@ -139,7 +131,7 @@ const maxProblemBytes = 300
 func (m *mover) recordProblem(u drive.Upload, problem string) error {
 	problem = strings.ToValidUTF8(problem[:min(len(problem), maxProblemBytes)], "")
 	// Errors that differ only in numbers, such as the port of a connection, are one problem.
-	if withoutDigits(u.Problem) == withoutDigits(problem) || !m.isFormat4() {
+	if withoutDigits(u.Problem) == withoutDigits(problem) {
 		return nil
 	}
 	stalled := []*statev1.StalledMove{{Upload: u.ID.String(), Problem: problem}}
@@ -195,7 +187,7 @@ func (m *mover) move(ctx context.Context, u drive.Upload) error {
 		m.postpone(u, archivePoll)
 		return m.recordProblem(u, "the file is being retrieved from tier "+u.SourceTier)
 	}
-	switch err := m.copyOnce(ctx, u, from, to, m.labelOfCopy(u, source.Label)); {
+	switch err := m.copyOnce(ctx, u, from, to, labelOfCopy(u, source.Label)); {
 	case blob.IsDamaged(err):
 		return m.recordDamage(ctx, u.Source, filestore.WrongChecksum)
 	case err != nil:
@@ -254,12 +246,9 @@ func deleteBadCopy(ctx context.Context, tier *filestore.Tier, key, label string)
 	return tier.Delete(ctx, key)
 }
 
-// labelOfCopy returns the metadata to store with the copy. From format 4 on it names the moved version, so that a
+// labelOfCopy returns the metadata to store with the copy. It names the moved version, so that a
 // salvage can tell the copy from a newer version of the file.
-func (m *mover) labelOfCopy(u drive.Upload, sourceLabel string) string {
-	if !m.isFormat4() {
-		return sourceLabel
-	}
+func labelOfCopy(u drive.Upload, sourceLabel string) string {
 	origin := cmp.Or(filestore.ParseLabel(sourceLabel).Origin, u.Source)
 	return filestore.Label{Path: u.Path, SHA256: u.SHA256, Version: u.MovedVersion().String(), Origin: origin}.String()
 }

@@ -177,22 +177,14 @@ func (s *scrub) salvage(ctx context.Context, u *unknown) error {
 	if u.known {
 		req.Tier = u.record.Tier
 	}
-	var fallback string
 	if s.req.SalvageTo != "" {
-		fallback = fmt.Sprintf("%s/%016x-%s", strings.TrimSuffix(s.req.SalvageTo, "/"), u.number, baseName(u.label.Path))
+		req.Fallback = fmt.Sprintf("%s/%016x-%s", strings.TrimSuffix(s.req.SalvageTo, "/"), u.number, baseName(u.label.Path))
 	}
-	switch {
-	case u.known && u.record.State == drive.Incoming && !u.lost:
+	if u.known && u.record.State == drive.Incoming && !u.lost {
 		u.finding.Detail = "its upload is unfinished: run it again, or abandon it to have it salvaged"
 		return nil
-	case s.isFormat4():
-		req.Path, req.Fallback, req.Version, req.Origin = u.label.Path, fallback, u.label.Version, u.label.Origin
-	case fallback == "":
-		u.finding.Detail = "format 3 does not record who may read it: run acquired cluster upgrade, or specify a restricted drive with --to"
-		return nil
-	default:
-		req.Path = fallback
 	}
+	req.Path, req.Version, req.Origin = u.label.Path, u.label.Version, u.label.Origin
 	var err error
 	if req.Sha256, err = s.checksumOfUnknown(ctx, u); req.Sha256 == nil {
 		return err

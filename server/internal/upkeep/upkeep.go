@@ -16,7 +16,6 @@ import (
 
 	"acquired/fsm/command"
 	"acquired/fsm/drive"
-	"acquired/fsm/system"
 	"acquired/server/internal/filestore"
 	"acquired/server/internal/rpc"
 )
@@ -97,12 +96,6 @@ func (k *Keeper) latest(ctx context.Context, caller command.Caller, read func(v 
 	}
 	defer v.Close()
 	return read(v)
-}
-
-func (k *Keeper) isFormat4() bool {
-	v := k.backend.View(command.Caller{})
-	defer v.Close()
-	return system.CurrentFormat(v) >= 4
 }
 
 // writableTier opens a tier that this cluster may change.
