@@ -1,8 +1,7 @@
 // Package format8 holds the words that the state machine's messages had up to format 8.
 //
-// Each table maps a template in today's source to the template of format 8. Both take the same
-// arguments. Logs of the releases replay only with these exact words, so never change a value. If you
-// change a key, change it in the source too: TestReleasedWordsAreStillProduced in fsm checks both.
+// Each table maps a template of format 9 to the template of format 8. Both take the same arguments.
+// Logs of the releases replay only with these exact words, so never change the tables.
 package format8
 
 // addedText has sentences that format 9 adds to another message.

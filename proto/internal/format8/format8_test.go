@@ -10,21 +10,19 @@ import (
 	"testing"
 )
 
-// releasedWords lists the state machine's texts at 01211b33, by package. Recorded logs cover only half of
-// its refusals. Remove a line only if no command can store, return or audit that text.
-const releasedWords = "testdata/01211b33.txt"
+// These files list the state machine's texts by package, because recorded logs cover only half of its refusals.
+// Remove a line only if no command can store, return or audit that text.
+const (
+	wordsOfFormat8 = "testdata/01211b33.txt"
+	// wordsOfFormat9 has the texts that format 9 added or reworded.
+	wordsOfFormat9 = "testdata/470710fb.txt"
+)
 
-func TestReleasedWordsAreStillProduced(t *testing.T) {
-	type textInPackage struct{ directory, text string }
-	produced := make(map[textInPackage]bool)
-	for _, l := range literalsOfStateMachine(t) {
-		text := l.text
-		if l.isTemplate {
-			text, _ = Template(l.text)
-		}
-		produced[textInPackage{l.directory, text}] = true
-	}
-	list, err := os.ReadFile(releasedWords)
+type textInPackage struct{ directory, text string }
+
+func readWords(t *testing.T, file string) (words []textInPackage) {
+	t.Helper()
+	list, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,8 +33,45 @@ func TestReleasedWordsAreStillProduced(t *testing.T) {
 			directory = line
 			continue
 		}
-		if !produced[textInPackage{directory, text}] {
-			t.Errorf("%s no longer produces %q below format 9", directory, text)
+		words = append(words, textInPackage{directory, text})
+	}
+	return words
+}
+
+func TestReleasedWordsAreStillProduced(t *testing.T) {
+	atFormat8 := make(map[textInPackage]bool)
+	atFormat9 := make(map[textInPackage]bool)
+	for _, l := range literalsOfStateMachine(t) {
+		atFormat9[textInPackage{l.directory, l.text}] = true
+		text := l.text
+		if l.isTemplate {
+			text, _ = Template(l.text)
+		}
+		atFormat8[textInPackage{l.directory, text}] = true
+	}
+	for _, words := range readWords(t, wordsOfFormat8) {
+		if !atFormat8[words] {
+			t.Errorf("%s no longer produces %q below format 9", words.directory, words.text)
+		}
+	}
+	for _, words := range readWords(t, wordsOfFormat9) {
+		if !atFormat9[words] {
+			t.Errorf("%s no longer produces %q at format 9", words.directory, words.text)
+		}
+	}
+}
+
+// A new key would change the words of format 9.
+func TestTablesAreFrozen(t *testing.T) {
+	isReleased := make(map[string]bool)
+	for _, words := range readWords(t, wordsOfFormat9) {
+		isReleased[words.text] = true
+	}
+	for _, table := range tables {
+		for current := range table {
+			if !isReleased[current] {
+				t.Errorf("format 9 does not have %q: put new words behind a format check instead", current)
+			}
 		}
 	}
 }
