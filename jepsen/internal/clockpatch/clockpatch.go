@@ -41,7 +41,12 @@ var (
 // Build builds the working tree into dir, with a Go overlay file if overlay is not empty. The program adds
 // to its wall clock the seconds in the file with the descriptor fd, an int64 in native byte order.
 func Build(dir, overlay string, fd int) (binary string, err error) {
-	list := []string{"list", "-export", "-deps", "-f", importConfigLine}
+	return BuildCheckout(".", dir, overlay, fd)
+}
+
+// BuildCheckout is Build for the module around the directory checkout.
+func BuildCheckout(checkout, dir, overlay string, fd int) (binary string, err error) {
+	list := []string{"list", "-C", checkout, "-export", "-deps", "-f", importConfigLine}
 	if overlay != "" { // an empty flag would override the one in GOFLAGS
 		list = append(list, "-overlay", overlay)
 	}

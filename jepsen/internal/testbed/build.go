@@ -61,3 +61,8 @@ const clockFD = 99
 func Build(dir, overlay string) (binary string, err error) {
 	return clockpatch.Build(dir, overlay, clockFD)
 }
+
+// BuildCheckout is Build for the module around the directory checkout, without an overlay.
+func BuildCheckout(checkout, dir string) (binary string, err error) {
+	return clockpatch.BuildCheckout(checkout, dir, "", clockFD)
+}
