@@ -54,9 +54,9 @@ func sourceOf(t *testing.T, release string) string {
 		if os.Getenv("CI") != "" {
 			t.Fatalf("CI requires the whole git history, which has no commit %s: %v", commit, err)
 		}
-		t.Skipf("the history has no commit %s to build: %v", commit, err)
+		t.Skipf("the history has no commit %s: %v", commit, err)
 	}
-	// The programs written against the releases are younger than they are.
+	// The program written against a release is younger than that release.
 	const unpack = `cd "$(git rev-parse --show-toplevel)" && git archive "$1" | tar -x -C "$2" &&
 		cp -r --parents jepsen/released/testdata/*/program "$2"`
 	return buildOnce(t, filepath.Base(release)+"-source", func(dir string) error {
@@ -64,33 +64,24 @@ func sourceOf(t *testing.T, release string) string {
 	})
 }
 
-// sourceToBuild is sourceOf for a test that compiles the release. That takes minutes, so make check
-// does it only for the last release.
-func sourceToBuild(t *testing.T, release string) string {
+// lastProgram returns the path of the last release's binary, which is named acquired. No test builds an
+// earlier release.
+func lastProgram(t *testing.T) string {
 	t.Helper()
-	if os.Getenv("ACQUIRED_TIER") == "check" && release != lastRelease(t) {
-		t.Skip("make check-full runs this: it builds an older release")
-	}
-	return sourceOf(t, release)
-}
-
-// programOf returns the path of a release's own binary, which is named acquired.
-func programOf(t *testing.T, release string) string {
-	t.Helper()
-	source := sourceToBuild(t, release)
-	dir := buildOnce(t, filepath.Base(release)+"-binary", func(dir string) error {
+	source := sourceOf(t, lastRelease(t))
+	dir := buildOnce(t, "last-binary", func(dir string) error {
 		// With -trimpath, the build cache works across directories.
 		return runIn(source, "go", "build", "-trimpath", "-o", dir, "./cmd/acquired")
 	})
 	return filepath.Join(dir, "acquired")
 }
 
-// buildProgram builds the Go program of a release with the client of the module around source.
-func buildProgram(t *testing.T, source, release string) string {
+// buildProgram builds the Go program of the last release with the client of the module around source.
+func buildProgram(t *testing.T, source string) string {
 	t.Helper()
-	name := fmt.Sprintf("%s-program-with-%s", filepath.Base(release), filepath.Base(source))
-	dir := buildOnce(t, name, func(dir string) error {
-		return runIn(source, "go", "build", "-trimpath", "-o", dir, "acquired/jepsen/released/"+filepath.ToSlash(release)+"/program")
+	mainPackage := "acquired/jepsen/released/" + filepath.ToSlash(lastRelease(t)) + "/program"
+	dir := buildOnce(t, "program-with-"+filepath.Base(source), func(dir string) error {
+		return runIn(source, "go", "build", "-trimpath", "-o", dir, mainPackage)
 	})
 	return filepath.Join(dir, "program")
 }

@@ -26,20 +26,15 @@ func programAt(t *testing.T, now time.Time) string {
 	return withClock(t, clocked, now)
 }
 
-// clockedRelease builds the program of a release for withClock. It cannot be used in a parallel test.
-func clockedRelease(t *testing.T, release string) string {
+// lastProgramAt is programAt for the program of the last release.
+func lastProgramAt(t *testing.T, now time.Time) string {
 	t.Helper()
-	here, err := os.Getwd()
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Chdir(sourceToBuild(t, release))
-	defer t.Chdir(here)
-	clocked, err := testbed.Build(t.TempDir(), "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return clocked
+	source := sourceOf(t, lastRelease(t))
+	clocked := filepath.Join(buildOnce(t, "last-clocked", func(dir string) error {
+		_, err := testbed.BuildCheckout(source, dir)
+		return err
+	}), "acquired")
+	return withClock(t, clocked, now)
 }
 
 // withClock returns a script that runs a program of testbed.Build with its clock set to now.

@@ -47,12 +47,12 @@ var billingInTail = []string{
 // TestLogTailGivesHash checks that a killed release left billing commands that its state on disk
 // lacks, and that applying them gives the hash that it had in memory.
 func TestLogTailGivesHash(t *testing.T) {
-	eachKilled(t, func(t *testing.T, release string) {
+	eachReleaseWith(t, killedDataFile, func(t *testing.T, release string) {
 		dir := unpackFile(t, filepath.Join(release, killedDataFile))
 		dataDir := filepath.Join(dir, recordedDataDir)
 		machine := openState(t, dataDir)
 		onDisk := machine.Index()
-		index, want := recordedHash(t, dir)
+		index, want := recordedHash(t, filepath.Join(dir, hashFile))
 		if onDisk == 0 || onDisk >= index {
 			t.Fatalf("the state on disk is at index %d, want it to have a part of the %d entries", onDisk, index)
 		}
@@ -73,32 +73,25 @@ func TestLogTailGivesHash(t *testing.T) {
 
 // TestKilledDataOpens starts today's agent on the data that a release left after SIGKILL.
 func TestKilledDataOpens(t *testing.T) {
-	eachKilled(t, func(t *testing.T, release string) {
+	eachReleaseWith(t, killedDataFile, func(t *testing.T, release string) {
 		skipOldReleaseInFirstTier(t, release) // TestLogTailGivesHash opens the same data
 		dir := unpackFile(t, filepath.Join(release, killedDataFile))
-		x := openAt(t, dir, shortlyAfter(t, filepath.Join(dir, hashFile)))
-		x.play(t, filepath.Join(release, killedFile), true)
-		x.verify(t)
+		x := terminalAt(t, dir, shortlyAfter(t, filepath.Join(dir, hashFile)))
+		x.start(x.node())
+		if isServed(t, release) {
+			x.play(t, filepath.Join(release, killedFile), true)
+			x.verify(t)
+		}
 		x.must(t, "acquired cluster upgrade")
 		x.play(t, filepath.Join(release, killedFile), true)
 		x.verify(t)
 	})
 }
 
-// eachKilled runs a test for each release that was also recorded after SIGKILL.
-func eachKilled(t *testing.T, test func(t *testing.T, release string)) {
-	for _, release := range releases(t) {
-		if formatOf(t, release) < 4 {
-			continue
-		}
-		t.Run(filepath.Base(release), func(t *testing.T) { test(t, release) })
-	}
-}
-
-// recordedHash returns the hash that a release reported before it was killed.
-func recordedHash(t *testing.T, dir string) (index uint64, hash string) {
+// recordedHash reads a file with the answer of `cluster hash`.
+func recordedHash(t *testing.T, file string) (index uint64, hash string) {
 	t.Helper()
-	b, err := os.ReadFile(filepath.Join(dir, hashFile))
+	b, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +102,7 @@ func recordedHash(t *testing.T, dir string) (index uint64, hash string) {
 		}
 	}
 	if err := json.Unmarshal(b, &answer); err != nil || len(answer.Nodes) != 1 {
-		t.Fatalf("%s: got %s and %v, want the hash of one node", hashFile, b, err)
+		t.Fatalf("%s: got %s and %v, want the hash of one node", file, b, err)
 	}
 	return answer.Nodes[0].Index, answer.Nodes[0].Hash
 }

@@ -15,7 +15,7 @@ func TestDataIsSavedOffline(t *testing.T) {
 		eachRelease(t, func(t *testing.T, release string) { checkOfflineSnapshot(t, unpack(t, release)) })
 	})
 	t.Run("killed", func(t *testing.T) {
-		eachKilled(t, func(t *testing.T, release string) {
+		eachReleaseWith(t, killedDataFile, func(t *testing.T, release string) {
 			checkOfflineSnapshot(t, unpackFile(t, filepath.Join(release, killedDataFile)))
 		})
 	})

@@ -2,7 +2,6 @@ package released
 
 import (
 	"bytes"
-	"cmp"
 	"flag"
 	"os"
 	"os/exec"
@@ -18,7 +17,6 @@ import (
 var (
 	otherProgram = flag.String("program", "", "run the ordinary examples on this program, instead of today's")
 	otherSource  = flag.String("source", "", "the checkout with the clients of -program")
-	lastColumn   = flag.String("last", "", "treat this release as the last one, such as format6")
 	onlyExamples = flag.String("only", "", "run only the ordinary examples whose names match this pattern")
 )
 
@@ -40,32 +38,27 @@ type exampleResult struct {
 	name, outcome, output string
 }
 
-// TestOrdinary runs the examples of ordinary use on today's program and on the releases that the table lists.
+// TestOrdinary runs the examples of ordinary use on today's program and on the last release.
 func TestOrdinary(t *testing.T) {
 	t.Parallel()
 	table := readOutcomes(t)
+	last := filepath.Base(lastRelease(t))
 	if *updateTable {
 		t.Cleanup(func() { table.write(t) })
 	}
 	t.Run(todayColumn, func(t *testing.T) {
 		build := testedBuild{program: *otherProgram, source: *otherSource}
-		build.last = cmp.Or(*lastColumn, filepath.Base(lastRelease(t)))
-		if !slices.Contains(table.columns, build.last) {
-			t.Fatalf("%s has no column %s, only %v", outcomesFile, build.last, table.columns)
-		}
+		build.last = last
 		if build.program == "" {
 			build.program = cluster.Binary(t)
 			build.column = todayColumn
 		}
 		testFamilies(t, table, build)
 	})
-	for _, release := range releasesWithOutcomes(t) {
-		column := filepath.Base(release)
-		t.Run(column, func(t *testing.T) {
-			skipInFirstTier(t)
-			testFamilies(t, table, testedBuild{program: programOf(t, release), source: sourceOf(t, release), column: column})
-		})
-	}
+	t.Run(last, func(t *testing.T) {
+		skipInFirstTier(t)
+		testFamilies(t, table, testedBuild{program: lastProgram(t), source: sourceOf(t, lastRelease(t)), column: last})
+	})
 }
 
 func skipInFirstTier(t *testing.T) {

@@ -12,8 +12,7 @@ import (
 )
 
 const (
-	outcomesFile        = "ordinary/outcomes.md"
-	firstOutcomesFormat = 6
+	outcomesFile = "ordinary/outcomes.md"
 
 	outcomeRight   = "right"
 	outcomeRefused = "refused"
@@ -21,16 +20,16 @@ const (
 	// outcomeVaries is written by hand, for a race in a release. Today's program must have one outcome.
 	outcomeVaries = "varies"
 
-	// The other columns are named after the directories of the releases.
+	// The other column is named after the directory of the last release.
 	exampleColumn = "example"
 	todayColumn   = "today"
 	noteColumn    = "note"
 )
 
-// outcomeTable says what each release makes of each ordinary example.
+// outcomeTable says what the last release and today's program make of each ordinary example.
 type outcomeTable struct {
 	introduction string
-	columns      []string // the releases, and then today
+	columns      []string // the last release, and then today
 	families     map[string]outcomeRows
 }
 
@@ -44,21 +43,20 @@ func (row outcomeRow) varies(column string) bool {
 	return column != todayColumn && row[column] == outcomeVaries
 }
 
-// exceptionLink matches a link to a section of the upgrade notes, whose text is a quotation from that section.
-var exceptionLink = regexp.MustCompile(`\[([^]]+)\]\((\.\./\.\./\.\./docs/upgrade/from-(\d+)\.md)#([\w-]+)\)`)
+// exceptionLink matches a link to a section of the changelog, whose text is a quotation from that section.
+var exceptionLink = regexp.MustCompile(`\[([^]]+)\]\((\.\./\.\./\.\./CHANGELOG\.md)#([\w-]+)\)`)
 
-// isRegression reports whether an outcome loses a right result of the release, and the notes on upgrading
-// from that release do not announce it.
-func (row outcomeRow) isRegression(release, outcome string) bool {
-	for _, link := range exceptionLink.FindAllStringSubmatch(row[noteColumn], -1) {
-		if "format"+link[3] == release {
-			return false
-		}
-	}
+// isLoss reports whether an outcome loses a right result of the release.
+func (row outcomeRow) isLoss(release, outcome string) bool {
 	return row[release] == outcomeRight && outcome != outcomeRight
 }
 
-func TestOnlyTheLastReleasesNotesExcuseARegression(t *testing.T) {
+// isRegression reports whether an outcome is a loss that the changelog does not announce.
+func (row outcomeRow) isRegression(release, outcome string) bool {
+	return row.isLoss(release, outcome) && !exceptionLink.MatchString(row[noteColumn])
+}
+
+func TestOnlyTheChangelogExcusesARegression(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		before, now, note string
@@ -68,11 +66,11 @@ func TestOnlyTheLastReleasesNotesExcuseARegression(t *testing.T) {
 		{outcomeRefused, outcomeWrong, "", false},
 		{outcomeRight, outcomeRefused, "", true},
 		{outcomeRight, outcomeWrong, "It has changed.", true},
-		{outcomeRight, outcomeWrong, "[It has changed](../../../docs/upgrade/from-6.md#prices)", true},
-		{outcomeRight, outcomeWrong, "[It has changed](../../../docs/upgrade/from-7.md#slurm)", false},
+		{outcomeRight, outcomeWrong, "[It has changed](../../../README.md#prices)", true},
+		{outcomeRight, outcomeWrong, "[It has changed](../../../CHANGELOG.md#v0100)", false},
 	} {
-		row := outcomeRow{"format7": test.before, noteColumn: test.note}
-		if got := row.isRegression("format7", test.now); got != test.want {
+		row := outcomeRow{"format9": test.before, noteColumn: test.note}
+		if got := row.isRegression("format9", test.now); got != test.want {
 			t.Errorf("%+v: got %t", test, got)
 		}
 	}
@@ -92,13 +90,17 @@ func TestOutcomesTable(t *testing.T) {
 				}
 			}
 			if row.isRegression(last, row[todayColumn]) {
-				t.Errorf("regression: %s was right at %s, and its note has no link to that release's upgrade notes", example, last)
+				t.Errorf("regression: %s was right at %s, and its note has no link to the changelog", example, last)
+			}
+			// A link that outlives its release would excuse the next loss.
+			if exceptionLink.MatchString(row[noteColumn]) && !row.isLoss(last, row[todayColumn]) {
+				t.Errorf("%s is no loss against %s, so its note must not link to the changelog", example, last)
 			}
 			if row[todayColumn] != outcomeRight && row[noteColumn] == "" {
 				t.Errorf("%s is not right today, and needs a note that says why", example)
 			}
 			for _, link := range exceptionLink.FindAllStringSubmatch(row[noteColumn], -1) {
-				quotation, page, anchor := link[1], link[2], link[4]
+				quotation, page, anchor := link[1], link[2], link[3]
 				if !strings.Contains(sectionText(t, filepath.Join("ordinary", page), anchor), quotation) {
 					t.Errorf("%s: %s#%s does not say %q", example, page, anchor, quotation)
 				}
@@ -131,11 +133,6 @@ func sectionText(t *testing.T, page, anchor string) string {
 	return ""
 }
 
-func releasesWithOutcomes(t *testing.T) []string {
-	t.Helper()
-	return slices.DeleteFunc(releases(t), func(release string) bool { return formatOf(t, release) < firstOutcomesFormat })
-}
-
 func readOutcomes(t *testing.T) *outcomeTable {
 	t.Helper()
 	content, err := os.ReadFile(outcomesFile)
@@ -144,10 +141,7 @@ func readOutcomes(t *testing.T) *outcomeTable {
 	}
 	sections := strings.Split(string(content), "\n## ")
 	table := &outcomeTable{introduction: sections[0], families: make(map[string]outcomeRows)}
-	for _, release := range releasesWithOutcomes(t) {
-		table.columns = append(table.columns, filepath.Base(release))
-	}
-	table.columns = append(table.columns, todayColumn)
+	table.columns = []string{filepath.Base(lastRelease(t)), todayColumn}
 	for _, section := range sections[1:] {
 		family, text, _ := strings.Cut(section, "\n")
 		table.families[family] = parseOutcomeRows(t, text)

@@ -3,7 +3,6 @@ package released
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"acquired/jepsen/cluster"
 )
@@ -39,21 +38,14 @@ var refusals = []string{
 	"request approve 99",
 }
 
-// TestRefusalsKeepTheAuditLogsAlike has a node of each release lead a mixed cluster. Today's nodes can
-// compare their audit logs only once all are upgraded, but a hash chain keeps any earlier difference.
+// TestRefusalsKeepTheAuditLogsAlike has the last release and today's program lead a mixed cluster in turn.
+// A refusal is hashed into the audit log, so both must word it alike.
 func TestRefusalsKeepTheAuditLogsAlike(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Program: programOf(t, lastRelease(t)), Configure: shareFiles})
+	c := cluster.Start(t, cluster.Options{Program: lastProgram(t), Configure: shareFiles})
 	x := terminal{cluster: c, program: cluster.Binary(t)}
 	for _, command := range setUpForRefusals {
 		x.must(t, "acquired "+command)
-	}
-	upgradeNode := func(id string) {
-		n := c.Node(id)
-		n.Stop()
-		n.Program = ""
-		n.Start()
-		n.WaitReady(time.Minute)
 	}
 	refuseAll := func() (answers []string) {
 		for _, command := range refusals {
@@ -70,7 +62,7 @@ func TestRefusalsKeepTheAuditLogsAlike(t *testing.T) {
 		return answers
 	}
 
-	upgradeNode("node1")
+	replaceProgram(c, x.program, "node1")
 	lead(t, c, "node2")
 	underOldLeader := refuseAll()
 	lead(t, c, "node1")
@@ -79,14 +71,10 @@ func TestRefusalsKeepTheAuditLogsAlike(t *testing.T) {
 			t.Errorf("%s under today's leader: got %q, want %q", refusals[i], answer, underOldLeader[i])
 		}
 	}
-	upgradeNode("node2")
-	upgradeNode("node3")
+	replaceProgram(c, x.program, "node2", "node3")
 	c.WantSameHash(c.Others()...)
 
 	c.Run("cluster", "upgrade")
-	before, after := underOldLeader[0], refuseAll()[0]
-	if !strings.Contains(before, "is asked for") || !strings.Contains(after, "insufficient funds") {
-		t.Errorf("%s: got %q before the upgrade and %q after it, want the words of each format", refusals[0], before, after)
-	}
+	refuseAll()
 	c.WantSameHash(c.Others()...)
 }

@@ -66,15 +66,6 @@ func TestEveryCommandIsFoundInTheSource(t *testing.T) {
 	}
 }
 
-// formatOf returns the format of a release, from the name of its directory.
-func formatOf(t *testing.T, release string) (format uint32) {
-	t.Helper()
-	if _, err := fmt.Sscanf(filepath.Base(release), "format%d", &format); err != nil {
-		t.Fatalf("%s: %v", release, err)
-	}
-	return format
-}
-
 var commandDefinition = regexp.MustCompile(`command\.Define\(&[\w.]+, "([a-z_.]+)"`)
 
 // forwardedReads are the reads that a follower passes to the leader with AskLeader. Their format is

@@ -81,7 +81,7 @@ submit_pausing() {
 
 remove_member() { as pi project member rm "$project" "$member"; }
 
-# add_queue NAME PRICE... does the work of queue create --price, which format 6 lacks.
+# add_queue NAME PRICE... creates a queue with these prices, to which members may submit.
 add_queue() {
 	local price
 	acquired resource create "$1"

@@ -23,7 +23,7 @@ is_healthy() {
 			([.nodes[] | select(.healthy and .suffrage == "voter" and .version != "" and .applied >= $index)] | length == 3)' status.json >/dev/null
 }
 
-# wait_until_caught_up does the work of cluster status --wait, which format 6 lacks.
+# wait_until_caught_up waits until all three voters are healthy and have applied the same writes.
 wait_until_caught_up() {
 	eventually is_healthy 0
 	eventually is_healthy "$(jq '[.nodes[].applied] | max' status.json)"
@@ -71,7 +71,7 @@ while_paused() (
 folder() { echo "/data/${PWD##*/}"; }
 
 # write NODE NAME creates a directory through a node, and records the acknowledgement.
-# An earlier attempt that timed out may have created it, and format 6 has no --if-not-exists.
+# An earlier attempt that timed out may have created it.
 write() {
 	at "$1" acl mkdir "$(folder)/$2" --parents || at "$1" acl ls "$(folder)/$2" || return
 	echo "$2" >>acknowledged
@@ -324,7 +324,7 @@ dpkg-deb --nocheck --build "$WORK/package" "$WORK/acquired.deb" >"$WORK/package.
 # how each ended. ./machine stands for /var/lib/acquired. The output of both goes to play.log.
 play() {
 	local ansible
-	ls "$SOURCE/cmd/acquired/packaging/ansible/roles" >&2 # format 6 has no role
+	ls "$SOURCE/cmd/acquired/packaging/ansible/roles" >&2
 	printf '%s\n' '[defaults]' 'interpreter_python = /usr/bin/python3' "remote_tmp = $PWD/tmp" \
 		"roles_path = $SOURCE/cmd/acquired/packaging/ansible/roles" '[connection]' 'pipelining = true' >ansible.cfg
 	cat >play.yaml <<-END

@@ -275,7 +275,7 @@ example simultaneous_orders_are_delivered_once
 
 # Checks with a limited key. Members may read all of /data, and the portal's key covers only /data/portal.
 
-# new_portal sets portal_key. Format 6 has no limited keys, so this cannot be part of the set-up.
+# new_portal sets portal_key.
 new_portal() {
 	acquired identity create "/workload/$EXAMPLE" --role /role/admin
 	portal_key=$(new_key "/workload/$EXAMPLE" --under /data/portal --under /user)
@@ -401,17 +401,15 @@ client_accepts() {
 example real_answers_are_valid client_accepts "$WORK/openapi.json" strict payments projects checks rules
 example answers_to_checks_are_valid client_accepts "$WORK/openapi.json" strict limited_checks
 
-# Clients that were generated from each release. To add one, run that release's `acquired agent --dev`, and then:
-#   curl http://localhost:7404/v1/openapi.json | xz -9 >testdata/openapi/formatN.json.xz
+# Clients that were generated from the last release. TestRecord saves its description.
 for description in "$testdata"/openapi/*.json.xz; do
 	release=$(basename "$description" .json.xz)
 	example "tolerant_${release}_client_accepts_all" client_accepts "$description" tolerant payments projects checks rules
-	for topic in payments projects checks rules; do
+	example "tolerant_${release}_client_accepts_limited_checks" client_accepts "$description" tolerant limited_checks
+	for topic in payments projects checks limited_checks rules; do
 		example "strict_${release}_client_accepts_$topic" client_accepts "$description" strict $topic
 	done
 done
-example strict_client_accepts_a_no_outside_the_limits client_accepts "$testdata/openapi/format7.json.xz" strict limited_checks
-example tolerant_client_accepts_a_no_outside_the_limits client_accepts "$testdata/openapi/format7.json.xz" tolerant limited_checks
 
 # A later release adds a field to every object of an answer. That is valid, but a wrong type is not.
 added_fields_are_valid() {

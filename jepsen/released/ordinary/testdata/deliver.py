@@ -30,8 +30,7 @@ def deliver(cluster: acquired.Client, customer: str, order: str, has_fee: bool) 
         if "repeated_step" in refusal.details:
             return "done"
         raise
-    # The client of format 6 returns a plain list.
-    return "done" if getattr(responses, "repeated", False) else "delivered"
+    return "done" if responses.repeated else "delivered"
 
 
 def main() -> None:

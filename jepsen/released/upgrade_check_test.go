@@ -1,0 +1,113 @@
+package released
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// openWithLastRelease starts the last release's agent on a recorded cluster, and returns today's command line.
+// Sites run `cluster upgrade --check` while their older nodes are still running.
+func openWithLastRelease(t *testing.T, release, file string) terminal {
+	t.Helper()
+	x := unpackCluster(t, filepath.Join(release, file))
+	x.with(lastProgramAt(t, packedAt(t, x.cluster.Dir))).start(x.node())
+	return x
+}
+
+// wantUpgradeNotes compares the topics of upgrade --check, and returns the commands of each.
+func (x terminal) wantUpgradeNotes(t *testing.T, want ...string) map[string][]string {
+	t.Helper()
+	var checked struct {
+		Notes []struct {
+			Topic    string
+			Commands []string
+		}
+	}
+	x.decode(t, "acquired cluster upgrade --check -o json", &checked)
+	var got []string
+	commands := make(map[string][]string)
+	for _, note := range checked.Notes {
+		got = append(got, note.Topic)
+		commands[note.Topic] = note.Commands
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("topics (-want +got):\n%s", diff)
+	}
+	return commands
+}
+
+// notesForSettings returns the topics that apply to the cluster of settingsFile.
+func notesForSettings(format uint32) []string {
+	const firstFormatWithDefaults = 7
+	if format < firstFormatWithDefaults {
+		return []string{"defaults"}
+	}
+	return nil
+}
+
+func TestUpgradeCheckHasNoNeedlessNotes(t *testing.T) {
+	eachReleaseWith(t, settingsFile, func(t *testing.T, release string) {
+		x := openWithLastRelease(t, release, settingsFile)
+		x.wantUpgradeNotes(t, notesForSettings(formatOf(t, release))...)
+		x.wantOutput(t, "acquired cluster upgrade", "runs an older release")
+	})
+}
+
+func TestUpgradeCheckNamesWhatApplies(t *testing.T) {
+	for _, site := range []struct {
+		format int
+		file   string
+		topics []string
+	}{
+		{3, "site-with-projects.tar.gz", []string{"auditor", "defaults", "work", "retention"}},
+		{4, "site-with-queue.tar.gz", []string{"defaults", "retention"}},
+		{4, "site-with-slurm.tar.gz", []string{"defaults", "slurm", "retention"}},
+		{5, "site-with-slurm.tar.gz", []string{"defaults"}},
+		{6, "site-with-slurm.tar.gz", []string{"defaults"}},
+		{7, "site-with-slurm.tar.gz", []string{"slurm-members"}},
+	} {
+		release := releaseOf(t, site.format)
+		t.Run(filepath.Base(release)+"/"+site.file, func(t *testing.T) {
+			t.Parallel()
+			openWithLastRelease(t, release, site.file).wantUpgradeNotes(t, site.topics...)
+		})
+	}
+}
+
+// TestCommandsOfUpgradeCheckRun opens a cluster of format 3 to which every note applies.
+func TestCommandsOfUpgradeCheckRun(t *testing.T) {
+	t.Parallel()
+	x := openWithLastRelease(t, releaseOf(t, 3), "site-with-everything.tar.gz")
+	topics := []string{"bills", "uploads", "job-scripts", "focus", "auditor", "defaults", "work", "slurm", "renewals", "retention"}
+	commands := x.wantUpgradeNotes(t, topics...)
+	if format := x.format(t); format != 3 {
+		t.Fatalf("the check left the cluster at format %d, want 3", format)
+	}
+
+	x.restart()
+	x.must(t, "acquired cluster upgrade")
+	delete(commands, "slurm") // it needs a Slurm
+	for _, topic := range topics {
+		for _, command := range commands[topic] {
+			x.must(t, command)
+		}
+	}
+	x.wantUpgradeNotes(t)
+}
+
+// TestUpgradeCheckNamesWrongScales opens a cluster in which format 6 has scaled this price wrongly.
+func TestUpgradeCheckNamesWrongScales(t *testing.T) {
+	t.Parallel()
+	const setPrice = "acquired price set bench '400 EUR per 8-hour day' --metric days --revenue /account/income"
+	x := openWithLastRelease(t, releaseOf(t, 6), "site-with-wrong-scale.tar.gz")
+	x.wantUpgradeNotes(t, "defaults", "prices")
+	x.wantOutput(t, "acquired cluster doctor 2>&1", "/resource/bench")
+
+	x.restart()
+	x.must(t, "acquired cluster upgrade")
+	x.wantOutput(t, "acquired cluster doctor 2>&1", "/resource/bench")
+	x.must(t, setPrice)
+	x.wantUpgradeNotes(t, "defaults")
+}
