@@ -6,13 +6,8 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// CapturePart pays an amount from the named hold to its payee. Unlike Capture, it keeps the rest
-// reserved.
-func CapturePart(tx *command.Tx, name string, amount money.Amount) error {
-	return CapturePartFor(tx, name, "", amount)
-}
-
-// CapturePartFor is CapturePart with a description.
+// CapturePartFor pays an amount from the named hold to its payee, with a description. Unlike Capture, it keeps the
+// rest reserved.
 func CapturePartFor(tx *command.Tx, name, description string, amount money.Amount) error {
 	h, ok := findHold(tx, name)
 	if !ok {

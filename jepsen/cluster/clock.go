@@ -19,22 +19,6 @@ type Clock struct {
 	file string
 }
 
-// StartWithClock starts the agent, which must not be running, with a clock of its own.
-func (n *Node) StartWithClock() *Clock {
-	n.t.Helper()
-	program, err := buildWithClock()
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	c := &Clock{n.t, filepath.Join(n.t.TempDir(), "clock")}
-	c.Set(0)
-	usual := n.Program
-	n.Program = program
-	n.Start("sh", "-c", `exec "$@" 9<"$0"`, c.file)
-	n.Program = usual
-	return c
-}
-
 // NewClock returns a clock, and a program for Options.Program that runs acquired on it.
 func NewClock(t testing.TB) (c *Clock, program string) {
 	t.Helper()

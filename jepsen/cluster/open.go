@@ -3,10 +3,8 @@ package cluster
 import (
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
-	"time"
 )
 
 // Open takes up a cluster that another program made in the folder, data and all,
@@ -40,15 +38,4 @@ func Open(t testing.TB, dir string) *Cluster {
 		}
 	}
 	return c
-}
-
-// Join makes one more node with the files of the cluster, starts it, and waits until
-// it can serve.
-func (c *Cluster) Join(id string) *Node {
-	c.t.Helper()
-	c.Run("cluster", "join", id, "--files", c.Dir, "--base-port", strconv.Itoa(FreePorts(c.t, 5)))
-	n := c.Add(id)
-	n.Start()
-	n.WaitReady(time.Minute)
-	return n
 }

@@ -35,19 +35,6 @@ func (n *Node) WaitLog(since int, text string, within time.Duration) (line strin
 	return line
 }
 
-// WaitFile waits until the data of the node has a file that matches the pattern,
-// as filepath.Glob has it.
-func (n *Node) WaitFile(pattern string, within time.Duration) {
-	n.t.Helper()
-	pattern = filepath.Join(n.DataDir(), pattern)
-	n.cluster.eventually(within, func(context.Context) string {
-		if files, err := filepath.Glob(pattern); err != nil || len(files) == 0 {
-			return fmt.Sprintf("%s has no file %s", n.ID, pattern)
-		}
-		return ""
-	})
-}
-
 // WantEnd waits until the agent ends by itself, which must be with the status,
 // and after a line, logged after so much of its log, that has the text. It gives
 // the line.

@@ -13,14 +13,10 @@ import (
 	"acquired/server/internal/atrest"
 )
 
-// Rewrite copies the live keys and values of a checkpoint into the new folder to. The checkpoint's own files also
-// hold overwritten and deleted values, until a compaction happens to reach them, but the copy does not. Rewrite
-// calls proceed between tables, and stops if it fails. After an error, the caller must remove both folders.
-func Rewrite(ctx context.Context, from, to string, proceed func() error) error {
-	return RewriteWithKey(ctx, from, to, nil, proceed)
-}
-
-// RewriteWithKey is Rewrite for a checkpoint that has a disk key. The copy gets the same key.
+// RewriteWithKey copies the live keys and values of a checkpoint into the new folder to, with the same disk key, which
+// may be nil. The checkpoint's own files also hold overwritten and deleted values, until a compaction happens to reach
+// them, but the copy does not. It calls proceed between tables, and stops if that fails. After an error, the caller
+// must remove both folders.
 func RewriteWithKey(ctx context.Context, from, to string, key *atrest.Key, proceed func() error) (err error) {
 	reading := copyOptions(key)
 	reading.ReadOnly = true

@@ -20,10 +20,7 @@ const (
 	minChoices = 10
 )
 
-// Check refuses a password that is too short, too long or predictable.
-func Check(password string) error { return CheckFor("", password) }
-
-// CheckFor is Check for the user with the name, which also counts as predictable.
+// CheckFor refuses a password that is too short, too long or predictable. The user's name counts as predictable.
 func CheckFor(name, password string) error {
 	if len(password) > Max {
 		return fault.Invalid.New("the password has %d bytes, over the limit of %d", len(password), Max)

@@ -37,12 +37,3 @@ func Rename(cmd *cobra.Command, from, to string) *cobra.Command {
 	cmd.Example = strings.ReplaceAll(cmd.Example, "acquired "+from, "acquired "+to)
 	return cmd
 }
-
-// Hide omits verbs from a noun's help after they have been given a better name. They keep working.
-//
-// Deprecated: acquired's own commands are marked as synonyms, which the reference also lists.
-func Hide(noun *cobra.Command, verbs ...string) {
-	for _, verb := range noun.Commands() {
-		verb.Hidden = verb.Hidden || slices.Contains(verbs, verb.Name())
-	}
-}
