@@ -164,8 +164,8 @@ func (t tally) addPosting(p *pb.Recharge, defaultNote string) {
 	t.add(r, p.Amount)
 }
 
-// addOlderFields takes the effects from older response fields. A cluster at format 5 does not report changes to debts,
-// and some older clusters do not report postings either.
+// addOlderFields takes the effects from older response fields. They add what the postings do not cover, or
+// replace the postings if the response has none.
 func (t tally) addOlderFields(res Response, hasPostings bool) {
 	switch res := res.(type) {
 	case *pb.ReassignResponse:

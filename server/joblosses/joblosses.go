@@ -10,8 +10,8 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// Of returns the worker's notes about the files of a job's latest run that were not stored. A worker or cluster at
-// format 8 provides no structured report, so Of then searches the tail of the job's log for the notes.
+// Of returns the worker's notes about the files of a job's latest run that were not stored. A run from before
+// format 9 has no structured report, so Of then searches the tail of the job's log for the notes.
 func Of(j *pb.JobDescription) []string {
 	if j.GetReport() != nil {
 		return j.Report.Losses
@@ -26,7 +26,7 @@ func Of(j *pb.JobDescription) []string {
 	return notes
 }
 
-// lossPhrases occur in the notes on lost files. Workers must keep them for clusters below format 9.
+// lossPhrases occur in the notes on lost files. They are in the stored logs of runs from before format 9.
 var lossPhrases = []string{
 	"not stored", "deleted with the scratch directory", "results are incomplete",
 	"stored no results", "nothing outside out/ is stored", "left out",

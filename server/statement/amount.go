@@ -10,8 +10,7 @@ import (
 )
 
 // RoundForDisplay rounds the exact costs in a usage report, a job or a list of jobs to the scale (the number of
-// decimals) of their asset. Other responses are already rounded. A cost stays exact if the node does not return the
-// scale, which is the case for a node of an older release.
+// decimals) of their asset. Other responses are already rounded. A cost stays exact if the scale cannot be read.
 func RoundForDisplay(ctx context.Context, ledger pb.LedgerClient, response proto.Message) {
 	assets := make(map[string]*pb.AssetResponse)
 	round := func(amount *string, code string) {

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 )
 
 // lineKinds is the order of a statement's lines.
@@ -20,9 +19,6 @@ func merge(pages iter.Seq2[*pb.UsageStatementResponse, error]) (*pb.UsageStateme
 	for page, err := range pages {
 		if err != nil {
 			return nil, err
-		}
-		if sum.whole != nil && sum.whole.FromPostings != page.FromPostings {
-			return nil, fault.Conflict.New("the pages of the statement do not match, because the cluster is being upgraded: try again")
 		}
 		sum.add(page)
 	}

@@ -3,16 +3,13 @@ package statement
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 )
 
 // A recharge is the amount that one account paid for one project's use of one resource in a month. A row without an
@@ -32,18 +29,9 @@ func (k rechargeKey) compare(other rechargeKey) int {
 		[]string{other.account, other.costCode, other.allocation, other.note, other.person, other.project, other.resource, other.asset})
 }
 
-// FetchRecharges returns what each account paid for a month's usage, followed by what is due. The zero
-// time is this month. Unless byProject is set, the rows of all projects and resources are added up.
-func FetchRecharges(ctx context.Context, usage pb.UsageClient, project string, month time.Time, byProject bool) (*pb.RechargesResponse, error) {
-	req := &pb.RechargesRequest{Project: project}
-	if !month.IsZero() {
-		req.MonthUnixNanos = month.UnixNano()
-	}
-	return FetchRechargesFor(ctx, usage, req, byProject)
-}
-
-// FetchRechargesFor is FetchRecharges for a request with filters. The rows of the final file, and those by
-// day or job, are never added up.
+// FetchRechargesFor returns what each account paid for a month's usage, followed by what is due. Unless byProject is
+// set, the rows of all projects and resources are added up. The rows of the final file, and those by day or job, never
+// are.
 func FetchRechargesFor(ctx context.Context, usage pb.UsageClient, req *pb.RechargesRequest, byProject bool) (*pb.RechargesResponse, error) {
 	var rows []*pb.Recharge
 	whole, err := readRecharges(ctx, usage, req, func(page []*pb.Recharge) { rows = append(rows, page...) })
@@ -51,11 +39,6 @@ func FetchRechargesFor(ctx context.Context, usage pb.UsageClient, req *pb.Rechar
 		return nil, err
 	}
 	whole.Rows = rows
-	if req.Final && len(whole.Rows) == 0 {
-		if err := checkKnowsFinal(ctx, usage, req); err != nil {
-			return nil, err
-		}
-	}
 	if req.Final {
 		slices.SortStableFunc(whole.Rows, comparePostings)
 	} else if req.By == "" {
@@ -73,9 +56,6 @@ func readRecharges(ctx context.Context, usage pb.UsageClient, req *pb.RechargesR
 		if err != nil {
 			return nil, err
 		}
-		if slices.ContainsFunc(page.Rows, func(r *pb.Recharge) bool { return wasIgnored(req, r) }) {
-			return nil, oldNodeError()
-		}
 		whole.Month, whole.Provisional = page.Month, whole.Provisional || page.Provisional
 		whole.ReadsAll = whole.ReadsAll || page.ReadsAll
 		take(page.Rows)
@@ -85,34 +65,6 @@ func readRecharges(ctx context.Context, usage pb.UsageClient, req *pb.RechargesR
 		month, _ := time.Parse(monthLayout, page.Month) // "this month" may end between two pages
 		req.MonthUnixNanos, req.Cursor = month.UnixNano(), page.Cursor
 	}
-}
-
-func oldNodeError() error {
-	return fault.Conflict.New("the node's release is too old to produce the final file, or to filter or split recharges: upgrade the cluster")
-}
-
-// checkKnowsFinal returns an error if the node is too old to produce the final file, because such a node's answer can
-// look like an empty file. It sends the invalid combination of Final and By, which a node refuses only if it knows both
-// fields.
-func checkKnowsFinal(ctx context.Context, usage pb.UsageClient, req *pb.RechargesRequest) error {
-	probe := &pb.RechargesRequest{Project: req.Project, MonthUnixNanos: req.MonthUnixNanos, Final: true, By: "day"}
-	_, err := usage.Recharges(ctx, probe)
-	switch {
-	case err == nil:
-		return oldNodeError()
-	case errors.Is(err, fault.Invalid):
-		return nil
-	}
-	return err
-}
-
-// wasIgnored reports whether a row shows that the node did not know a field of the request.
-func wasIgnored(req *pb.RechargesRequest, r *pb.Recharge) bool {
-	if req.By != "" && r.LastDay == "" && r.Reason == "" {
-		return true
-	}
-	return req.Final && r.Kind == "" || req.Account != "" && r.Account != req.Account ||
-		req.Allocation != "" && r.Allocation != strings.TrimLeft(req.Allocation, "0")
 }
 
 func keyOfRecharge(r *pb.Recharge) rechargeKey {

@@ -64,11 +64,9 @@ func resetFacts(v *visit, vs values) ([]field, error) {
 	switch {
 	case login == nil:
 		return nil, err
-	case login.Password.Directory && login.Status.GetResetRevokesLogins():
+	case login.Password.Directory:
 		return []field{{"Note", "Logins with two factors are revoked. Logins from before two-factor login was set up stay, and so do keys and the directory's password. " +
 			"To end all logins, also choose Log out everywhere."}}, nil
-	case login.Password.Directory:
-		return []field{{"Note", "Logins, keys and the directory's password stay. To end all logins, also choose Log out everywhere."}}, nil
 	}
 	return []field{{"Note", "The password is removed too, and the logins that were made with it are revoked. Keys stay. Set a new password afterwards."}}, nil
 }

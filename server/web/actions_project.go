@@ -209,8 +209,8 @@ func allocationAnswer(_ *visit, _ values, res proto.Message) (done string, warni
 	return "", warnings
 }
 
-// onlyExtend refuses a last day that would not extend the allocation. From format 4, it also sets OnlyExtend, so that a
-// request that waits for approval cannot shorten an allocation that was extended further in the meantime.
+// onlyExtend refuses a last day that would not extend the allocation. It also sets OnlyExtend, so that a request
+// that waits for approval cannot shorten an allocation that was extended further in the meantime.
 func onlyExtend(v *visit, m proto.Message) error {
 	req := m.(*pb.ChangeAllocationRequest)
 	a, err := v.allocationByID(req.Allocation)
@@ -220,9 +220,8 @@ func onlyExtend(v *visit, m proto.Message) error {
 	if end := cmp.Or(a.RenewsUntilUnixNanos, a.EndUnixNanos); req.EndUnixNanos <= end {
 		return fault.Invalid.New("the allocation already lasts until %s: choose a later day to extend it", lastDay(end)).With("field", "end")
 	}
-	policy, err := v.requestPolicy()
-	req.OnlyExtend = policy.GetSupported()
-	return err
+	req.OnlyExtend = true
+	return nil
 }
 
 func renewalDefaults(v *visit, vs values) (values, error) {

@@ -68,7 +68,7 @@ func contactValues(v *visit, vs values) (values, error) {
 // if the site offers a pool (an account that funds allocations), the inputs for a first allocation.
 func projectRequestInputs(v *visit) (inputs []input, err error) {
 	policy, err := v.poolPolicy()
-	if err != nil || !policy.Supported {
+	if err != nil {
 		return nil, err
 	}
 	inputs, err = fieldInputs(v)

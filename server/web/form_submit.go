@@ -223,10 +223,7 @@ func (f *form) ask(v *visit, req proto.Message) error {
 
 // once returns a context whose request id is the same whenever this copy of a form is submitted with
 // the same values. Passwords are left out, because request ids appear in the audit log.
-func (v *visit) once() context.Context { return v.onceFor("") }
-
-// onceFor is like once, for a form that makes several calls. step gives each call its own request id.
-func (v *visit) onceFor(step string) context.Context {
+func (v *visit) once() context.Context {
 	if v.PostFormValue("once") == "" {
 		return v.Context()
 	}
@@ -236,6 +233,6 @@ func (v *visit) onceFor(step string) context.Context {
 			public[name] = texts
 		}
 	}
-	sum := sha256.Sum256([]byte(step + v.URL.Path + "?" + public.Encode()))
+	sum := sha256.Sum256([]byte(v.URL.Path + "?" + public.Encode()))
 	return metadata.AppendToOutgoingContext(v.Context(), "acquired-request-id", "console-"+hex.EncodeToString(sum[:16]))
 }

@@ -94,7 +94,7 @@ func (h *health) checkConnectors(v *visit) error {
 // every project.
 func (h *health) pollConnectors(v *visit) error {
 	res, err := v.usage.SlurmJobs(v.Context(), &pb.SlurmJobsRequest{All: true, State: "running", Limit: 1})
-	if err != nil { // at an older format, or without a leader
+	if err != nil { // without a leader, for example
 		return h.checkConnectors(v)
 	}
 	for _, queue := range res.Queues {

@@ -42,7 +42,7 @@ func (s *site) loginCookieOf(r *http.Request) string {
 			return name
 		}
 	}
-	return loginCookie // a login that started below format 4 has no tag in its cookie's name
+	return loginCookie // the request names no login of this browser
 }
 
 // startedLogin reads the login cookie.

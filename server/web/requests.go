@@ -42,8 +42,6 @@ type requestPage struct {
 	// Asked and Approved are the requested and approved amounts, with their unit. Asked is empty if the approver cannot
 	// change the amount.
 	Asked, Approved string
-	// Amends reports whether the cluster supports changed approvals and comments.
-	Amends bool
 	// URL is that of an approved public link.
 	URL string
 }
@@ -86,11 +84,7 @@ func showRequest(v *visit, status int, refusal string, typed url.Values) error {
 	if page.URL, err = v.approvedLink(r); err != nil {
 		return err
 	}
-	policy, err := v.requestPolicy()
-	if err != nil {
-		return err
-	}
-	page.Amends, page.Asked, page.Approved = policy.Supported, v.sayAmount(r, r.Amount), v.sayAmount(r, r.ApprovedAmount)
+	page.Asked, page.Approved = v.sayAmount(r, r.Amount), v.sayAmount(r, r.ApprovedAmount)
 	if command, err := r.Message.UnmarshalNew(); err == nil && r.State == "open" {
 		if err := page.describeMoney(v, command); err != nil {
 			return err
