@@ -54,7 +54,7 @@ func listQuotasCommand(g *cli.Globals) *cobra.Command {
 
 // exportedQuotas returns the total quotas of the named project, including defaults from parent projects. If no
 // project is named, it returns the quotas that are in use in any project. It returns none if the export fails,
-// because the list must also work for callers who may not export, and with older nodes.
+// because the list must also work for callers who may not export.
 func exportedQuotas(ctx context.Context, g *cli.Globals, req *pb.LimitsRequest) (exported []*pb.ClaimLimit) {
 	c, err := g.Connect(ctx)
 	if err != nil {

@@ -63,8 +63,6 @@ type Verb struct {
 	// Foresee, if set, is called before a write, for messages that depend on the previous state. If the write
 	// succeeds, a non-empty says replaces Says, and the warning is printed.
 	Foresee func(ctx context.Context, c *client.Client, request proto.Message) (says, warning string)
-	// CheckPage, if set, checks the response, or each page of it, before anything is printed.
-	CheckPage func(page proto.Message) error
 	// Verify, if set, is called after the response is printed. It returns an error if the response reports a
 	// problem.
 	Verify func(answer proto.Message) error
@@ -115,7 +113,7 @@ func (v Verb) With(g *Globals, filled proto.Message) *cobra.Command {
 				ctx = client.WithRequestID(ctx, requestID.Resolve())
 			}
 			err := list.gather(request, response, func(page proto.Message) error {
-				return v.invoke(ctx, c, request.Interface(), page)
+				return c.Invoke(ctx, v.Method, request.Interface(), page)
 			})
 			if err == nil {
 				warnings = append(warnings, earlyWarning)
@@ -160,14 +158,6 @@ func (v Verb) warningsAfter(ctx context.Context, c *client.Client, request, resp
 		warnings = append(warnings, v.MoreWarnings(ctx, c, request, response)...)
 	}
 	return warnings
-}
-
-// invoke makes one call, and checks its response with CheckPage.
-func (v Verb) invoke(ctx context.Context, c *client.Client, request, page proto.Message) error {
-	if err := c.Invoke(ctx, v.Method, request, page); err != nil || v.CheckPage == nil {
-		return err
-	}
-	return v.CheckPage(page)
 }
 
 // Fill builds a command that sets the message's fields from its arguments and flags, and then calls do.

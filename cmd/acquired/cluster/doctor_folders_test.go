@@ -141,8 +141,7 @@ func TestDoctorLeavesAForeignFolderAlone(t *testing.T) {
 	})
 }
 
-// An older node sends only the text, and an older doctor reads only that.
-func TestReadOnlyStoreIsRecognizedByFieldAndByText(t *testing.T) {
+func TestReadOnlyStoreIsMarked(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := startFolderSite(t, 1)
@@ -151,10 +150,7 @@ func TestReadOnlyStoreIsRecognizedByFieldAndByText(t *testing.T) {
 			if err != nil || len(paused) != 1 {
 				t.Fatalf("%s: got %v, %v; want one store", what, paused, err)
 			}
-			onlyField := &pb.PausedPart{Name: paused[0].Name, ReadOnly: paused[0].ReadOnly}
-			onlyText := &pb.PausedPart{Name: paused[0].Name, Problem: paused[0].Problem}
-			s.wantEqual(what+", by field", isReadOnlyStore(onlyField), want)
-			s.wantEqual(what+", by text", isReadOnlyStore(onlyText), want)
+			s.wantEqual(what, paused[0].GetReadOnly(), want)
 		}
 		const marker = "shared/main/acquired.json"
 		s.write(marker, `{"cluster": "other", "owner": "other"}`)

@@ -124,7 +124,7 @@ at another site, and you can rebuild the cluster from it when all other nodes ar
 	cmd.Flags().StringVar(&flags.files, "files", "", "the directory that cluster init created")
 	cmd.Flags().StringVar(&flags.host, "host", "127.0.0.1", "host name or address on which the node listens and is reached")
 	cmd.Flags().IntVar(&flags.basePort, "base-port", 0, "first port of the node (default: ten above the last node on that host)")
-	cmd.Flags().BoolVar(&flags.standby, "standby", false, "add a member that never votes, for another site; requires format 4")
+	cmd.Flags().BoolVar(&flags.standby, "standby", false, "add a member that never votes, for another site")
 	cmd.Flags().BoolVar(&flags.ifNotExists, "if-not-exists", false, "succeed if DIR already has this node at this address, and never readmit it")
 	return cmd
 }

@@ -49,12 +49,8 @@ func (n *newNode) keptLogs() (all []*pb.KeptLog) {
 	}
 	for _, member := range n.members {
 		kept := member.keptLog
-		omitsDuration := kept != nil && kept.KeepNanos == 0
-		if omitsDuration || !member.complete {
+		if !member.complete {
 			kept = n.storedKeptLog(member.node)
-		}
-		if omitsDuration && kept == nil {
-			n.warn("check limits.keep_log in the new agent.yaml: node %s keeps its log, but runs an older release that does not report for how long", member.node)
 		}
 		all = append(all, kept)
 	}

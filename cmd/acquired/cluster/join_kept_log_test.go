@@ -15,7 +15,6 @@ func TestJoinCopiesKeepLog(t *testing.T) {
 	reported := func(keep time.Duration, size uint64) *pb.KeptLog {
 		return &pb.KeptLog{KeepNanos: keep.Nanoseconds(), KeepBytes: size}
 	}
-	olderRelease := &pb.KeptLog{FirstIndex: 1}
 	for name, test := range map[string]struct {
 		reports [3]*pb.KeptLog
 		// stored is limits.keep_log of node3 in the folder.
@@ -31,11 +30,9 @@ func TestJoinCopiesKeepLog(t *testing.T) {
 			reports: [3]*pb.KeptLog{reported(time.Hour, 4<<30), reported(90*time.Minute, 1<<30), reported(90*time.Minute, 2<<30)},
 			want:    limitsConfig{KeepLog: "1h30m0s", KeepLogBytes: 2 << 30},
 		},
-		"the folder is out of date":       {stored: "2d"},
-		"its node is down":                {stored: "2d", node3IsDown: true, want: limitsConfig{KeepLog: "48h"}, warning: "node3 did not report"},
-		"the cluster is down":             {stored: "2d", allAreDown: true, want: limitsConfig{KeepLog: "48h"}, warning: "other nodes' directories"},
-		"an older release":                {reports: [3]*pb.KeptLog{2: olderRelease}, stored: "2d", want: limitsConfig{KeepLog: "48h"}},
-		"an older release, set elsewhere": {reports: [3]*pb.KeptLog{2: olderRelease}, warning: "node3 keeps its log"},
+		"the folder is out of date": {stored: "2d"},
+		"its node is down":          {stored: "2d", node3IsDown: true, want: limitsConfig{KeepLog: "48h"}, warning: "node3 did not report"},
+		"the cluster is down":       {stored: "2d", allAreDown: true, want: limitsConfig{KeepLog: "48h"}, warning: "other nodes' directories"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newTestFolder(t)

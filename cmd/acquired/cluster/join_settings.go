@@ -128,7 +128,7 @@ func (n *newNode) sourceProfiles() []profile {
 		if p.complete {
 			sources = append(sources, p)
 		} else {
-			n.warn("%s did not report its settings: it is down, runs an older release, or refuses this context", p.node)
+			n.warn("%s did not report its settings: it is down, or refuses this context", p.node)
 		}
 	}
 	if len(sources) == 0 {

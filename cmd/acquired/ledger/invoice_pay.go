@@ -18,7 +18,7 @@ import (
 )
 
 const unsavedReceiptWarning = `warning: the payment was made, so do not repeat it, but its receipt was not saved: %v
-Nodes of earlier releases have no such receipts. To get it later: acquired ledger receipt show %s --save FILE
+To get it later: acquired ledger receipt show %s --save FILE
 `
 
 // invoicePayment holds the arguments and flags of "invoice pay".

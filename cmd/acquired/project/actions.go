@@ -179,7 +179,7 @@ error, and are fields in JSON. The exit status is 0 for both yes and no.`,
 }
 
 // printReasons prints the reason for each answer of "project may". The reasons are kept out of the table because
-// scripts read its last column. An older node sends no reasons.
+// scripts read its last column.
 func printReasons(w io.Writer, res *pb.MayResponse) {
 	note := func(subject, reason string) {
 		if reason != "" {

@@ -88,11 +88,7 @@ for standard input; only its public key is used. To create the key too, use proj
 }
 
 func printCertificate(w io.Writer, answer proto.Message) {
-	a := answer.(*pb.IssueCertificateResponse)
-	io.WriteString(w, a.Certificate)
-	if _, chain := pem.Decode([]byte(a.Certificate)); len(chain) == 0 {
-		io.WriteString(w, a.Authorities) // older nodes return the chain here
-	}
+	io.WriteString(w, answer.(*pb.IssueCertificateResponse).Certificate)
 }
 
 func certificateCommands(g *cli.Globals) []*cobra.Command {

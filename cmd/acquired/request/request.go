@@ -218,7 +218,7 @@ func printRequests(w io.Writer, answer proto.Message) {
 
 // headline returns as much of the summary as fits into a row, and marks what is left out.
 func headline(r *pb.AskedCommand) string {
-	if len(r.Summary) == 0 { // the node runs an older release
+	if len(r.Summary) == 0 { // the node cannot decode the stored command
 		return r.Command
 	}
 	const most = 160

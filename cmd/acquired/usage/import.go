@@ -142,9 +142,7 @@ func importFile(cmd *cobra.Command, g *cli.Globals, name string, f *importFlags)
 		if err := im.prepare(ctx, c); err != nil {
 			return nil, cli.HintVisible(err)
 		}
-		if err := im.chooseLabel(ctx, c, title); err != nil {
-			return nil, cli.HintVisible(err)
-		}
+		im.chooseLabel(title)
 		if stopped = im.run(ctx, c, in); stopped != nil {
 			stopped = fmt.Errorf("%s: %w", title, stopped)
 		}

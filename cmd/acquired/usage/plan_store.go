@@ -95,8 +95,7 @@ func storePlan(ctx context.Context, cmd *cobra.Command, c *client.Client, plan *
 	var res *pb.PutPlanResponse
 	var err error
 	switch {
-	// pricing.Put retries without ReplaceUnused on an older cluster. A request for approval stores a single call and
-	// cannot retry, so it uses the form that every cluster accepts.
+	// A request for approval stores a single call, which always adds a version.
 	case cli.IsAsking(ctx):
 		res, err = c.Usage.PutPlan(ctx, &pb.PutPlanRequest{Plan: plan.UsagePlan})
 	case pricing.IsTier(plan.Resource) && plan.Name == pricing.DrivePlan:

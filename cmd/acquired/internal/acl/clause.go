@@ -206,9 +206,6 @@ func (w *clauseWriter) put(g *cli.Globals, cmd *cobra.Command, path string, writ
 		}
 		replaced := findClause(described, written.Unique)
 		keepsMark := clause.IsDefault == nil && replaced.GetClause().GetIsDefault()
-		if !clause.GetIsDefault() && !replaced.GetClause().GetIsDefault() {
-			clause.IsDefault = nil // a cluster of an earlier format refuses the field
-		}
 		change := ChangesOf(AnnotateChange(path, written, int64(replaced.GetVersion())))
 		change.Force = w.force
 		warnOfGrantsAbove(ctx, c, cmd, change.Changes)

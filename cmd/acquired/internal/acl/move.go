@@ -62,7 +62,7 @@ two-person rule or a required security level.`,
 	return cmd
 }
 
-// parseMove sets the parent only if it changes, so that a cluster of an earlier format accepts a rename.
+// parseMove sets the parent only if it changes.
 func parseMove(from, to string) (*pb.MoveNode, error) {
 	if !strings.Contains(to, "/") {
 		return &pb.MoveNode{Path: from, Name: to}, nil

@@ -70,7 +70,7 @@ func (at position) after(page *pb.AuditResponse) (next position, warnings []stri
 }
 
 // chainSuffix names the file with the whole position. The cursor file has only the cursor, because
-// scripts and older releases read it.
+// scripts read it.
 const chainSuffix = ".chain"
 
 // load continues where an earlier run ended.

@@ -129,7 +129,7 @@ func (x *Correction) preview(ctx context.Context, c *client.Client) (*result, er
 
 // previewWithQuery previews a correction with PreviewQuery, and uses a dry run only to add the payments and refunds.
 // The query is preferred because it lists all bills of a large correction. Without --dry-run, a failure of the dry run
-// is only noted, so the preview also works with a read-only credential or on an older cluster.
+// is only noted, so the preview also works with a read-only credential.
 func (x *Correction) previewWithQuery(ctx context.Context, c *client.Client) (*result, error) {
 	res := correction.NewResponse(x.PreviewQuery)
 	if err := c.Invoke(ctx, x.PreviewQuery, x.Request, res); err != nil {

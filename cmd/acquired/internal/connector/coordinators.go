@@ -32,14 +32,13 @@ func (p *project) isManagedBy(user string) bool {
 	return p != nil && slices.ContainsFunc(p.Managers, func(name string) bool { return strings.EqualFold(name, user) })
 }
 
-// mustNotCoordinate reports whether a user is blocked for having left the project, and does not manage it. It returns
-// false if the cluster is too old to name the managers.
+// mustNotCoordinate reports whether a user is blocked for having left the project, and does not manage it.
 func (r *round) mustNotCoordinate(user *association) bool {
 	o := r.saved.originals[user.key]
 	isBlocked := o.hasBlock() && o.held != heldBlock && r.layout.wishFor(user) == wantBlocked
 	p := r.layout.owners[user.key.account]
 	hasLeft := p != nil && p.Barred == "" && !p.isManagedBy(user.key.user) // a closed project also blocks its members
-	return isBlocked && hasLeft && r.firstPage.GetHasManagers()
+	return isBlocked && hasLeft
 }
 
 // uncheckedLeavers returns one association of each blocked user who may be a coordinator. Slurm is slow to list

@@ -12,5 +12,5 @@
 //   - Saving and restoring the site's settings: saved.go, release*.go.
 //   - Checking a site: check*.go, price.go.
 //   - Queries for the importers: account_list.go, association_ids.go, original_limits.go, uncharged.go.
-//   - Clusters of older formats: format*.go.
+//   - What the connectors of older releases left in Slurm: format*.go.
 package connector

@@ -51,8 +51,8 @@ func (p *Progress) ChargedUntil() time.Time {
 	return later(time.Unix(0, p.roster.Position.SinceUnixNanos), p.Position().Add(-incompleteFor))
 }
 
-// CanStart reports whether StartAt is possible: Read has succeeded, the format is 5 or later, and no round has run.
-func (p *Progress) CanStart() bool { return p.roster.GetModeAccepted() && !p.HasRun() }
+// CanStart reports whether StartAt is possible: Read has succeeded, and no round has run.
+func (p *Progress) CanStart() bool { return p.roster != nil && !p.HasRun() }
 
 // StartAt makes the connector's first round charge the jobs that end at or after since. It does nothing if that round
 // has begun meanwhile. cluster is Slurm's ClusterName, or empty if it is unknown.

@@ -17,11 +17,7 @@ func Describe(d *pb.DriveInfo) string {
 	if s.GetPaidUntilUnixNanos() == 0 {
 		return ""
 	}
-	amount := "the price" // clusters below format 6 do not return it
-	if d.Asset != "" {
-		amount = d.ReservedAmount + " " + d.Asset
-	}
 	payer := cmp.Or(s.Payer, "the funds of "+d.Project)
 	until := time.Unix(0, s.PaidUntilUnixNanos).UTC().Format(time.RFC3339)
-	return fmt.Sprintf("reserved %s from %s for %s until %s", amount, payer, textfile.FormatSize(s.GetSizeBytes()), until)
+	return fmt.Sprintf("reserved %s %s from %s for %s until %s", d.ReservedAmount, d.Asset, payer, textfile.FormatSize(s.GetSizeBytes()), until)
 }

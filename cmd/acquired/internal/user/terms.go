@@ -115,8 +115,8 @@ func accept(cmd *cobra.Command, c *client.Client, terms *pb.TermsResponse) (inde
 }
 
 // AskAtLogin asks a user who has just logged in to accept the terms of use, if that is pending. Without a terminal it
-// only prints a reminder, so that new terms do not break scripts. An error from the lookup is ignored, because an older
-// cluster has no terms and answers with an error.
+// only prints a reminder, so that new terms do not break scripts. An error from the lookup is ignored, because the
+// login itself has succeeded.
 func AskAtLogin(cmd *cobra.Command, c *client.Client) error {
 	terms, _ := c.People.Terms(cmd.Context(), &pb.TermsRequest{})
 	switch {

@@ -73,7 +73,7 @@ func checkLevels(t *work.Task) error {
 	for _, input := range t.Inputs {
 		levels, err := project.ParseLevels(input.Levels)
 		if err != nil || folderErr != nil || input.Levels == "" || t.Results.Levels == "" {
-			return fmt.Errorf("the cluster did not report the security levels of %s and the output folder: its nodes may need an upgrade", input.Path)
+			return fmt.Errorf("the cluster did not report the security levels of %s and the output folder", input.Path)
 		}
 		if !folder.Reaches(levels) {
 			return fmt.Errorf("the input %s has higher security levels (%s) than the output folder (%s)", input.Path, levels, folder)

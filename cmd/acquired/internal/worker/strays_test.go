@@ -9,7 +9,6 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// The nodes of earlier releases report no levels.
 func TestLevelsDecideWhetherStraysAreStored(t *testing.T) {
 	t.Parallel()
 	const stored, higher, unknown = "stored, because the job left", "has higher security levels", "did not report"

@@ -139,7 +139,7 @@ func (s *scaler) announce(ctx context.Context, now time.Time) {
 	}
 	s.announced = now
 	_, err := s.client.Job.AnnounceScaler(ctx, &pb.AnnounceScalerRequest{Queue: s.Queue, Name: s.Name, LeaseSeconds: uint64(3 * max(announceEvery, min(s.Interval, time.Hour)) / time.Second)})
-	// Other errors need no warning: the round reports an outage, and below format 4 the broker ignores scalers.
+	// Other errors need no warning: the round reports an outage.
 	if errors.Is(err, fault.Exhausted) {
 		s.Log.WarnContext(ctx, "cannot tell the broker of this scaler", "error", err)
 	}

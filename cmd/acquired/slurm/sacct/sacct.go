@@ -35,7 +35,7 @@ type Run struct {
 	// Inexact, if not empty, says why the connector may know this run by another ID.
 	Inexact string
 	// Task is the JobID of an array task (12_3) or of a component of a heterogeneous job (12+1), or empty.
-	// Record leaves it out, because a cluster below format 5 refuses a record with a SlurmTask.
+	// Record leaves it out.
 	Task string
 
 	Cluster, Account, User, Partition, QOS string
