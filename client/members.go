@@ -18,7 +18,7 @@ import (
 )
 
 // A client discovers the cluster's members by adding a header to ordinary calls, and the node lists them in
-// its response header. Older releases ignore the request. failover.go explains how the addresses are used.
+// its response header. failover.go explains how the addresses are used.
 
 const (
 	// askMembersEvery is how long after a report of the members a busy client asks again.

@@ -92,8 +92,8 @@ func NewTransaction(conn grpc.ClientConnInterface) *Transaction {
 // both calls use the same [WithRequestID].
 //
 // Some steps, such as transfers, have a permanent id, by which the cluster recognizes a step that has run
-// before. From cluster format 7 on, once a transaction contains such a repeated step, only steps with new ids
-// can take effect. If no step has a new id, Commit has one of two results:
+// before. Once a transaction contains such a repeated step, only steps with new ids can take effect.
+// If no step has a new id, Commit has one of two results:
 //
 //   - It succeeds without doing anything new, and [Transaction.Repeated] returns true.
 //   - It fails, and the fault has the detail "repeated_step". The exception is a refused step that has a

@@ -16,7 +16,7 @@ import (
 // MaxList is how many people one call can add in every cluster. It adds them all, or none.
 const MaxList = 1000
 
-// maxEntries is how many people a list may have. A cluster accepts that many from format 5.
+// maxEntries is how many people a list may have.
 const maxEntries = 2000
 
 // An Entry is one person of a list.

@@ -85,7 +85,7 @@ func (s *Service) abandon(ctx context.Context, req *pb.ReserveRequest) error {
 		return nil
 	}
 	// An order without an idempotency key cannot be shared with or retried by another request. A plain release is
-	// therefore enough, and also works on older clusters.
+	// therefore enough.
 	end := &pb.FinishRequest{Id: res.Sale.Id}
 	if req.Id != "" {
 		requestID, _ := client.RequestID(ctx)

@@ -10,11 +10,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
 	"acquired/client/service"
-	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
@@ -22,18 +20,12 @@ import (
 type network struct {
 	isDown     atomic.Bool
 	holdsCalls bool
-	// isOld drops the fields that the release with format 5 does not know.
-	isOld    bool
-	finishes atomic.Int32
 	// held has the first call that was held back.
 	held   chan func() error
 	onLoss func()
 }
 
 func (n *network) intercept(ctx context.Context, method string, req, res any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
-	if batch, ok := req.(*pb.BatchRequest); ok && n.isOld {
-		n.dropAbandon(batch)
-	}
 	if !n.isDown.Load() {
 		return invoke(ctx, method, req, res, conn, options...)
 	}
@@ -49,17 +41,6 @@ func (n *network) intercept(ctx context.Context, method string, req, res any, co
 	_ = invoke(ctx, sent, req, res, conn, options...)
 	n.onLoss()
 	return status.Error(codes.Unavailable, "the network is down")
-}
-
-func (n *network) dropAbandon(batch *pb.BatchRequest) {
-	for _, call := range batch.Calls {
-		finish := new(pb.FinishRequest)
-		if call.Command == "usage.finish" && proto.Unmarshal(call.Body, finish) == nil {
-			finish.Abandon = nil
-			call.Body, _ = proto.Marshal(finish)
-			n.finishes.Add(1)
-		}
-	}
 }
 
 func (s *shop) useBadNetwork(holdsCalls bool) *network {
@@ -196,22 +177,6 @@ func TestCleanupSparesTheCallersRequestID(t *testing.T) {
 		s.reserve(ctx)
 		s.wantFunds("0.00", "1.00")
 	})
-}
-
-func TestCleanupOnAnOlderClusterAllowsARetry(t *testing.T) {
-	for _, id := range []string{"", "order"} {
-		withShop(t, func(t *testing.T, s *shop) {
-			n := s.useBadNetwork(false)
-			s.order.ID, n.isOld = id, true
-			s.loseReserve(t.Context(), n)
-			n.restore()
-			if got := n.finishes.Load(); got != 1 {
-				t.Errorf("order %q: got %d calls of Finish, want 1", id, got)
-			}
-			s.reserve(t.Context())
-			s.wantFunds("0.00", "1.00")
-		})
-	}
 }
 
 func TestCloseAfterALostCall(t *testing.T) {

@@ -28,9 +28,6 @@ func (s *Service) OpenSales(ctx context.Context, orderID string) ([]*pb.Sale, er
 			return nil, err
 		}
 		for _, sale := range page.Sales {
-			if sale.GetOrder() != orderID { // an older node ignores the filter
-				return nil, fault.Unserved(fault.Definite, "the node's release cannot find a sale by its order: upgrade all nodes")
-			}
 			if sale.Resource == s.resource {
 				found = append(found, sale)
 			}

@@ -85,8 +85,7 @@ func follow(ctx context.Context, c *client.Client, path string, principals []str
 		for _, e := range news.Events {
 			fmt.Println(e.Index, e.What, e.Path, e.Tag)
 		}
-		// A node of an older release leaves the field unset, and cannot say that nothing has changed.
-		if news.CheckAgain == nil || *news.CheckAgain {
+		if news.GetCheckAgain() {
 			if err = check(ctx, c, path, principals); err != nil {
 				break
 			}

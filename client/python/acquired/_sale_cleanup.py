@@ -74,5 +74,5 @@ def _abandon(usage: UsageService, order: dict[str, Any], timeout: float) -> None
     assert response.sale is not None
     if order["id"]:
         usage.finish(abandon=types.AbandonedOrder(sale=response.sale.id, request_id=order["idempotency_key"]), timeout=timeout)
-    else:  # Nobody can share or retry it. So a release will do, which older clusters have too.
+    else:  # Nobody can share or retry it. So a release will do.
         usage.finish(id=response.sale.id, timeout=timeout)
