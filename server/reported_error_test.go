@@ -48,8 +48,7 @@ func TestLostQuorumIsReportedInsteadOfADialError(t *testing.T) {
 	})
 }
 
-// An older node sends only the text, and an older client reads only that.
-func TestUnknownCommandIsRecognizedByDetailAndByText(t *testing.T) {
+func TestUnknownCommandIsRecognizedByDetail(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := servertest.Start(t, servertest.Options{Nodes: 1}).Operator()
@@ -59,11 +58,9 @@ func TestUnknownCommandIsRecognizedByDetailAndByText(t *testing.T) {
 			t.Fatal(err)
 		}
 		refusal := res.Answers[0].Fault
-		kind := fault.Kind(refusal.GetKind())
-		for _, part := range []*fault.Fault{{Kind: kind, Message: refusal.GetMessage()}, {Kind: kind, Details: refusal.GetDetails()}} {
-			if !fault.IsUnknownCommand(part) {
-				t.Errorf("%#v is not recognized", part)
-			}
+		withoutText := &fault.Fault{Kind: fault.Kind(refusal.GetKind()), Details: refusal.GetDetails()}
+		if !fault.IsOlderRelease(withoutText) {
+			t.Errorf("%#v is not recognized", withoutText)
 		}
 	})
 }

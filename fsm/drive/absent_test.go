@@ -10,8 +10,7 @@ import (
 	"acquired/proto/fault"
 )
 
-// An older node sends only the text, and an older command line reads only that.
-func TestAbsenceIsRecognizedByDetailAndByText(t *testing.T) {
+func TestAbsenceIsRecognizedByDetail(t *testing.T) {
 	for _, format := range []uint32{8, 9} {
 		w := newWorldOfFormat(t, format)
 		w.put(w.rosa, run7+"/secret", "x")
@@ -36,10 +35,6 @@ func wantAbsence(t *testing.T, what string, err error, hasDetail bool) {
 	f, ok := errors.AsType[*fault.Fault](err)
 	if !ok {
 		t.Fatalf("%s: got %v, want a fault", what, err)
-	}
-	onlyText := &fault.Fault{Kind: f.Kind, Message: f.Message, Details: map[string]string{"path": f.Details["path"]}}
-	if !fault.IsAbsentFile(onlyText) {
-		t.Errorf("%s: the text %q is not recognized", what, f.Message)
 	}
 	if got := fault.IsAbsentFile(f.WithMessage("other words")); got != hasDetail {
 		t.Errorf("%s: the details %v are recognized: got %t, want %t", what, f.Details, got, hasDetail)

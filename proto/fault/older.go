@@ -26,36 +26,18 @@ func IsOlderFormat(err error) bool {
 // IsOlderRelease reports whether a node refused a call because its release does not know the call or
 // one of its fields. Only writes are refused for a field: a node ignores unknown fields of a read.
 func IsOlderRelease(err error) bool {
-	if hasDetail(err, "unknown_call") { // set by the Go client
+	if hasDetail(err, "unknown_call") || hasDetail(err, "unknown_command") { // the Go client sets the first
 		return true
 	}
-	isUnknownField := strings.Contains(messageOf(err, Invalid), "fields that this release does not know")
-	return IsUnknownCommand(err) || isUnknownField
-}
-
-// Up to format 8, the next two refusals have no detail, so only their message identifies them.
-
-// IsUnknownCommand reports whether a node refused a write because its release lacks the command.
-func IsUnknownCommand(err error) bool {
-	return hasDetail(err, "unknown_command") || strings.HasPrefix(messageOf(err, Invalid), `no command "`)
+	// The refusal of an unknown field has no detail, so only its message identifies it.
+	f, ok := errors.AsType[*Fault](err)
+	return ok && f.Kind == Invalid && strings.Contains(f.Message, "fields that this release does not know")
 }
 
 // IsAbsentFile reports whether a drive has nothing that the caller can see at the path in the detail
 // "path". It is false for other causes of NotFound, such as the limits of an access key.
 func IsAbsentFile(err error) bool {
-	f, ok := errors.AsType[*Fault](err)
-	if !ok || f.Details["path"] == "" {
-		return false
-	}
-	return hasDetail(err, "absent_file") || strings.HasSuffix(messageOf(err, NotFound), "nothing at "+f.Details["path"])
-}
-
-// messageOf returns the message of a fault of the kind, and "" for any other error.
-func messageOf(err error, kind Kind) string {
-	if f, ok := errors.AsType[*Fault](err); ok && f.Kind == kind {
-		return f.Message
-	}
-	return ""
+	return hasDetail(err, "absent_file")
 }
 
 func hasDetail(err error, key string) bool {

@@ -20,7 +20,7 @@ func TestRefusalsOfOlderClusters(t *testing.T) {
 		"node that may be behind":  {behind, answers{olderFormat: true}},
 		"cluster of an old format": {behind.With("needs_format", "5"), answers{unsupported: true, needsUpgrade: true, olderFormat: true}},
 		"unknown call":             {fault.Internal.New("any words").With("unknown_call", "true"), olderRelease},
-		"unknown command":          {fault.Invalid.New(`no command "ledger.mint"`), olderRelease},
+		"unknown command":          {fault.Invalid.New("any words").With("unknown_command", "true"), olderRelease},
 		"unknown field":            {fault.Invalid.New(unknownField), olderRelease},
 		"success":                  {},
 		"outage":                   {err: fault.Unserved(fault.Definite, "no leader")},
