@@ -4,7 +4,6 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/path"
-	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )
@@ -15,7 +14,7 @@ func loginStatusOf(v *command.Reading, n *tree.Node) *pb.LoginStatus {
 	policy := command.FindLoginPolicy(v, v.Hooks, n.Path)
 	status := &pb.LoginStatus{
 		Sources: policy.Sources, Directory: policy.SyncedBy, LastLoginUnixNanos: identity.LastLogin(v, n.Born),
-		ResetRevokesLogins: system.CurrentFormat(v) >= identity.CodesOriginFormat,
+		ResetRevokesLogins: true,
 	}
 	if identity.Disabled(v, n.Path) {
 		status.Disabling = describeDisabling(v, n.Path, policy)

@@ -445,14 +445,12 @@ func (d *draft) createJob(tx *command.Tx) error {
 func quote(v *command.Reading, req *pb.QuoteJobsRequest) (*pb.QuoteJobsResponse, error) {
 	_, bills, err := prepareDrafts(v, v.Time, v.Hooks, &v.Caller, req.Jobs, true)
 	res := &pb.QuoteJobsResponse{Held: describeBills(bills)}
-	if format := system.CurrentFormat(v); format >= 4 {
-		// Reserve in a transaction that is discarded, to learn which accounts would pay.
-		trial := v.Trial(format)
-		names := acl.NamesFor(v, &v.Caller, v.Time)
-		for i, b := range bills {
-			if b.reserve(trial) == nil { // a quote succeeds even if the funds are insufficient
-				res.Held[i].Accounts = b.reservation.describeAccounts(trial, names)
-			}
+	// Reserve in a transaction that is discarded, to learn which accounts would pay.
+	trial := v.Trial(system.CurrentFormat(v))
+	names := acl.NamesFor(v, &v.Caller, v.Time)
+	for i, b := range bills {
+		if b.reserve(trial) == nil { // a quote succeeds even if the funds are insufficient
+			res.Held[i].Accounts = b.reservation.describeAccounts(trial, names)
 		}
 	}
 	return res, err

@@ -115,7 +115,7 @@ func showPolicy(v *command.Reading, _ *pb.RequestPolicyRequest) (*pb.RequestPoli
 	names := acl.NamesFor(v, &v.Caller, v.Time)
 	res := &pb.RequestPolicy{
 		RequireReason: p.requireReason, ReasonHelp: p.reasonHelp, Pools: names.Of(p.pools),
-		AllocationCommands: slices.Clone(allocationCommands), Supported: system.CurrentFormat(v) >= 4,
+		AllocationCommands: slices.Clone(allocationCommands), Supported: true,
 	}
 	res.Offered = appendPools(nil, v, p.pools, acl.MayOne(v, &v.Caller, v.Time, command.View))
 	for _, offered := range res.Offered {

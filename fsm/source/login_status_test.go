@@ -87,9 +87,6 @@ func TestADirectoryIsNamedForADisablingOfFormat8(t *testing.T) {
 	s.put(config)
 	s.want(&statev1.SourceUser{})
 	s.want(&statev1.SourceUser{Gone: true}, "disabled")
-	if s.loginStatus(s.Operator, rosa).ResetRevokesLogins {
-		t.Error("format 8 promises that a reset revokes logins")
-	}
 	s.Upgrade()
 	s.wantDisabling(s.Operator, rosa, &pb.Disabling{Source: "uni"})
 }

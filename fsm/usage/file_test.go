@@ -154,8 +154,6 @@ func TestFilesOpenWithWhatWasPaidBeforeTheUpgrade(t *testing.T) {
 		e.fund(ownAccount, "1")
 	}
 	e.at("2026-05-05T00:00:00Z")
-	_, err := fsmtest.Ask(e.Operator, usage.Recharges, &pb.RechargesRequest{Final: true})
-	wantFault(t, err, fault.Conflict, "requires format 5")
 	e.Upgrade()
 	e.refundClaim("c", "2")
 	e.wantFile("2026-03", "open: ")

@@ -109,10 +109,8 @@ func TestSpendingListsARefundWhileItIsOwed(t *testing.T) {
 func TestSpendingRefusesBadRequests(t *testing.T) {
 	t.Parallel()
 	e := estateAt(t, 4)
-	_, err := fsmtest.Ask(e.Operator, usage.Recharges, &pb.RechargesRequest{By: "day"})
-	wantFault(t, err, fault.Conflict, "require format 5")
 	e.Upgrade()
-	_, err = fsmtest.Ask(e.Operator, usage.Recharges, &pb.RechargesRequest{By: "week"})
+	_, err := fsmtest.Ask(e.Operator, usage.Recharges, &pb.RechargesRequest{By: "week"})
 	wantFault(t, err, fault.Invalid, "use day or job")
 	_, err = fsmtest.Ask(e.Operator, usage.Recharges, &pb.RechargesRequest{By: "job", Cursor: "_w"})
 	wantFault(t, err, fault.Invalid, "cursor")

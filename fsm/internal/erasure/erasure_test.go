@@ -387,8 +387,6 @@ func TestAnUpgradedCluster(t *testing.T) {
 	backup := c.Save()
 	c.Change(rename("/user/qzyxw", "mzyxw"))
 	c.Remove("/user/mzyxw")
-	_, err := fsmtest.Ask(c.Operator, erasure.Preview, &pb.PreviewErasureRequest{User: "qzyxw"})
-	wantFault(t, err, fault.Conflict, "cluster upgrade")
 
 	c.Upgrade()
 	c.erase(mustAsk(c, erasure.Preview, &pb.PreviewErasureRequest{User: "qzyxw"}).Subject.Id)

@@ -15,7 +15,6 @@ import (
 	"acquired/fsm/path"
 	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 )
 
 // This file has the two queries that search all records for one person: the export of the person's data, and the
@@ -140,15 +139,11 @@ func describeAsAudited(r kv.Reader, row kv.Row) (records []personal.Record) {
 
 // preview runs the erasure on a copy of the state.
 func preview(v *command.Reading, req *pb.PreviewErasureRequest) (*pb.PreviewErasureResponse, error) {
-	format := system.CurrentFormat(v)
-	if format < personal.Format {
-		return nil, fault.Conflict.New("erasure requires a cluster upgrade to format %d (the cluster has format %d): run `acquired cluster upgrade`", personal.Format, format)
-	}
 	s, err := newSearch(v, req.User, req.Cursor)
 	if err != nil {
 		return nil, err
 	}
-	trial := v.Trial(format)
+	trial := v.Trial(system.CurrentFormat(v))
 	trial.Caller.Operator = true // a two-person rule must not hide the preview from either of the two
 	if err := removeIfAllowed(trial, s.Person); err != nil {
 		return nil, err

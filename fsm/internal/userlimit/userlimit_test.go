@@ -287,9 +287,6 @@ func TestLimitsDoNotFailRunningJobs(t *testing.T) {
 func TestSetAndList(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	if _, err := fsmtest.Ask(s.Operator, manage.List, &pb.ListUserLimitsRequest{}); !errors.Is(err, fault.Conflict) {
-		t.Errorf("list at format 3: got %v, want conflict", err)
-	}
 	s.Upgrade()
 	for _, bad := range []struct {
 		as   *fsmtest.Client

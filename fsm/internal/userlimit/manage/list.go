@@ -10,7 +10,6 @@ import (
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 )
 
 // mayList only validates, because the permission depends on who asks.
@@ -35,10 +34,6 @@ func list(v *command.Reading, req *pb.ListUserLimitsRequest) (*pb.ListUserLimits
 		if principal != "" && !(identity.IsPrincipal(tree.Find(v, principal)) && mayView(v, principal)) {
 			return nil, command.NotFound(principal)
 		}
-	}
-	if format := system.CurrentFormat(v); format < userlimit.Format {
-		return nil, fault.Conflict.New("per-user limits need format %d, the cluster is at %d: upgrade every node, then run `acquired cluster upgrade`",
-			userlimit.Format, format)
 	}
 	res := &pb.ListUserLimitsResponse{Counting: !userlimit.Backfilled(v)}
 	if principal == "" {

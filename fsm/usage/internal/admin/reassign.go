@@ -47,9 +47,6 @@ func noteReassign(req *pb.ReassignRequest) *command.Note {
 }
 
 func previewReassign(v *command.Reading, req *pb.ReassignRequest) (*pb.ReassignResponse, error) {
-	if system.CurrentFormat(v) < 4 {
-		return nil, fault.Conflict.New(`reassigning usage requires format 4: run "acquired cluster upgrade"`)
-	}
 	trial := v.Trial(system.CurrentFormat(v))
 	res, err := reassign(trial, req)
 	if err == nil {

@@ -8,7 +8,6 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/internal/past"
 	"acquired/fsm/kv"
-	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/schema"
@@ -202,9 +201,8 @@ func listImports(v *command.Reading, req *pb.UsageImportsRequest) (*pb.UsageImpo
 	if req.Cursor == "" {
 		before.Index = v.Index + 1
 	}
-	res := &pb.UsageImportsResponse{LabelsAccepted: system.CurrentFormat(v) >= 4}
+	res := &pb.UsageImportsResponse{LabelsAccepted: true, SlurmTasksAccepted: true}
 	names := acl.NamesFor(v, &v.Caller, v.Time)
-	res.SlurmTasksAccepted = system.CurrentFormat(v) >= SlurmSelectorFormat
 	for imp := range importsByResource.Scan(v, schema.NodeID(resource.Born), before, true) {
 		if len(res.Imports) == limit {
 			res.Cursor = schema.EncodeCursor(before.Fields)

@@ -12,11 +12,9 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
-	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
-	"acquired/fsm/usage/internal/item"
 	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	pb "acquired/proto/acquired/v1"
@@ -84,9 +82,6 @@ type spendingPage struct {
 }
 
 func listSpending(v *command.Reading, req *pb.RechargesRequest, top path.Path, month int64) (*pb.RechargesResponse, error) {
-	if system.CurrentFormat(v) < item.Format {
-		return nil, fault.Conflict.New(`recharges by %s require format %d: run "acquired cluster upgrade"`, req.By, item.Format)
-	}
 	page := &spendingPage{v: v, req: req, month: month, names: acl.NamesFor(v, &v.Caller, v.Time), persons: make(map[uint64]string)}
 	page.cursor, _ = schema.DecodeCursor(req.Cursor, (*spendingCursor).fields)
 	res := &pb.RechargesResponse{Month: schema.MonthName(month), Provisional: month >= schema.FirstOpenMonth(v, v.Time)}

@@ -9,14 +9,12 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
-	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/posting"
 	"acquired/fsm/usage/internal/schema"
 	"acquired/fsm/usage/internal/settle"
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 )
 
 // A posting records one payment, refund or write-off. Postings are collected in monthly files for the finance office,
@@ -61,9 +59,6 @@ func describePosting(v *command.Reading, names *acl.Names, p posting.Posting) *p
 
 // listFile returns a page of a month's postings for a project and its subprojects, or for all if it is empty.
 func listFile(v *command.Reading, req *pb.RechargesRequest, project path.Path, month int64) (*pb.RechargesResponse, error) {
-	if system.CurrentFormat(v) < posting.Format {
-		return nil, fault.Conflict.New(`the final file requires format %d: run "acquired cluster upgrade"`, posting.Format)
-	}
 	res := &pb.RechargesResponse{Month: schema.MonthName(month), Provisional: month >= FirstProvisionalFile(v)}
 	from, _ := schema.DecodeCursor(req.Cursor, (*posting.Key).Fields)
 	names := acl.NamesFor(v, &v.Caller, v.Time)

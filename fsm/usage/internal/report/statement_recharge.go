@@ -12,7 +12,6 @@ import (
 	"acquired/fsm/ledger"
 	"acquired/fsm/path"
 	"acquired/fsm/project"
-	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
@@ -68,9 +67,6 @@ type rechargeKey struct {
 }
 
 func listRecharges(v *command.Reading, req *pb.RechargesRequest) (*pb.RechargesResponse, error) {
-	if system.CurrentFormat(v) < 4 {
-		return nil, fault.Conflict.New(`recharges require format 4: run "acquired cluster upgrade"`)
-	}
 	scope, _ := meter.ParseScope(req.Project, "")
 	month, _ := calendar.Month(cmp.Or(req.MonthUnixNanos, v.Time))
 	err := cmp.Or(scope.CheckExists(v), scope.CheckReadable(v))
@@ -149,7 +145,7 @@ func listPaidAndDue(v *command.Reading, req *pb.RechargesRequest, scope path.Pat
 
 // readsRemovedProject reports whether a project was removed, and has left figures that the caller may read.
 func readsRemovedProject(v *command.Reading, top path.Path, month int64) bool {
-	if system.CurrentFormat(v) < posting.Format || tree.Find(v, top) != nil {
+	if tree.Find(v, top) != nil {
 		return false
 	}
 	return slices.ContainsFunc(removedBelow(v, top, month, month+1), acl.HistoryFor(v).Reads)

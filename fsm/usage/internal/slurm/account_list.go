@@ -8,7 +8,6 @@ import (
 	"acquired/fsm/command"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
-	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
@@ -41,10 +40,7 @@ type listedCluster struct {
 }
 
 func readListedCluster(v *command.Reading, name string) listedCluster {
-	c := listedCluster{name: name, resources: resourcesOf(v, name)}
-	if system.CurrentFormat(v) >= connectorModeFormat {
-		c.connectorMode = connectorMode(v, name)
-	}
+	c := listedCluster{name: name, resources: resourcesOf(v, name), connectorMode: connectorMode(v, name)}
 	mayView := acl.MayOne(v, &v.Caller, v.Time, command.View)
 	for _, resource := range c.resources {
 		if mayView(resource.Path) {

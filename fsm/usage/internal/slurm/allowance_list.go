@@ -80,18 +80,15 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 		return nil, err
 	}
 	c, _ := funds.Connectors.Get(v, schema.NodeID(resource.Born))
-	res := &pb.RosterResponse{
-		Connector: c.Name,
-		Position:  &pb.ConnectorPosition{SinceUnixNanos: c.Since, UntilUnixNanos: c.Until, RescannedUnixNanos: c.Rescanned},
-	}
-	format := system.CurrentFormat(v)
-	res.ModeAccepted = format >= connectorModeFormat
-	res.HoldJobsBeforeUnixNanos = holdJobsBefore(v, c.Until)
 	// The index of the last restore lets Allow detect a roster that was read before a restore.
-	if format >= 4 {
-		last, _ := system.LastRestore(v)
-		res.Restored = &last.Index
-		res.HasManagers = true
+	last, _ := system.LastRestore(v)
+	res := &pb.RosterResponse{
+		Connector:               c.Name,
+		Position:                &pb.ConnectorPosition{SinceUnixNanos: c.Since, UntilUnixNanos: c.Until, RescannedUnixNanos: c.Rescanned},
+		HoldJobsBeforeUnixNanos: holdJobsBefore(v, c.Until),
+		Restored:                &last.Index,
+		ModeAccepted:            true,
+		HasManagers:             true,
 	}
 	limit, _ := command.Lines(req.Limit)
 	mayRead := acl.MayOne(v, &v.Caller, v.Time, command.Read)
@@ -129,21 +126,16 @@ func listRoster(v *command.Reading, req *pb.RosterRequest) (*pb.RosterResponse, 
 		}
 		access := readRestrictions(v, n, req.Cluster, resource.Path)
 		access.removeBlockedMembers(p)
-		if system.CurrentFormat(v) >= 4 {
-			p.Details = funds.MemberDetails(v, n, resource, req, p.Members)
-			access.addDetails(p)
-			p.Managers = managersOf(v, n.Path, mayView)
-		}
+		p.Details = funds.MemberDetails(v, n, resource, req, p.Members)
+		access.addDetails(p)
+		p.Managers = managersOf(v, n.Path, mayView)
 		if validFunds, ok := funds.FundsOf(v, n.Path, resource.Path, req.Plan, v.Time); ok && mayRead(validFunds.Of) {
 			p.Payer = string(validFunds.Of)
 		}
 		if p.Payer == p.Path || funds.Allowances.Ref(v, key) != nil {
 			p.Allowance = loader.load(n, resource, req.Plan, req.Measure).Describe(v)
 		}
-		// Restored is set from format 4 on.
-		if res.Restored != nil {
-			describeAccess(v, p, n, resource, req.Cluster)
-		}
+		describeAccess(v, p, n, resource, req.Cluster)
 		res.Projects = append(res.Projects, p)
 	}
 	return res, nil

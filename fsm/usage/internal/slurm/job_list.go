@@ -10,7 +10,6 @@ import (
 	"acquired/fsm/internal/past"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
-	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/bill"
 	"acquired/fsm/usage/internal/funds"
@@ -117,7 +116,7 @@ func newJobListing(v *command.Reading, req *pb.SlurmJobsRequest) (l *jobListing,
 	}
 	l.selector.wholeArrays = true
 	l.selector.isVisible = l.maySeeJobsOf
-	l.res.FiltersAccepted = req.FromUnixNanos != 0 && system.CurrentFormat(v) >= meter.SlurmSelectorFormat
+	l.res.FiltersAccepted = req.FromUnixNanos != 0
 	// Callers other than operators get their own jobs by default. A user filter that is the path of a visible principal
 	// selects that person's jobs under all their logins.
 	switch named := path.Path(req.User); {

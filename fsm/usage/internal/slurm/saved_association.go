@@ -9,7 +9,6 @@ import (
 	"acquired/fsm/kv"
 	"acquired/fsm/notify"
 	"acquired/fsm/path"
-	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/fsm/usage/internal/funds"
 	"acquired/fsm/usage/internal/schema"
@@ -256,9 +255,6 @@ func listSaved(v *command.Reading, req *pb.SavedAssociationsRequest) (*pb.SavedA
 }
 
 func listSavedOfCluster(v *command.Reading, req *pb.SavedAssociationsRequest) (*pb.SavedAssociationsResponse, error) {
-	if system.CurrentFormat(v) < 4 {
-		return nil, fault.Invalid.New(`a connector's settings are not saved until the cluster is upgraded: run "acquired cluster upgrade"`)
-	}
 	meters := acl.MayOne(v, &v.Caller, v.Time, command.Meter)
 	mayAdminister := acl.MayOne(v, &v.Caller, v.Time, command.Admin)
 	res := &pb.SavedAssociationsResponse{}
