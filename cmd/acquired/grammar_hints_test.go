@@ -158,8 +158,8 @@ func TestGrammarHelpNamesRealCommands(t *testing.T) {
 func TestGrammarManualUsesPreferredNames(t *testing.T) {
 	root := commandTree()
 	for _, page := range documents(t) {
-		if filepath.Base(filepath.Dir(page)) == "upgrade" {
-			continue // they are about the commands of earlier releases
+		if filepath.Base(page) == "CHANGELOG.md" {
+			continue // it names the commands of earlier releases
 		}
 		text := clitest.ReadFile(t, page)
 		for _, problem := range commandProblems(root, text) {
