@@ -196,7 +196,7 @@ func (r *RequestFlag) Explain(err error) error {
 
 // HintRead adds a hint about --read any to a read that failed because the cluster is unavailable.
 func HintRead(err error) error {
-	if errors.Is(err, fault.Unavailable) {
+	if errors.Is(err, fault.Unavailable) && !fault.NeedsUpgrade(err) {
 		return WithHint(err, "--read any works without a leader, but may return stale data")
 	}
 	return err

@@ -59,7 +59,7 @@ func (s *Store) CheckForwardFormat(ctx context.Context, call string, messages ..
 	defer view.Close()
 	format := system.CurrentFormat(view)
 	if name := newerPart(format, call, messages...); name != "" {
-		return formatFault(name, format, true)
+		return formatFault(name, format, !awaitsFirstFormat(s.machine.Position()))
 	}
 	return nil
 }
@@ -100,17 +100,17 @@ func newerPart(format uint32, name string, messages ...proto.Message) string {
 // it has applied an entry of its own term.
 func (s *Store) refuseOnLeader(name string, format uint32) error {
 	at, r := s.machine.Position(), s.raft.Load()
-	return formatFault(name, format, r != nil && at.Term == r.CurrentTerm() && at.Format == format)
+	isCurrent := r != nil && at.Term == r.CurrentTerm() && at.Format == format
+	return formatFault(name, format, isCurrent && !awaitsFirstFormat(at))
 }
 
-// formatFault refuses a command, call or field until the cluster is upgraded. If the format is
-// known to be current, the detail needs_format tells clients not to retry. A new cluster is at
-// format 1 until its first leader has reached all members, so there a retry may still succeed.
-func formatFault(name string, format uint32, current bool) error {
+// formatFault refuses a command, call or field until the cluster is upgraded. With needsOperator, the detail
+// needs_format tells clients not to retry.
+func formatFault(name string, format uint32, needsOperator bool) error {
 	needed := system.FormatOf(name)
 	f := fault.Unserved(fault.Definite, "%s needs format %d, the cluster is at %d: upgrade every node, then run `acquired cluster upgrade`", name, needed, format).
 		With("cluster_format", strconv.Itoa(int(format)))
-	if current && format > 1 {
+	if needsOperator {
 		f = f.With("needs_format", strconv.Itoa(int(needed)))
 	}
 	return f
