@@ -27,12 +27,26 @@ import (
 // `cluster upgrade`. The release must still be able to apply the log.
 func TestNewerRequestsAreRefused(t *testing.T) {
 	eachRelease(t, func(t *testing.T, release string) {
-		newer := newerRequests(t, namesIn(t, sourceOf(t, release)))
+		released := namesIn(t, sourceOf(t, release))
+		newer := newerRequests(t, released)
 		if len(newer) == 0 && release != lastRelease(t) {
 			t.Fatal("no newer request was found, although later releases have some")
 		}
 		x := open(t, release)
 		sendAll(t, x.cluster, "node1", newer, true, true)
+		x.must(t, "acquired cluster snapshot save today.tar") // a newer format records the backup
+		x.node().Stop()
+		for _, entry := range readLog(t, x.node().DataDir()) {
+			decoded, err := fsm.DecodeEntry(entry.Data)
+			if err != nil {
+				t.Fatalf("log entry %d: %v", entry.Index, err)
+			}
+			for _, command := range decoded.Commands {
+				if !released[command.Name] {
+					t.Errorf("log entry %d has %s, which the release does not know", entry.Index, command.Name)
+				}
+			}
+		}
 	})
 }
 
