@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 )
 
 // lineKinds is the order of a statement's lines.
@@ -19,6 +20,9 @@ func merge(pages iter.Seq2[*pb.UsageStatementResponse, error]) (*pb.UsageStateme
 	for page, err := range pages {
 		if err != nil {
 			return nil, err
+		}
+		if sum.whole != nil && sum.whole.FromPostings != page.FromPostings {
+			return nil, fault.Conflict.New("the pages of the statement do not match, because older bills have just been converted: try again")
 		}
 		sum.add(page)
 	}
