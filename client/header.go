@@ -87,7 +87,7 @@ func WithRequestID(ctx context.Context, id string) context.Context {
 // WithRequestFingerprint returns a context for a write whose timestamps differ between retries, such as
 // an expiry "a year from now". The cluster normally rejects a request id that is reused with different
 // fields. Given a fingerprint, it compares that instead of the timestamps. Pass the input from which you
-// compute them, such as "+365d", as 1 to 64 visible ASCII characters. A cluster below format 4 ignores it.
+// compute them, such as "+365d", as 1 to 64 visible ASCII characters.
 func WithRequestFingerprint(ctx context.Context, fingerprint string) context.Context {
 	return context.WithValue(ctx, fingerprintKey{}, fingerprint)
 }

@@ -86,8 +86,8 @@ func TestNewClusterWaitsForItsFormat(t *testing.T) {
 			t.Fatalf("got format %d and %v, want %d", status.GetFormat(), err, system.Format)
 		}
 		for _, node := range status.Nodes {
-			if node.Format != system.Format {
-				t.Errorf("%s supports format %d, want %d", node.Id, node.Format, system.Format)
+			if node.Supports != system.Format {
+				t.Errorf("%s supports format %d, want %d", node.Id, node.Supports, system.Format)
 			}
 		}
 	})

@@ -16,10 +16,6 @@ import (
 // DirectoryOrigin is the origin of a login whose password an LDAP directory has checked.
 const DirectoryOrigin = "directory"
 
-// CodesOriginFormat is the first format in which resetting a user's second factor revokes the directory logins that
-// were made with it.
-const CodesOriginFormat = 9
-
 // CodesOrigin returns the origin of a directory login that also presented the record's second factor. Replacing the
 // codes does not change the origin, so those logins stay valid, as a local user's logins do.
 func (p *Password) CodesOrigin() string { return fromDirectoryCodes + strconv.FormatInt(p.Changed, 10) }

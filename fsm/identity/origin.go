@@ -15,7 +15,7 @@ const (
 	fromAccessKey = "access-key:" // the id of the key
 	fromSSHKey    = "ssh-key:"    // the log time at which the key expires
 	// fromDirectoryCodes marks an LDAP login with a second factor. It is followed by Password.Changed of the record
-	// that has the two-factor codes. No credential has this prefix below CodesOriginFormat.
+	// that has the two-factor codes.
 	fromDirectoryCodes = DirectoryOrigin + ":"
 	// fromRenewal is followed by the serial number of a certificate that the cluster has renewed.
 	fromRenewal = "renewed-certificate:"

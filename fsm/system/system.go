@@ -23,7 +23,7 @@ import (
 const Format = 10
 
 // OldestServedFormat is the oldest format at which a node serves its users. Below it, a cluster can only be
-// administered, backed up and upgraded. Code outside the state machine's commands may therefore assume this format.
+// administered, backed up and upgraded. Queries and handlers outside the Cluster service may assume this format.
 const OldestServedFormat = 9
 
 // Commands of the package.

@@ -103,7 +103,7 @@ func TestUpgradeCheckNamesWrongScales(t *testing.T) {
 	const setPrice = "acquired price set bench '400 EUR per 8-hour day' --metric days --revenue /account/income"
 	x := openWithLastRelease(t, releaseOf(t, 6), "site-with-wrong-scale.tar.gz")
 	x.wantUpgradeNotes(t, "defaults", "prices")
-	x.wantOutput(t, "acquired cluster doctor 2>&1", "acquired cluster upgrade") // it reads no prices below format 9
+	x.wantOutput(t, "acquired cluster doctor 2>&1", "/resource/bench")
 
 	x.restart()
 	x.must(t, "acquired cluster upgrade")

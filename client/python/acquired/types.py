@@ -1484,7 +1484,7 @@ class NodeStatus:
     lag: int = 0
     """How many entries it is behind the leader, or behind the newest known when there is no leader."""
     version: str = ""
-    format: int = 0
+    supports: int = 0
     """The newest format that its release supports; 0 if that is unknown. It must not be below the cluster's
     format.
     """

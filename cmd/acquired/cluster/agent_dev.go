@@ -11,14 +11,16 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"time"
 
+	"al.essio.dev/pkg/shellescape"
 	"github.com/spf13/cobra"
 
 	"acquired/client"
 	"acquired/cmd/acquired/access/universe"
 	"acquired/cmd/acquired/cli"
+	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 	"acquired/server"
 )
 
@@ -81,12 +83,22 @@ func (d devFlags) run(cmd *cobra.Command) error {
 		}
 		config.HTTPS.URL, config.start = "http://localhost:"+port, demo.logIn
 	}
+	awaitService := func(ctx context.Context, node *server.Node) error {
+		if err := node.Ready(ctx); err != nil {
+			return err
+		}
+		return awaitUpgrade(ctx, operator, func(format uint32) {
+			contextReady() // or the command below would wait for it
+			fmt.Fprintf(cmd.ErrOrStderr(), "The data is at format %d, and must be upgraded first. In another terminal, run:\n  acquired --context %s cluster upgrade\n",
+				format, shellescape.Quote(filepath.Join(folder, OperatorContextFile)))
+		})
+	}
 	if sampleNode != nil {
-		return sampleNode.run(cmd, config, operator, contexts, contextReady)
+		return sampleNode.run(cmd, config, operator, contexts, contextReady, awaitService)
 	}
 	dev := &temporaryContext{name: devContext}
 	started := func(node *server.Node) error {
-		if err := node.Ready(cmd.Context()); err != nil {
+		if err := awaitService(cmd.Context(), node); err != nil {
 			return err
 		}
 		if err := loadStarter(cmd.Context(), operator); err != nil {
@@ -104,6 +116,29 @@ func (d devFlags) run(cmd *cobra.Command) error {
 	}
 	err = config.run(cmd.Context(), cmd.ErrOrStderr(), started)
 	return errors.Join(err, dev.remove())
+}
+
+// awaitUpgrade returns once the cluster has a format that this release serves. If it has to wait, it first calls explain.
+func awaitUpgrade(ctx context.Context, operator cli.ContextFile, explain func(format uint32)) error {
+	c, err := cli.DefaultGlobals().DialAs(ctx, operator, "")
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	for attempt := 0; ; attempt++ {
+		status, err := c.Cluster.Status(ctx, &pb.StatusRequest{})
+		if err != nil || status.Format >= system.OldestServedFormat {
+			return err
+		}
+		if attempt == 0 {
+			explain(status.Format)
+		}
+		select {
+		case <-time.After(healthyPollInterval):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }
 
 // loadStarter loads the starter access tree (default directories, roles and permissions), if the tree is empty.
@@ -136,9 +171,6 @@ func putLocalStore(ctx context.Context, operator cli.ContextFile) error {
 	if err == nil && len(existing.Stores) == 0 {
 		local := &pb.StoreSettings{Name: "local", Folder: true, Tiers: []*pb.StorageTier{{Name: "hot"}}}
 		_, err = c.Bucket.PutStore(ctx, &pb.PutStoreRequest{Store: local, TakeOver: true})
-	}
-	if fault.NeedsUpgrade(err) {
-		return nil // the data of an older release is not served until it is upgraded
 	}
 	return err
 }

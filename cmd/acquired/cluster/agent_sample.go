@@ -66,7 +66,9 @@ func openSample(folder string, wanted bool) (*sampleCentre, error) {
 }
 
 // run runs the node. While it runs, the operator and each sample role have a temporary context.
-func (s *sampleCentre) run(cmd *cobra.Command, config AgentConfig, operator cli.ContextFile, contexts cli.ContextStore, contextReady func()) error {
+func (s *sampleCentre) run(cmd *cobra.Command, config AgentConfig, operator cli.ContextFile, contexts cli.ContextStore, contextReady func(),
+	awaitService func(context.Context, *server.Node) error,
+) error {
 	ctx, stop := context.WithCancel(cmd.Context())
 	var background sync.WaitGroup
 	defer background.Wait()
@@ -93,7 +95,7 @@ func (s *sampleCentre) run(cmd *cobra.Command, config AgentConfig, operator cli.
 		case <-ctx.Done():
 			return nil
 		}
-		if err := node.Ready(ctx); err != nil {
+		if err := awaitService(ctx, node); err != nil {
 			return err
 		}
 		if err := s.finishSetup(ctx); err != nil {

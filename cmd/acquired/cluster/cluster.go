@@ -68,8 +68,8 @@ type NodeStatus struct {
 	// Lag is the number of log entries by which the node is behind.
 	Lag     uint64 `json:"lag"`
 	Version string `json:"version"`
-	// Format is the newest format that the node's release supports, or 0 if that is unknown.
-	Format uint32 `json:"format,omitempty" csv:"-"`
+	// Supports is the newest format that the node's release supports, or 0 if that is unknown.
+	Supports uint32 `json:"supports,omitempty" csv:"-"`
 	// AgeMilliseconds is an upper bound on how stale the node's state is, or nil if that is unknown.
 	AgeMilliseconds *uint64 `json:"age_milliseconds,omitempty"`
 	// CertificateExpires is empty if the node did not report it.
@@ -86,7 +86,7 @@ func describeNodes(nodes []*pb.NodeStatus) []NodeStatus {
 	for i, n := range nodes {
 		described[i] = NodeStatus{
 			ID: n.Id, Address: n.Address, Suffrage: n.Suffrage, Healthy: n.Healthy, Applied: n.Applied, Lag: n.Lag, Version: n.Version,
-			Format: n.Format, AgeMilliseconds: n.AgeMilliseconds,
+			Supports: n.Supports, AgeMilliseconds: n.AgeMilliseconds,
 			CertificateExpires: cli.FormatUnix(n.CertificateExpiresUnix), Authorities: n.Authorities, GossipKeys: n.GossipKeys,
 			clockStatus: clockOf(n),
 		}

@@ -20,7 +20,7 @@ func TestDiagnoseFormats(t *testing.T) {
 		{"not served", 8, 10, []string{": the cluster is at format 8, at which this release serves only cluster administration and backups"}},
 	} {
 		nodes := healthyNodes(time.Time{})
-		nodes[1].Format = test.formatOfNode2
+		nodes[1].Supports = test.formatOfNode2
 		var got []string
 		for _, f := range diagnoseFormats(test.cluster, "node1", nodes) {
 			got = append(got, f.Node+": "+f.Problem)

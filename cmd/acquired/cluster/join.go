@@ -14,7 +14,6 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/help"
-	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/pki"
@@ -127,20 +126,6 @@ at another site, and you can rebuild the cluster from it when all other nodes ar
 	cmd.Flags().BoolVar(&flags.standby, "standby", false, "add a member that never votes, for another site")
 	cmd.Flags().BoolVar(&flags.ifNotExists, "if-not-exists", false, "succeed if DIR already has this node at this address, and never readmit it")
 	return cmd
-}
-
-// checkStandbyFormat returns an error if the cluster's format predates standbys, because its leader could then promote
-// the standby to a voter. The standby node also checks this, and waits for the upgrade.
-func checkStandbyFormat(ctx context.Context, c *client.Client) error {
-	status, err := c.Cluster.Status(ctx, &pb.StatusRequest{})
-	if err != nil {
-		return err
-	}
-	if needed := system.SetStandby.Since; status.Index > 0 && status.Format < needed {
-		return cli.WithHint(fault.Conflict.New("a standby requires format %d, and the cluster is at %d", needed, status.Format),
-			"upgrade every node, then run acquired cluster upgrade")
-	}
-	return nil
 }
 
 // reachCluster connects to the cluster. It returns a nil client and no error if no node responds, or if there is no

@@ -150,11 +150,6 @@ func (j *joiner) askCluster(ctx context.Context, c *client.Client) error {
 	case isMember && !j.repeats:
 		return cli.WithHint(fault.Exists.New("node %s is already a member of the cluster", j.id), repeatHint)
 	}
-	if j.standby {
-		if err := checkStandbyFormat(ctx, c); err != nil {
-			return err
-		}
-	}
 	j.members, err = askMembers(ctx, c)
 	return err
 }

@@ -76,8 +76,8 @@ func whyUnhealthy(status *pb.StatusResponse, waited time.Duration) string {
 		case node.Suffrage == "none" && !answers: // gossip remembers nodes that were removed
 		case !answers:
 			reasons = append(reasons, node.Id+" does not answer")
-		case isTooOld(node.Format, status.Format):
-			reasons = append(reasons, node.Id+": "+describeTooOld(node.Format, status.Format))
+		case isTooOld(node.Supports, status.Format):
+			reasons = append(reasons, node.Id+": "+describeTooOld(node.Supports, status.Format))
 		case node.Suffrage == "none", node.Suffrage == "nonvoter":
 			reasons = append(reasons, node.Id+" is still joining")
 		case !node.Healthy:

@@ -19,8 +19,8 @@ func TestWhyUnhealthy(t *testing.T) {
 		{"stalled", func(n *pb.NodeStatus) { n.Healthy = false }, "b is not healthy"},
 		{"without a vote", func(n *pb.NodeStatus) { n.Suffrage = "nonvoter" }, "b is still joining"},
 		{"a silent standby", func(n *pb.NodeStatus) { n.Suffrage, n.Version = "standby", "" }, "b does not answer"},
-		{"of the cluster's format", func(n *pb.NodeStatus) { n.Format = 6 }, ""},
-		{"rolled back too late", func(n *pb.NodeStatus) { n.Format = 5 }, "b: its release supports only up to format 5, but the cluster is at format 6"},
+		{"of the cluster's format", func(n *pb.NodeStatus) { n.Supports = 6 }, ""},
+		{"rolled back too late", func(n *pb.NodeStatus) { n.Supports = 5 }, "b: its release supports only up to format 5, but the cluster is at format 6"},
 		{"removed", func(n *pb.NodeStatus) { n.Suffrage, n.Version = "none", "" }, ""},
 	} {
 		node := &pb.NodeStatus{Id: "b", Suffrage: "voter", Healthy: true, Version: "v1", AgeMilliseconds: new(uint64(200))}

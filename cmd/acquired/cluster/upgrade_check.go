@@ -49,7 +49,7 @@ var upgradeChecks = []upgradeCheck{
 		text: "Nobody pays for some of this month's usage. It becomes due if its project has ever had funds. Review it",
 	},
 	{
-		topic: "account-links", when: beforeUpgrade, formats: []uint32{3}, commands: linkByNameSteps,
+		topic: "account-links", when: afterUpgrade, formats: []uint32{3}, commands: linkByNameSteps,
 		text: "Some accounts may have been linked to a user by name alone. They keep working, so review them",
 	},
 	{

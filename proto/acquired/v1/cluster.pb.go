@@ -179,7 +179,7 @@ type NodeStatus struct {
 	Version string `protobuf:"bytes,7,opt,name=version,proto3" json:"version,omitempty"`
 	// The newest format that its release supports; 0 if that is unknown. It must not be below the
 	// cluster's format.
-	Format uint32 `protobuf:"varint,17,opt,name=format,proto3" json:"format,omitempty"`
+	Supports uint32 `protobuf:"varint,17,opt,name=supports,proto3" json:"supports,omitempty"`
 	// When its certificate expires; 0 if it did not respond, or its release does not report this.
 	CertificateExpiresUnix int64 `protobuf:"varint,11,opt,name=certificate_expires_unix,json=certificateExpiresUnix,proto3" json:"certificate_expires_unix,omitempty"`
 	// The gossip keys that it accepts, as SHA-256 prefixes. It encrypts with the first.
@@ -278,9 +278,9 @@ func (x *NodeStatus) GetVersion() string {
 	return ""
 }
 
-func (x *NodeStatus) GetFormat() uint32 {
+func (x *NodeStatus) GetSupports() uint32 {
 	if x != nil {
-		return x.Format
+		return x.Supports
 	}
 	return 0
 }
@@ -3316,7 +3316,7 @@ const file_acquired_v1_cluster_proto_rawDesc = "" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06format\x18\x06 \x01(\rR\x06format\x12-\n" +
 	"\x05nodes\x18\a \x03(\v2\x17.acquired.v1.NodeStatusR\x05nodes\x12)\n" +
-	"\rawaits_resume\x18< \x03(\tB\x04\x80\xa6&\x01R\fawaitsResume\"\x92\x04\n" +
+	"\rawaits_resume\x18< \x03(\tB\x04\x80\xa6&\x01R\fawaitsResume\"\x96\x04\n" +
 	"\n" +
 	"NodeStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
@@ -3325,8 +3325,8 @@ const file_acquired_v1_cluster_proto_rawDesc = "" +
 	"\ahealthy\x18\x04 \x01(\bR\ahealthy\x12\x18\n" +
 	"\aapplied\x18\x05 \x01(\x04R\aapplied\x12\x10\n" +
 	"\x03lag\x18\x06 \x01(\x04R\x03lag\x12\x18\n" +
-	"\aversion\x18\a \x01(\tR\aversion\x12\x1c\n" +
-	"\x06format\x18\x11 \x01(\rB\x04\x80\xa6&\x01R\x06format\x128\n" +
+	"\aversion\x18\a \x01(\tR\aversion\x12 \n" +
+	"\bsupports\x18\x11 \x01(\rB\x04\x80\xa6&\x01R\bsupports\x128\n" +
 	"\x18certificate_expires_unix\x18\v \x01(\x03R\x16certificateExpiresUnix\x12\x1f\n" +
 	"\vgossip_keys\x18\f \x03(\tR\n" +
 	"gossipKeys\x12 \n" +

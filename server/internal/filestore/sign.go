@@ -61,8 +61,8 @@ func (t *Tier) SignPut(ctx context.Context, u Upload) (blob.Request, error) {
 	if u.Relay || !t.Record.DirectUploads {
 		return t.signRelayed(http.MethodPut, token{Upload: &u}, uploadLifetime)
 	}
-	// Current clients add If-None-Match to the upload themselves. Older clients do not, and fail if that condition
-	// rejects a retry. So the signature requires the condition only if the cluster may be a clone.
+	// The Go client adds If-None-Match to the upload itself. Other programs need not, and would fail if that condition
+	// rejected a retry. So the signature requires the condition only if the cluster may be a clone.
 	options := blob.Options{Label: u.Label, Class: t.Class, Exclusive: t.registry.DeletionsPaused()}
 	return t.S3.PresignUpload(ctx, blob.Upload{
 		Key: u.Key, UploadID: u.UploadID, Part: u.Part, Content: u.Content, Options: options,

@@ -93,7 +93,7 @@ func (s *Store) nodeStatus(id string, configuration raft.Configuration, answer *
 	if answer != nil {
 		status.Healthy = !answer.Unsound && answer.Phase != phaseFresh && !answer.Behind
 		status.AgeMilliseconds = answer.AgeMilliseconds
-		status.Applied, status.Version, status.Format = answer.Applied, answer.Version, answer.Format
+		status.Applied, status.Version, status.Supports = answer.Applied, answer.Version, answer.Format
 		status.Lag = newest - min(newest, answer.Applied)
 		status.CertificateExpiresUnix, status.Authorities = answer.CertificateExpiresUnix, answer.Authorities
 		status.GossipKeys = answer.GossipKeys

@@ -48,7 +48,7 @@ func (s *Store) RequireServedFormat(ctx context.Context) error {
 }
 
 // awaitsFirstFormat reports whether a state belongs to a new cluster. Every log begins at format 1, and the leader
-// raises that before anything is stored.
+// raises that before it serves a user.
 func awaitsFirstFormat(at fsm.Position) bool {
 	return at.Format == 1 && at.Hash == kv.Hash{}
 }

@@ -165,7 +165,7 @@ func (s *Store) describeSite() *statev1.Site {
 	return site
 }
 
-// siteOf returns the site in a Hello response. Older releases send none, so it falls back on their format.
+// siteOf returns the site in a Hello response. A lost site that comes back may run a release that sends none.
 func siteOf(answer *statev1.HelloResponse) *statev1.Site {
 	if answer.Site != nil {
 		return answer.Site

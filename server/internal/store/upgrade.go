@@ -76,7 +76,7 @@ func (s *Store) memberFormats(ctx context.Context) ([]memberFormat, error) {
 		}
 		answer, err := awaitHello(ctx, client)
 		if err != nil {
-			return nil, fault.Conflict.New("cannot upgrade: node %s is not responding, and every member must report its format", id)
+			return nil, fault.Conflict.New("cannot raise the format: node %s is not responding, and every member must report its release", id)
 		}
 		members = append(members, memberFormat{id, answer.Format})
 	}

@@ -94,8 +94,7 @@ func (p *planner) match(at path.Path, want, was *item) {
 }
 
 // stateMark sets IsDefault to an explicit false on a strict clause if its node has a default clause, because the
-// cluster would otherwise copy the default mark. On other nodes the field stays unset, because older clusters refuse
-// it.
+// cluster would otherwise copy the default mark. On other nodes there is no mark to copy, so the field stays unset.
 func (p *planner) stateMark(at path.Path, it *item) {
 	have := p.have[at]
 	if it.tag != tagClause || it.isDefault() || have == nil {
