@@ -59,7 +59,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # earlier releases are built from the history
+          fetch-depth: 0 # the last release is built from the history
           persist-credentials: false
       - name: Make the container's user the owner of the checkout
         run: chown -R "$(id -u):$(id -g)" .
