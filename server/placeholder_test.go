@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 
@@ -53,6 +54,20 @@ func TestExportNamesTheFormat(t *testing.T) {
 		page, err := cluster.Operator().Acl.Export(t.Context(), &pb.ExportRequest{Path: "/"})
 		if err != nil || page.Format != system.Format {
 			t.Errorf("got format %d and %v, want %d", page.GetFormat(), err, system.Format)
+		}
+	})
+}
+
+func TestExportRefusesClientsWithoutDenials(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := servertest.Start(t, servertest.Options{Nodes: 1})
+		for format, wantRefusal := range map[string]bool{"4": true, "6": true, "7": false, "9": false} {
+			ctx := metadata.AppendToOutgoingContext(t.Context(), "acquired-format", format)
+			_, err := cluster.Operator().Acl.Export(ctx, &pb.ExportRequest{Path: "/"})
+			if isRefused := fault.KindOf(err) == fault.Invalid; isRefused != wantRefusal || !isRefused && err != nil {
+				t.Errorf("a client of format %s: got %v, want a refusal: %t", format, err, wantRefusal)
+			}
 		}
 	})
 }

@@ -26,6 +26,7 @@ func New(server *rpc.Server) rpc.Service {
 	a := &API{server: server}
 	guards := a.historyGuards()
 	guards["people.export"] = a.recordExport
+	guards[acl.Export.Name] = refuseIncompleteDump
 	return rpc.Service{
 		Register:    func(to grpc.ServiceRegistrar) { pb.RegisterAclServer(to, a) },
 		Validate:    refusePlaceholders,

@@ -16,8 +16,8 @@ import (
 const (
 	// headerHold says whether a call may be held. A client that fails over to other nodes itself sends "false".
 	headerHold = "acquired-hold"
-	// headerFormat is sent by the Go client. Its presence changes the default of headerHold to false.
-	headerFormat = "acquired-format"
+	// HeaderFormat is the newest format that a Go client knows. Its presence changes the default of headerHold to false.
+	HeaderFormat = "acquired-format"
 
 	detailLeaderChange = "leader_change"
 )
@@ -57,7 +57,7 @@ func MayHold(ctx context.Context) bool {
 	if stated := metadata.ValueFromIncomingContext(ctx, headerHold); len(stated) > 0 {
 		return stated[0] == "true"
 	}
-	return len(metadata.ValueFromIncomingContext(ctx, headerFormat)) == 0
+	return len(metadata.ValueFromIncomingContext(ctx, HeaderFormat)) == 0
 }
 
 // WithHoldHeader applies the header acquired-hold to HTTP requests that are not API calls, such as downloads.
