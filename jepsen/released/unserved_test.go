@@ -26,6 +26,11 @@ func TestOldFormatsAreOnlyAdministered(t *testing.T) {
 			x.must(t, "acquired cluster "+command)
 		}
 		x.wantUpgradeNotes(t, "unchecked")
+		x.wantOutput(t, "acquired cluster upgrade --check", "needs a short outage")
+		x.wantOutput(t, "acquired cluster status", "refuse users until")
+		if log := string(x.node().Log()); !strings.Contains(log, unservedMessage) {
+			t.Errorf("at format %d, the log does not say why users are refused:\n%s", format, log)
+		}
 		if format > 1 { // the first release had no HTTPS
 			x.wantOutput(t, "sh get.sh /dav/", unservedMessage)
 			x.wantOutput(t, "sh get.sh /readyz", "\n200\n")

@@ -14,6 +14,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/help"
+	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -128,6 +129,9 @@ func (s Status) Table(w io.Writer) {
 	nodeTable(w, s.Leader, s.Nodes)
 	printWrongClocks(w, s.Nodes)
 	s.explainLostQuorum(w)
+	if s.Leader != "" && s.Format < system.OldestServedFormat {
+		fmt.Fprintf(w, "\nAt format %d, nodes of this release refuse users until you run: acquired cluster upgrade\n", s.Format)
+	}
 	if len(s.AwaitsResume) > 0 {
 		fmt.Fprintf(w, "\nHeld since a restore: %s. See acquired cluster resume --dry-run\n", strings.Join(s.AwaitsResume, ", "))
 	}

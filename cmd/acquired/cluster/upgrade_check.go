@@ -136,6 +136,10 @@ func (u checkedUpgrade) Table(w io.Writer) {
 		fmt.Fprintf(w, "\nFor further steps, and for results that change, read about the releases after format %d in %s.\n", u.Format, changelog)
 		fmt.Fprintln(w, "The package has it in /usr/share/doc/acquired.")
 	}
+	if u.Format < system.OldestServedFormat {
+		fmt.Fprintln(w, "\nThis upgrade needs a short outage: a node of this release refuses users until the format is raised.")
+		fmt.Fprintln(w, "Restart all nodes together, or upgrade to the last release first. See docs/operate/upgrade.md.")
+	}
 	u.printNotes(w, beforeUpgrade)
 	if !isUpgraded {
 		fmt.Fprintf(w, "\nOnce all nodes run this release, take a backup and raise the format to %d:\n", u.NewFormat)

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"log/slog"
 	"strconv"
 
 	"acquired/fsm"
@@ -45,6 +46,14 @@ func (s *Store) RequireServedFormat(ctx context.Context) error {
 	return fault.Unserved(fault.Definite, message, at.Format).
 		With("cluster_format", strconv.Itoa(int(at.Format))).
 		With("needs_format", strconv.Itoa(system.OldestServedFormat))
+}
+
+// warnOfUnservedFormat logs why a node that starts on old data will refuse its users.
+func (s *Store) warnOfUnservedFormat() {
+	if at := s.machine.Position(); at.Format < system.OldestServedFormat && !awaitsFirstFormat(at) {
+		const message = "this node serves only cluster administration and backups until you run acquired cluster upgrade"
+		s.log.LogAttrs(s.life, slog.LevelWarn, message, slog.Uint64("format", uint64(at.Format)))
+	}
 }
 
 // awaitsFirstFormat reports whether a state belongs to a new cluster. Every log begins at format 1, and the leader

@@ -197,6 +197,7 @@ func (s *Store) Join() error {
 		return fault.Conflict.New("data directory %s has a state at index %d but no log: move it away and restart the node, which then rejoins and copies the state from the others",
 			s.config.DataDir, index)
 	}
+	s.warnOfUnservedFormat()
 	discoveryTime := s.discoveryTime()
 	if discoveryTime <= 0 {
 		return s.enterCluster()
