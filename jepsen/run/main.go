@@ -113,7 +113,7 @@ func parseFlags() (o *options, err error) {
 	flag.DurationVar(&o.patience, "patience", 3*time.Minute, "how long to wait for any single event, such as a recovery")
 	flag.StringVar(&o.dir, "dir", "", "directory for the results (default: dist/jepsen/SEED)")
 	flag.StringVar(&o.program, "program", "", "binary to test (default: build the working tree); the clock fault requires the default")
-	flag.StringVar(&o.previous, "previous", "", "binary to upgrade from (default: build the last release); the workload drives requires format 3")
+	flag.StringVar(&o.previous, "previous", "", "binary to upgrade from (default: build the last release)")
 	flag.StringVar(&o.service, "service", "", "binary of the paid service (default: build client/examples/llm with short reservations)")
 	flag.StringVar(&o.overlay, "overlay", "", "Go overlay `file` to build the working tree with")
 	flag.Parse()

@@ -86,7 +86,6 @@ func (s *site) wantFiles(data driveContent) {
 	if s.run("acquired --context rosa drive get /drive/physics/data/spectra.dat -") != data.spectra {
 		s.t.Error("spectra.dat has changed")
 	}
-	// The command line of format 6 mistakes a version without its path for the name of a drive.
 	s.wantEqual("the older version", s.run("acquired --context rosa drive get /drive/physics/data/spectra.dat - --version %s", data.draft), "a draft")
 }
 

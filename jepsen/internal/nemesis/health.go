@@ -53,7 +53,7 @@ func (n *Nemesis) AwaitHealthy(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		for _, node := range n.members(status) {
+		for _, node := range n.Cluster.Nodes {
 			if err := n.checkHealthy(ctx, node, status); err != nil {
 				return err
 			}

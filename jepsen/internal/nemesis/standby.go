@@ -13,16 +13,6 @@ import (
 // WithStandby is the name of the fault that requires a standby.
 const WithStandby = "with-standby"
 
-// standbyFormat is the first format with standbys. Until the cluster has it, a standby waits.
-const standbyFormat = 4
-
-// members returns the nodes that must be members of a cluster with the status.
-func (n *Nemesis) members(status *pb.StatusResponse) []*testbed.Node {
-	return slices.DeleteFunc(slices.Clone(n.Cluster.Nodes), func(node *testbed.Node) bool {
-		return node.Standby && status.Format < standbyFormat
-	})
-}
-
 // checkStandby returns Broken if the standby has ever been given a vote, asked for votes, or led.
 func (n *Nemesis) checkStandby() error {
 	standby := n.Cluster.Standby()

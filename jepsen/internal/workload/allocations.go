@@ -23,7 +23,7 @@ const (
 )
 
 // allocations grants allocations that end within seconds, and charges them for usage that is often
-// reported after their end. Until the cluster has format 3, it only fills the pool.
+// reported after their end.
 func allocations() Workload {
 	var grants atomic.Int64
 	return Workload{
@@ -45,7 +45,7 @@ func allocations() Workload {
 		Write: func(ctx context.Context, p *Process) {
 			now := time.Now().Truncate(time.Millisecond)
 			switch choice := p.IntN(6); {
-			case choice == 0 || !p.load.hasFormat(ctx, 3):
+			case choice == 0:
 				_, _ = pb.NewLedgerClient(p).Transfer(ctx, transfers(transfer(p, source, allocationPool, 50)))
 			case choice == 1 && grants.Add(1) <= maxGrants:
 				_, _ = pb.NewAllocationClient(p).Grant(ctx, &pb.GrantAllocationRequest{

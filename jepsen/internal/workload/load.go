@@ -15,7 +15,6 @@ import (
 	"acquired/client"
 	"acquired/jepsen/internal/history"
 	"acquired/jepsen/internal/testbed"
-	pb "acquired/proto/acquired/v1"
 )
 
 // Workload exercises one domain. It has its own accounts and names, so that its model needs to know
@@ -56,8 +55,6 @@ type Load struct {
 	processes atomic.Uint64
 	// newest is the highest index of any answer.
 	newest atomic.Uint64
-	// format is the last one that a node reported.
-	format atomic.Uint32
 	// gate is held for reading by each write in progress.
 	gate sync.RWMutex
 	// backups has the index of each backup that was restored. gate guards it and restoreErr.
@@ -180,21 +177,6 @@ func (l *Load) Progress() (made func() bool) {
 		})
 		return len(accepted) == 2*len(l.workloads)
 	}
-}
-
-// hasFormat reports whether the cluster has been seen to have a format. It records no operation.
-func (l *Load) hasFormat(ctx context.Context, format uint32) bool {
-	for _, conn := range l.conns[operator] {
-		if l.format.Load() >= format {
-			break
-		}
-		ctx, cancel := context.WithTimeout(ctx, firstTimeout)
-		if status, err := pb.NewClusterClient(conn).Status(ctx, &pb.StatusRequest{}); err == nil {
-			l.format.Store(status.Format)
-		}
-		cancel()
-	}
-	return l.format.Load() >= format
 }
 
 // Newest returns the highest index of any answer.

@@ -16,7 +16,6 @@ import (
 const Sales = "sales"
 
 const (
-	salesFormat   = 5
 	seller        = "/workload/llm"
 	salesAccounts = "/account/sales"
 	salesRevenue  = salesAccounts + "/revenue"
@@ -65,8 +64,7 @@ func sales() Workload {
 		Principals: []string{seller},
 		Setup:      s.setup,
 		Write: func(ctx context.Context, p *Process) {
-			err := fundBuyers(ctx, p)
-			if err == nil && p.load.hasFormat(ctx, salesFormat) {
+			if err := fundBuyers(ctx, p); err == nil {
 				scenario := oneOf(p, s.buy, s.buy, s.buy, s.buyTwice, s.buyTwice, s.exceedCap, s.killDuringWork, s.killDuringFinish)
 				scenario(ctx, p)
 			}

@@ -150,7 +150,7 @@ func (s *shop) killDuringFinish(ctx context.Context, p *Process) {
 }
 
 // exceedCap tries to have three reservations at once, and shows the ledger to the model.
-// It sets the cap each time, because a run can begin at a format without caps, and a restore can undo one.
+// It sets the cap each time, because a restore can undo it.
 func (s *shop) exceedCap(ctx context.Context, p *Process) {
 	p.load.gate.RLock()
 	restores := len(p.load.backups)

@@ -12,10 +12,7 @@ import (
 	"acquired/proto/fault"
 )
 
-const (
-	transactionFormat = 6
-	transactionPurse  = "/account/transactions/purse"
-)
+const transactionPurse = "/account/transactions/purse"
 
 // transactions creates a node, funds an account and spends from it, all or nothing. The last step often
 // lacks the money, and some transactions are dry runs. Neither may leave the node or the funds behind.
@@ -26,10 +23,6 @@ func transactions() Workload {
 		Model: &transactionsModel{created: map[string]bool{}},
 		Setup: func(ctx context.Context, p *Process) error { return openAccounts(ctx, p, "0", transactionPurse) },
 		Write: func(ctx context.Context, p *Process) {
-			if !p.load.hasFormat(ctx, transactionFormat) {
-				_, _ = pb.NewLedgerClient(p).Transfer(ctx, transfers(transfer(p, source, transactionPurse, 1)))
-				return
-			}
 			node := "/data/transactions/" + p.Name()
 			tried.add(node)
 			sendTransaction(ctx, p, node)
