@@ -1,7 +1,7 @@
 // Package format8 holds the words that the state machine's messages had up to format 8.
 //
 // Each table maps a template of format 9 to the template of format 8. Both take the same arguments.
-// Logs of the releases replay only with these exact words, so never change the tables.
+// Logs of the releases replay only with these exact words, so add no entry and change none.
 package format8
 
 // addedText has sentences that format 9 adds to another message.

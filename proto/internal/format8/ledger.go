@@ -185,7 +185,6 @@ var ledgerTemplates = map[string]string{
 	"is outstanding": "are open",
 	"the retained history of permissions starts":                                                                                    "the retention of the history of permissions ends",
 	"cannot start another erasure: the limit of %d running erasures is reached; wait until some have finished":                      "%d erasures are running, which is the limit: wait until some have finished",
-	"erasure requires a cluster upgrade to format %d (the cluster has format %d): run `acquired cluster upgrade`":                   "erasure requires format %d, and the cluster has format %d: run `acquired cluster upgrade`",
 	"the audit log may be corrupt: audit line %s does not match its hashes; run \"acquired ledger verify\"":                         "audit line %s does not match its hashes: run acquired ledger verify",
 	"the erasures filter can only be combined with cursor and limit":                                                                "erasures can only be combined with cursor and limit",
 	"the follow option cannot be combined with newest_first or an end time":                                                         "follow cannot be combined with newest_first or an end time",
