@@ -122,15 +122,15 @@ func collectSchemas(found map[*openapi3.Schema]string, ref *openapi3.SchemaRef, 
 	collectSchemas(found, schema.AdditionalProperties.Schema, where)
 }
 
-func TestRESTChecksGiveTheReason(t *testing.T) {
+func TestRESTOmitsAnEmptyReason(t *testing.T) {
 	testKeySite(t, func(t *testing.T, s *keySite) {
 		described, key := loadOpenAPI(t, s.rest), s.keyUnder(s.lab.dataset)
 		for _, test := range []struct{ call, query, want string }{
-			{"check", "operation=Read&path=/data/lab", `{"allowed":true,"reason":"","visible":true}`},
-			{"check", "operation=Read&path=/data/lab/none", `{"allowed":false,"reason":"","visible":false}`},
+			{"check", "operation=Read&path=/data/lab", `{"allowed":true,"visible":true}`},
+			{"check", "operation=Read&path=/data/lab/none", `{"allowed":false,"visible":false}`},
 			{"check", "operation=Read&path=/data/zeta", `{"allowed":false,"reason":"key_limit","visible":false}`},
-			{"check-many", "operations=Read", `{"allowed":[],"reasons":[],"visible":[]}`},
-			{"check-many", "operations=Read&paths=/data/lab", `{"allowed":[1],"reasons":[],"visible":[true]}`},
+			{"check-many", "operations=Read", `{"allowed":[],"visible":[]}`},
+			{"check-many", "operations=Read&paths=/data/lab", `{"allowed":[1],"visible":[true]}`},
 			{"check-many", "operations=Read&paths=/data/lab&paths=/data/zeta", `{"allowed":[1,0],"reasons":["","key_limit"],"visible":[true,false]}`},
 		} {
 			path := "/v1/acl/" + test.call

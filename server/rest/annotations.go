@@ -64,7 +64,7 @@ func isRequired(f protoreflect.FieldDescriptor, comment string) bool {
 // isAlwaysSent reports whether the JSON of a response always has the field.
 func isAlwaysSent(f protoreflect.FieldDescriptor) bool {
 	message := f.ContainingMessage().Name()
-	return strings.HasSuffix(string(message), "Response") && !f.HasPresence()
+	return strings.HasSuffix(string(message), "Response") && !f.HasPresence() && omittedIfEmpty[message] != f.Name()
 }
 
 // summaryOf returns the first sentence of the comment of a call, without the call's name.

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"encoding/json"
 	"net/url"
 	"slices"
 	"strconv"
@@ -17,10 +18,27 @@ import (
 // maxDepth limits the nesting of a JSON request.
 const maxDepth = 100
 
+// omittedIfEmpty names, by response, a field that is only sent if it has a value.
+var omittedIfEmpty = map[protoreflect.Name]protoreflect.Name{"CheckResponse": "reason", "CheckManyResponse": "reasons"}
+
 // toJSON encodes a message with the field names of the .proto files, as the command line does. It includes
-// empty fields.
+// empty fields, except those in omittedIfEmpty.
 func toJSON(m proto.Message) ([]byte, error) {
-	return protojson.MarshalOptions{EmitDefaultValues: true, UseProtoNames: true}.Marshal(m)
+	b, err := protojson.MarshalOptions{EmitDefaultValues: true, UseProtoNames: true}.Marshal(m)
+	if err != nil {
+		return nil, err
+	}
+	message := m.ProtoReflect()
+	name, ok := omittedIfEmpty[message.Descriptor().Name()]
+	if !ok || message.Has(message.Descriptor().Fields().ByName(name)) {
+		return b, nil
+	}
+	var fields map[protoreflect.Name]json.RawMessage
+	if err := json.Unmarshal(b, &fields); err != nil {
+		return nil, err
+	}
+	delete(fields, name)
+	return json.Marshal(fields)
 }
 
 // fromJSON decodes a request body, after checking its number of elements and reserving memory for them.
