@@ -11,18 +11,32 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/testing/protocmp"
 
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
 	"acquired/server/servertest"
 	"acquired/server/statement"
 )
 
-// withoutRanges drops the last month of each request, as a node of format 3 does.
+// withoutRanges refuses every range of months, as a node does if a project has too many lines for one.
 type withoutRanges struct{ pb.UsageClient }
 
 func (u withoutRanges) Statement(ctx context.Context, req *pb.UsageStatementRequest, _ ...grpc.CallOption) (*pb.UsageStatementResponse, error) {
-	return u.UsageClient.Statement(ctx, &pb.UsageStatementRequest{Project: req.Project, MonthUnixNanos: req.MonthUnixNanos})
+	if req.LastMonthUnixNanos != 0 {
+		return nil, fault.Exhausted.New("too many lines")
+	}
+	return u.UsageClient.Statement(ctx, req)
+}
+
+// withoutPostings answers as a node does while it converts the bills of format 4.
+type withoutPostings struct{ pb.UsageClient }
+
+func (u withoutPostings) Statement(ctx context.Context, req *pb.UsageStatementRequest, _ ...grpc.CallOption) (*pb.UsageStatementResponse, error) {
+	plain := proto.CloneOf(req)
+	plain.FromPostings = false
+	return u.UsageClient.Statement(ctx, plain)
 }
 
 // TestFetchAddsUp compares pages and months that were added up with the cluster's statement in one piece.
@@ -99,10 +113,11 @@ func testFetchAddsUp(t *testing.T) {
 	if err != nil || !posted.FromPostings {
 		t.Fatalf("got %v, %v; want a statement from postings", posted, err)
 	}
-	for want, usage := range map[*pb.UsageStatementResponse]pb.UsageClient{posted: c.Usage, want: withoutRanges{c.Usage}} {
+	wantOf := map[pb.UsageClient]*pb.UsageStatementResponse{c.Usage: posted, withoutRanges{c.Usage}: posted, withoutPostings{c.Usage}: want}
+	for usage, want := range wantOf {
 		got, err := statement.FetchPosted(ctx, usage, top, first, last)
 		if diff := cmp.Diff(want, got, protocmp.Transform()); err != nil || diff != "" {
-			t.Errorf("FetchPosted: %v (-want +got):\n%s", err, diff)
+			t.Errorf("FetchPosted with %T: %v (-want +got):\n%s", usage, err, diff)
 		}
 	}
 }
