@@ -46,7 +46,9 @@ func Build(dir, overlay string, fd int) (binary string, err error) {
 
 // BuildCheckout is Build for the module around the directory checkout.
 func BuildCheckout(checkout, dir, overlay string, fd int) (binary string, err error) {
-	list := []string{"list", "-C", checkout, "-export", "-deps", "-f", importConfigLine}
+	// Without this flag, the patched package gets another fingerprint, which the linker refuses.
+	const trimPath = "-trimpath"
+	list := []string{"list", "-C", checkout, trimPath, "-export", "-deps", "-f", importConfigLine}
 	if overlay != "" { // an empty flag would override the one in GOFLAGS
 		list = append(list, "-overlay", overlay)
 	}
@@ -54,7 +56,7 @@ func BuildCheckout(checkout, dir, overlay string, fd int) (binary string, err er
 	if err != nil {
 		return "", err
 	}
-	config, err := writeImportConfig(dir, packages, patch{imports: `"syscall"; "unsafe";`, code: fmt.Sprintf(addOffset, fd)})
+	config, err := writeImportConfig(dir, packages, patch{imports: `"syscall"; "unsafe";`, code: fmt.Sprintf(addOffset, fd)}, trimPath)
 	if err != nil {
 		return "", err
 	}
@@ -78,7 +80,8 @@ func ShiftImportConfig(config string) (string, error) {
 type patch struct{ imports, code string }
 
 // writeImportConfig writes the list of packages into dir, with a patched package time, and returns its path.
-func writeImportConfig(dir, packages string, p patch) (config string, err error) {
+// flags are the build flags with which the other packages were compiled, beyond GOFLAGS.
+func writeImportConfig(dir, packages string, p patch, flags ...string) (config string, err error) {
 	if shift := os.Getenv(ShiftVariable); shift != "" {
 		p.code += fmt.Sprintf(addShift, shift)
 	}
@@ -86,7 +89,8 @@ func writeImportConfig(dir, packages string, p patch) (config string, err error)
 	if err != nil {
 		return "", err
 	}
-	patched, err := runGo("list", "-export", "-overlay", overlay, "-f", importConfigLine, "time")
+	list := append([]string{"list"}, flags...)
+	patched, err := runGo(append(list, "-export", "-overlay", overlay, "-f", importConfigLine, "time")...)
 	if err != nil {
 		return "", err
 	}
