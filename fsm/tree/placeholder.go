@@ -11,13 +11,13 @@ const (
 	GrantsPlaceholder = "grants-of-format-7"
 )
 
-// IsClausePlaceholder reports whether a tag is that of a placeholder for a clause, such as clause-of-format-3.
+// IsClausePlaceholder reports whether a tag marks a placeholder for a clause, such as clause-of-format-3.
 func IsClausePlaceholder(tag string) bool {
 	format, hasPrefix := strings.CutPrefix(tag, "clause-of-format-")
 	return hasPrefix && format != "" && strings.Trim(format, "0123456789") == ""
 }
 
-// IsPlaceholder reports whether a tag is that of any placeholder.
+// IsPlaceholder reports whether a tag marks any kind of placeholder.
 func IsPlaceholder(tag string) bool {
 	return tag == DenialPlaceholder || tag == GrantsPlaceholder || IsClausePlaceholder(tag)
 }

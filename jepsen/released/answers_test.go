@@ -25,8 +25,8 @@ func lost(was, is string, sameCluster bool) string {
 	return ""
 }
 
-// values gives the JSON of an answer, one value after another, and each line
-// that is none as a string.
+// values returns the JSON values of an answer, in order. A line that is not JSON
+// is returned as a string.
 func values(answer string) (all []any) {
 	for answer != "" {
 		decoder := json.NewDecoder(strings.NewReader(answer))

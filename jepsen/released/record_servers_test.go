@@ -70,7 +70,7 @@ func startServers(t *testing.T, lag time.Duration) (env []string, stop func()) {
 	}
 }
 
-// writeCertificate gives slapd.sh a certificate that is valid from the recording's time until after the real one.
+// writeCertificate creates a certificate for slapd.sh that is valid both at the recording's date and today.
 func writeCertificate(t *testing.T, dir string, from time.Time) {
 	t.Helper()
 	public, private, err := ed25519.GenerateKey(rand.Reader)

@@ -10,7 +10,7 @@ import (
 	"acquired/jepsen/cluster"
 )
 
-// packedFile is an empty file in an archive, whose modification time is that of the recording.
+// packedFile is an empty file in an archive. Its modification time says when the archive was recorded.
 const packedFile = "packed"
 
 // pack archives a directory, with no file dated later than the recording's clock.
