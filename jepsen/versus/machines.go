@@ -31,6 +31,7 @@ var (
 		{work: writeAtRandom, callers: 64},
 		{work: writeThenRead, callers: 1},
 		{work: "read", callers: 1},
+		{work: "read", callers: 16},
 	}
 	slowLeaderRow = row{work: "write, slow leader", callers: 16}
 )

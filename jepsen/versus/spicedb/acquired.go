@@ -56,7 +56,7 @@ func startAcquired(ctx context.Context, s settings, servers *harness.Processes, 
 // catchUp makes each node apply all completed writes, by asking it a consistent question.
 func (a *acquired) catchUp(ctx context.Context, q question) error {
 	for range connections {
-		if err := q.verify(ctx, a, true); err != nil {
+		if err := q.verify(ctx, a, consistent); err != nil {
 			return err
 		}
 	}
@@ -113,22 +113,16 @@ func (a *acquired) connect(contextFile string) error {
 
 func (a *acquired) acl() pb.AclClient { return pb.NewAclClient(a.next()) }
 
-// withRead sets the read level of a plain gRPC call. Seen corresponds to SpiceDB's default, which may also be stale.
-func withRead(ctx context.Context, level client.Read) context.Context {
-	return metadata.AppendToOutgoingContext(ctx, "acquired-read", string(level))
-}
-
-func (a *acquired) check(ctx context.Context, user, file int, consistent bool) (bool, error) {
-	level := client.Seen
-	if consistent {
-		level = client.Latest
+func (a *acquired) check(ctx context.Context, user, file int, level readLevel) (bool, error) {
+	if level == stale {
+		ctx = metadata.AppendToOutgoingContext(ctx, "acquired-read", string(client.Seen))
 	}
-	res, err := a.acl().Check(withRead(ctx, level), &pb.CheckRequest{Principal: userPath(user), Operation: "Read", Path: filePath(file)})
+	res, err := a.acl().Check(ctx, &pb.CheckRequest{Principal: userPath(user), Operation: "Read", Path: filePath(file)})
 	return res.GetAllowed(), err
 }
 
 func (a *acquired) filesOf(ctx context.Context, user int) ([]int, error) {
-	res, err := a.acl().WhatCan(withRead(ctx, client.Seen), &pb.WhatCanRequest{Principal: userPath(user), Operation: "Read", Under: "/data"})
+	res, err := a.acl().WhatCan(ctx, &pb.WhatCanRequest{Principal: userPath(user), Operation: "Read", Under: "/data"})
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +134,7 @@ func (a *acquired) filesOf(ctx context.Context, user int) ([]int, error) {
 }
 
 func (a *acquired) readersOf(ctx context.Context, file int) ([]int, error) {
-	res, err := a.acl().WhoCan(withRead(ctx, client.Seen), &pb.WhoCanRequest{Operation: "Read", Path: filePath(file)})
+	res, err := a.acl().WhoCan(ctx, &pb.WhoCanRequest{Operation: "Read", Path: filePath(file)})
 	if err != nil {
 		return nil, err
 	}

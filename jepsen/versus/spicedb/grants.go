@@ -75,11 +75,11 @@ func (w *world) questionWithGrants(random *rand.Rand) question {
 }
 
 func checkWithGrants(ctx context.Context, w *world, s side, random *rand.Rand) error {
-	return w.questionWithGrants(random).verify(ctx, s, false)
+	return w.questionWithGrants(random).verify(ctx, s, byDefault)
 }
 
 func checkConsistentWithGrants(ctx context.Context, w *world, s side, random *rand.Rand) error {
-	return w.questionWithGrants(random).verify(ctx, s, true)
+	return w.questionWithGrants(random).verify(ctx, s, consistent)
 }
 
 // listFilesWithGrants accepts a list with or without the files of the user's changing grants.

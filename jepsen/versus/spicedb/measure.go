@@ -28,6 +28,7 @@ var roleRows = []row{
 	{name: "check", callers: 16, ask: checkRandom},
 	{name: "consistent check", callers: 1, ask: checkConsistent},
 	{name: "consistent check", callers: 16, ask: checkConsistent},
+	{name: "stale check", callers: 16, ask: checkStale},
 	{name: "repeated check", callers: 16, ask: checkRepeated},
 	{name: "a user's files", callers: 4, ask: listFiles},
 	{name: "a file's readers", callers: 4, ask: listReaders},

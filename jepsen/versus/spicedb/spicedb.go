@@ -172,9 +172,9 @@ func (db *spiceDB) setGrant(ctx context.Context, grant personalGrant, isGranted 
 	return db.write(ctx, update)
 }
 
-func (db *spiceDB) check(ctx context.Context, user, file int, consistent bool) (bool, error) {
+func (db *spiceDB) check(ctx context.Context, user, file int, level readLevel) (bool, error) {
 	req := &v1.CheckPermissionRequest{Resource: object("file", file), Permission: "read", Subject: subject("user", user)}
-	if consistent {
+	if level == consistent {
 		req.Consistency = &v1.Consistency{Requirement: &v1.Consistency_FullyConsistent{FullyConsistent: true}}
 	}
 	res, err := db.permissions().CheckPermission(db.withKey(ctx), req)

@@ -14,10 +14,22 @@ const (
 	repeatedQuestions = 100
 )
 
+// A readLevel says how current the answer to a check must be.
+type readLevel int
+
+const (
+	// byDefault names no level. The answer is then consistent in acquired, and may be stale in SpiceDB.
+	byDefault readLevel = iota
+	// consistent includes all completed writes.
+	consistent
+	// stale accepts an older state: the level seen in acquired, and the default in SpiceDB.
+	stale
+)
+
 // A side is a system that has loaded a world. Users, groups and files are numbered from 0.
 type side interface {
 	fmt.Stringer
-	check(ctx context.Context, user, file int, consistent bool) (bool, error)
+	check(ctx context.Context, user, file int, level readLevel) (bool, error)
 	filesOf(ctx context.Context, user int) ([]int, error)
 	readersOf(ctx context.Context, file int) ([]int, error)
 	setMember(ctx context.Context, user, group int, isMember bool) error
@@ -102,8 +114,8 @@ func (w *world) randomQuestion(random *rand.Rand) question {
 	return q
 }
 
-func (q question) verify(ctx context.Context, s side, consistent bool) error {
-	got, err := s.check(ctx, q.user, q.file, consistent)
+func (q question) verify(ctx context.Context, s side, level readLevel) error {
+	got, err := s.check(ctx, q.user, q.file, level)
 	if err == nil && got != q.allowed {
 		return fmt.Errorf("may user %d read file %d: got %t, want %t", q.user, q.file, got, q.allowed)
 	}
@@ -111,15 +123,19 @@ func (q question) verify(ctx context.Context, s side, consistent bool) error {
 }
 
 func checkRandom(ctx context.Context, w *world, s side, random *rand.Rand) error {
-	return w.randomQuestion(random).verify(ctx, s, false)
+	return w.randomQuestion(random).verify(ctx, s, byDefault)
 }
 
 func checkConsistent(ctx context.Context, w *world, s side, random *rand.Rand) error {
-	return w.randomQuestion(random).verify(ctx, s, true)
+	return w.randomQuestion(random).verify(ctx, s, consistent)
+}
+
+func checkStale(ctx context.Context, w *world, s side, random *rand.Rand) error {
+	return w.randomQuestion(random).verify(ctx, s, stale)
 }
 
 func checkRepeated(ctx context.Context, w *world, s side, random *rand.Rand) error {
-	return w.repeated[random.IntN(len(w.repeated))].verify(ctx, s, false)
+	return w.repeated[random.IntN(len(w.repeated))].verify(ctx, s, byDefault)
 }
 
 func listFiles(ctx context.Context, w *world, s side, random *rand.Rand) error {
@@ -137,7 +153,7 @@ func listReaders(ctx context.Context, w *world, s side, random *rand.Rand) error
 	if err != nil {
 		return err
 	}
-	// A default read may be stale, so it is correct with and without the group's guest.
+	// SpiceDB's default read may be stale, so it is correct with and without the group's guest.
 	group := file / filesPerFolder
 	got = slices.DeleteFunc(got, func(user int) bool { return user == w.guestOf(group) })
 	return compareLists("readers of file", file, got, w.membersOf[group])

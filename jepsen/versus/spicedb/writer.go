@@ -68,14 +68,14 @@ func changeMembership(ctx context.Context, w *world, s side, _, step int) error 
 
 // verifyChange asks a consistent question whose answer has just changed.
 func verifyChange(ctx context.Context, s side, q question) error {
-	err := q.verify(ctx, s, true)
+	err := q.verify(ctx, s, consistent)
 	if _, isPeer := s.(*spiceDB); !isPeer || err == nil {
 		return err
 	}
 	// Concurrent checks in SpiceDB share one lookup of the newest revision, which can predate the change.
 	log.Printf("%s: asking again after a change: %v", s, err)
 	for deadline := time.Now().Add(10 * time.Second); err != nil && time.Now().Before(deadline); {
-		err = q.verify(ctx, s, true)
+		err = q.verify(ctx, s, consistent)
 	}
 	return err
 }
