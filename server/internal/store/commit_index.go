@@ -27,9 +27,16 @@ type commitHint struct {
 	due chan struct{}
 }
 
-// set records a committed entry, which has the term of the leader that reported it.
+// set records a committed entry, which has the term of the leader that reported it. Rounds can end out of order, so
+// it keeps a later entry of the same leader.
 func (h *commitHint) set(committed entryID) {
-	h.entry.Store(&committed)
+	for {
+		known := h.entry.Load()
+		isOutdated := known != nil && known.term == committed.term && known.index > committed.index
+		if isOutdated || h.entry.CompareAndSwap(known, &committed) {
+			break
+		}
+	}
 	h.signal()
 }
 

@@ -4,10 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"runtime"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -29,78 +26,6 @@ import (
 //
 // A follower sends its own term with the request. In a cluster of three, it and the leader are a quorum,
 // so a read costs one round trip. No clock is involved, and earlier confirmations are never reused.
-
-// readIndexTimeout limits one round of confirmation. The caller's own deadline also applies.
-const readIndexTimeout = 3 * time.Second
-
-// readIndexer returns indexes for latest reads. Reads that arrive during a round share the next one,
-// because the confirmation must start after they arrived.
-type readIndexer struct {
-	store *Store
-	mu    sync.Mutex
-	next  *readRound // not begun yet
-	// wanted is signalled when next is set.
-	wanted chan struct{}
-	// quickest lists the voters that confirmed this node's term last time.
-	quickest atomic.Pointer[[]string]
-}
-
-func newReadIndexer(s *Store) *readIndexer {
-	r := &readIndexer{store: s, wanted: make(chan struct{}, 1)}
-	s.running.Go(r.run)
-	return r
-}
-
-type readRound struct {
-	done  chan struct{}
-	index uint64
-	err   error
-}
-
-// nextRound returns a round that has not begun yet, and makes sure that it will.
-func (r *readIndexer) nextRound() *readRound {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.next == nil {
-		r.next = &readRound{done: make(chan struct{})}
-		r.wanted <- struct{}{}
-	}
-	return r.next
-}
-
-// index returns the index that the state must reach before it can serve a latest read that begins now.
-func (r *readIndexer) index(ctx context.Context) (uint64, error) {
-	round := r.nextRound()
-	select {
-	case <-round.done:
-		return round.index, round.err
-	case <-r.store.life.Done():
-		return 0, call.ErrStopping()
-	case <-ctx.Done():
-		return 0, call.LeaderChange(fault.Definite, "timed out waiting for a quorum to confirm the leader")
-	}
-}
-
-// run runs one round after another. It is long-lived, because a new goroutine for each round would have
-// to grow its stack.
-func (r *readIndexer) run() {
-	for {
-		select {
-		case <-r.wanted:
-		case <-r.store.life.Done():
-			return
-		}
-		r.mu.Lock()
-		round := r.next
-		r.next = nil
-		r.mu.Unlock()
-		ctx, cancel := context.WithTimeout(r.store.life, readIndexTimeout)
-		round.index, round.err = r.store.readIndex(ctx)
-		cancel()
-		close(round.done)
-		runtime.Gosched() // Reads that have arrived but not run yet join the next round.
-	}
-}
 
 // readIndex gets a confirmed index from the leader, which may be this node.
 func (s *Store) readIndex(ctx context.Context) (uint64, error) {
