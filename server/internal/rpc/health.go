@@ -18,15 +18,11 @@ const leaderService = "leader"
 // keeps a watch open for as long as its connection, so a stopping node must not wait for it.
 type healthService struct {
 	*health.Server
-	draining   context.Context
-	endWatches context.CancelFunc
-	node       *Server
+	node *Server
 }
 
 func newHealthService(node *Server) *healthService {
-	h := &healthService{Server: health.NewServer(), node: node}
-	h.draining, h.endWatches = context.WithCancel(context.Background())
-	return h
+	return &healthService{Server: health.NewServer(), node: node}
 }
 
 // Watch implements healthpb.HealthServer.
@@ -36,12 +32,12 @@ func (h *healthService) Watch(req *healthpb.HealthCheckRequest, stream healthpb.
 	}
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
-	stop := context.AfterFunc(h.draining, cancel)
+	stop := context.AfterFunc(h.node.draining, cancel)
 	defer stop()
 
 	watch := &healthWatch{Health_WatchServer: stream, ctx: ctx}
 	err := h.Server.Watch(req, watch)
-	if h.draining.Err() == nil {
+	if h.node.draining.Err() == nil {
 		return err
 	}
 	if watch.lastSent == healthpb.HealthCheckResponse_SERVING {

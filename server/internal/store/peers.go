@@ -30,12 +30,19 @@ const (
 type peers struct {
 	store *Store
 	mu    sync.Mutex
-	conns map[string]*grpc.ClientConn // nil when closed
+	conns map[string]*peerConn // nil when closed
+}
+
+// A peerConn is the connection to a node, with the streams that are kept open on it.
+type peerConn struct {
+	*grpc.ClientConn
+	readIndexes streamPool[statev1.ReadIndexRequest, statev1.ReadIndexResponse]
+	terms       streamPool[statev1.ConfirmTermRequest, statev1.ConfirmTermResponse]
 }
 
 // conn returns the connection to a node, and creates it on first use. The TLS handshake verifies the
 // node's id, so no other node can answer on it.
-func (p *peers) conn(id string) (*grpc.ClientConn, error) {
+func (p *peers) conn(id string) (*peerConn, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if conn, ok := p.conns[id]; ok {
@@ -61,8 +68,13 @@ func (p *peers) conn(id string) (*grpc.ClientConn, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.conns[id] = conn
-	return conn, nil
+	client := statev1.NewPeerClient(conn)
+	p.conns[id] = &peerConn{
+		ClientConn:  conn,
+		readIndexes: newStreamPool(client.ReadIndexStream),
+		terms:       newStreamPool(client.ConfirmTermStream),
+	}
+	return p.conns[id], nil
 }
 
 // peer returns a client for a node's Peer service.
@@ -193,7 +205,13 @@ func unknownAddress(id string) error { return fmt.Errorf("the address of node %s
 func (s *Store) ReconnectPeers() { s.peers.reconnectAll() }
 
 // PeerConn returns a gRPC connection to another node.
-func (s *Store) PeerConn(id string) (*grpc.ClientConn, error) { return s.peers.conn(id) }
+func (s *Store) PeerConn(id string) (*grpc.ClientConn, error) {
+	conn, err := s.peers.conn(id)
+	if err != nil {
+		return nil, err
+	}
+	return conn.ClientConn, nil
+}
 
 // ReplaceGossipKeys replaces GossipConfig.Key and OtherKey on a running node. It does nothing if gossip
 // is disabled.

@@ -42,13 +42,10 @@ func (s *Store) readIndex(ctx context.Context) (uint64, error) {
 	if leader == "" || leader == s.config.Node {
 		return 0, s.NotLeader()
 	}
-	client, err := s.peers.peer(leader)
-	if err != nil {
-		return 0, fault.Unserved(fault.Definite, "%v", err)
-	}
 	var res *statev1.ReadIndexResponse
-	err = s.CallLeader(ctx, leader, func(ctx context.Context, option grpc.CallOption) (err error) {
-		res, err = client.ReadIndex(ctx, &statev1.ReadIndexRequest{Term: term}, option, grpc.WaitForReady(true))
+	// The option is not needed: a read has no effect, whether or not its request was sent.
+	err := s.CallLeader(ctx, leader, func(ctx context.Context, _ grpc.CallOption) (err error) {
+		res, err = s.peers.askReadIndex(ctx, leader, &statev1.ReadIndexRequest{Term: term})
 		return err
 	})
 	switch {
@@ -213,11 +210,7 @@ func (s *Store) confirmTerm(ctx context.Context, voters []string, term uint64, a
 
 // termOf asks a node for its current term. It returns 0 if the node does not respond.
 func (s *Store) termOf(ctx context.Context, node string) uint64 {
-	client, err := s.peers.peer(node)
-	if err != nil {
-		return 0
-	}
-	res, err := client.ConfirmTerm(ctx, &statev1.ConfirmTermRequest{}, grpc.WaitForReady(true))
+	res, err := s.peers.askTerm(ctx, node)
 	if err != nil {
 		return 0
 	}

@@ -238,6 +238,9 @@ func (h siteHeader) GetRequestMetadata(context.Context, ...string) (map[string]s
 	return map[string]string{headerSite: strconv.FormatUint(h.site.record.Load().Site.ID, 10)}, nil
 }
 
+// siteID returns the id of this node's site, or 0.
+func (s *Store) siteID() uint64 { return s.site.record.Load().Site.ID }
+
 // callerSite returns the site id of the node that calls, or 0.
 func callerSite(ctx context.Context) uint64 {
 	values := metadata.ValueFromIncomingContext(ctx, headerSite)
@@ -250,7 +253,7 @@ func callerSite(ctx context.Context) uint64 {
 
 // checkCallerSite rejects calls from another site. A superseded node rejects all callers.
 func (s *Store) checkCallerSite(ctx context.Context, node string) error {
-	own, theirs := s.site.record.Load().Site.ID, callerSite(ctx)
+	own, theirs := s.siteID(), callerSite(ctx)
 	if own != 0 && theirs != 0 && own != theirs {
 		return foreignError(node)
 	}

@@ -1499,11 +1499,13 @@ const file_acquired_state_v1_peer_proto_rawDesc = "" +
 	"\x04body\x18\x02 \x01(\fR\x04body\"\x10\n" +
 	"\x0eRecordResponse\"H\n" +
 	"\x0eForwardRequest\x126\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1a.acquired.state.v1.CommandR\bcommands2\xb7\x06\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1a.acquired.state.v1.CommandR\bcommands2\x81\b\n" +
 	"\x04Peer\x12J\n" +
 	"\x05Hello\x12\x1f.acquired.state.v1.HelloRequest\x1a .acquired.state.v1.HelloResponse\x12V\n" +
 	"\tReadIndex\x12#.acquired.state.v1.ReadIndexRequest\x1a$.acquired.state.v1.ReadIndexResponse\x12\\\n" +
-	"\vConfirmTerm\x12%.acquired.state.v1.ConfirmTermRequest\x1a&.acquired.state.v1.ConfirmTermResponse\x12M\n" +
+	"\vConfirmTerm\x12%.acquired.state.v1.ConfirmTermRequest\x1a&.acquired.state.v1.ConfirmTermResponse\x12`\n" +
+	"\x0fReadIndexStream\x12#.acquired.state.v1.ReadIndexRequest\x1a$.acquired.state.v1.ReadIndexResponse(\x010\x01\x12f\n" +
+	"\x11ConfirmTermStream\x12%.acquired.state.v1.ConfirmTermRequest\x1a&.acquired.state.v1.ConfirmTermResponse(\x010\x01\x12M\n" +
 	"\x06HashAt\x12 .acquired.state.v1.HashAtRequest\x1a!.acquired.state.v1.HashAtResponse\x12G\n" +
 	"\x04Join\x12\x1e.acquired.state.v1.JoinRequest\x1a\x1f.acquired.state.v1.JoinResponse\x12R\n" +
 	"\x05Leave\x12#.acquired.state.v1.PeerLeaveRequest\x1a$.acquired.state.v1.PeerLeaveResponse\x12\\\n" +
@@ -1566,25 +1568,29 @@ var file_acquired_state_v1_peer_proto_depIdxs = []int32{
 	0,  // 9: acquired.state.v1.Peer.Hello:input_type -> acquired.state.v1.HelloRequest
 	5,  // 10: acquired.state.v1.Peer.ReadIndex:input_type -> acquired.state.v1.ReadIndexRequest
 	7,  // 11: acquired.state.v1.Peer.ConfirmTerm:input_type -> acquired.state.v1.ConfirmTermRequest
-	9,  // 12: acquired.state.v1.Peer.HashAt:input_type -> acquired.state.v1.HashAtRequest
-	11, // 13: acquired.state.v1.Peer.Join:input_type -> acquired.state.v1.JoinRequest
-	13, // 14: acquired.state.v1.Peer.Leave:input_type -> acquired.state.v1.PeerLeaveRequest
-	15, // 15: acquired.state.v1.Peer.SealingKeys:input_type -> acquired.state.v1.SealingKeysRequest
-	17, // 16: acquired.state.v1.Peer.Clock:input_type -> acquired.state.v1.ClockRequest
-	19, // 17: acquired.state.v1.Peer.Record:input_type -> acquired.state.v1.RecordRequest
-	21, // 18: acquired.state.v1.Peer.Forward:input_type -> acquired.state.v1.ForwardRequest
-	4,  // 19: acquired.state.v1.Peer.Hello:output_type -> acquired.state.v1.HelloResponse
-	6,  // 20: acquired.state.v1.Peer.ReadIndex:output_type -> acquired.state.v1.ReadIndexResponse
-	8,  // 21: acquired.state.v1.Peer.ConfirmTerm:output_type -> acquired.state.v1.ConfirmTermResponse
-	10, // 22: acquired.state.v1.Peer.HashAt:output_type -> acquired.state.v1.HashAtResponse
-	12, // 23: acquired.state.v1.Peer.Join:output_type -> acquired.state.v1.JoinResponse
-	14, // 24: acquired.state.v1.Peer.Leave:output_type -> acquired.state.v1.PeerLeaveResponse
-	16, // 25: acquired.state.v1.Peer.SealingKeys:output_type -> acquired.state.v1.SealingKeysResponse
-	18, // 26: acquired.state.v1.Peer.Clock:output_type -> acquired.state.v1.ClockResponse
-	20, // 27: acquired.state.v1.Peer.Record:output_type -> acquired.state.v1.RecordResponse
-	25, // 28: acquired.state.v1.Peer.Forward:output_type -> acquired.v1.BatchResponse
-	19, // [19:29] is the sub-list for method output_type
-	9,  // [9:19] is the sub-list for method input_type
+	5,  // 12: acquired.state.v1.Peer.ReadIndexStream:input_type -> acquired.state.v1.ReadIndexRequest
+	7,  // 13: acquired.state.v1.Peer.ConfirmTermStream:input_type -> acquired.state.v1.ConfirmTermRequest
+	9,  // 14: acquired.state.v1.Peer.HashAt:input_type -> acquired.state.v1.HashAtRequest
+	11, // 15: acquired.state.v1.Peer.Join:input_type -> acquired.state.v1.JoinRequest
+	13, // 16: acquired.state.v1.Peer.Leave:input_type -> acquired.state.v1.PeerLeaveRequest
+	15, // 17: acquired.state.v1.Peer.SealingKeys:input_type -> acquired.state.v1.SealingKeysRequest
+	17, // 18: acquired.state.v1.Peer.Clock:input_type -> acquired.state.v1.ClockRequest
+	19, // 19: acquired.state.v1.Peer.Record:input_type -> acquired.state.v1.RecordRequest
+	21, // 20: acquired.state.v1.Peer.Forward:input_type -> acquired.state.v1.ForwardRequest
+	4,  // 21: acquired.state.v1.Peer.Hello:output_type -> acquired.state.v1.HelloResponse
+	6,  // 22: acquired.state.v1.Peer.ReadIndex:output_type -> acquired.state.v1.ReadIndexResponse
+	8,  // 23: acquired.state.v1.Peer.ConfirmTerm:output_type -> acquired.state.v1.ConfirmTermResponse
+	6,  // 24: acquired.state.v1.Peer.ReadIndexStream:output_type -> acquired.state.v1.ReadIndexResponse
+	8,  // 25: acquired.state.v1.Peer.ConfirmTermStream:output_type -> acquired.state.v1.ConfirmTermResponse
+	10, // 26: acquired.state.v1.Peer.HashAt:output_type -> acquired.state.v1.HashAtResponse
+	12, // 27: acquired.state.v1.Peer.Join:output_type -> acquired.state.v1.JoinResponse
+	14, // 28: acquired.state.v1.Peer.Leave:output_type -> acquired.state.v1.PeerLeaveResponse
+	16, // 29: acquired.state.v1.Peer.SealingKeys:output_type -> acquired.state.v1.SealingKeysResponse
+	18, // 30: acquired.state.v1.Peer.Clock:output_type -> acquired.state.v1.ClockResponse
+	20, // 31: acquired.state.v1.Peer.Record:output_type -> acquired.state.v1.RecordResponse
+	25, // 32: acquired.state.v1.Peer.Forward:output_type -> acquired.v1.BatchResponse
+	21, // [21:33] is the sub-list for method output_type
+	9,  // [9:21] is the sub-list for method input_type
 	9,  // [9:9] is the sub-list for extension type_name
 	9,  // [9:9] is the sub-list for extension extendee
 	0,  // [0:9] is the sub-list for field type_name

@@ -20,16 +20,18 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Peer_Hello_FullMethodName       = "/acquired.state.v1.Peer/Hello"
-	Peer_ReadIndex_FullMethodName   = "/acquired.state.v1.Peer/ReadIndex"
-	Peer_ConfirmTerm_FullMethodName = "/acquired.state.v1.Peer/ConfirmTerm"
-	Peer_HashAt_FullMethodName      = "/acquired.state.v1.Peer/HashAt"
-	Peer_Join_FullMethodName        = "/acquired.state.v1.Peer/Join"
-	Peer_Leave_FullMethodName       = "/acquired.state.v1.Peer/Leave"
-	Peer_SealingKeys_FullMethodName = "/acquired.state.v1.Peer/SealingKeys"
-	Peer_Clock_FullMethodName       = "/acquired.state.v1.Peer/Clock"
-	Peer_Record_FullMethodName      = "/acquired.state.v1.Peer/Record"
-	Peer_Forward_FullMethodName     = "/acquired.state.v1.Peer/Forward"
+	Peer_Hello_FullMethodName             = "/acquired.state.v1.Peer/Hello"
+	Peer_ReadIndex_FullMethodName         = "/acquired.state.v1.Peer/ReadIndex"
+	Peer_ConfirmTerm_FullMethodName       = "/acquired.state.v1.Peer/ConfirmTerm"
+	Peer_ReadIndexStream_FullMethodName   = "/acquired.state.v1.Peer/ReadIndexStream"
+	Peer_ConfirmTermStream_FullMethodName = "/acquired.state.v1.Peer/ConfirmTermStream"
+	Peer_HashAt_FullMethodName            = "/acquired.state.v1.Peer/HashAt"
+	Peer_Join_FullMethodName              = "/acquired.state.v1.Peer/Join"
+	Peer_Leave_FullMethodName             = "/acquired.state.v1.Peer/Leave"
+	Peer_SealingKeys_FullMethodName       = "/acquired.state.v1.Peer/SealingKeys"
+	Peer_Clock_FullMethodName             = "/acquired.state.v1.Peer/Clock"
+	Peer_Record_FullMethodName            = "/acquired.state.v1.Peer/Record"
+	Peer_Forward_FullMethodName           = "/acquired.state.v1.Peer/Forward"
 )
 
 // PeerClient is the client API for Peer service.
@@ -44,6 +46,10 @@ type PeerClient interface {
 	ReadIndex(ctx context.Context, in *ReadIndexRequest, opts ...grpc.CallOption) (*ReadIndexResponse, error)
 	// ConfirmTerm gives the node's current term.
 	ConfirmTerm(ctx context.Context, in *ConfirmTermRequest, opts ...grpc.CallOption) (*ConfirmTermResponse, error)
+	// ReadIndexStream answers each request like ReadIndex, and ends with the first error.
+	ReadIndexStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ReadIndexRequest, ReadIndexResponse], error)
+	// ConfirmTermStream answers each request like ConfirmTerm, and ends with the first error.
+	ConfirmTermStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConfirmTermRequest, ConfirmTermResponse], error)
 	// HashAt gives the node's state hash at an index, once it has come that far.
 	HashAt(ctx context.Context, in *HashAtRequest, opts ...grpc.CallOption) (*HashAtResponse, error)
 	// Join asks the leader to make the calling node a member.
@@ -98,6 +104,32 @@ func (c *peerClient) ConfirmTerm(ctx context.Context, in *ConfirmTermRequest, op
 	}
 	return out, nil
 }
+
+func (c *peerClient) ReadIndexStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ReadIndexRequest, ReadIndexResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Peer_ServiceDesc.Streams[0], Peer_ReadIndexStream_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[ReadIndexRequest, ReadIndexResponse]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Peer_ReadIndexStreamClient = grpc.BidiStreamingClient[ReadIndexRequest, ReadIndexResponse]
+
+func (c *peerClient) ConfirmTermStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConfirmTermRequest, ConfirmTermResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Peer_ServiceDesc.Streams[1], Peer_ConfirmTermStream_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[ConfirmTermRequest, ConfirmTermResponse]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Peer_ConfirmTermStreamClient = grpc.BidiStreamingClient[ConfirmTermRequest, ConfirmTermResponse]
 
 func (c *peerClient) HashAt(ctx context.Context, in *HashAtRequest, opts ...grpc.CallOption) (*HashAtResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
@@ -181,6 +213,10 @@ type PeerServer interface {
 	ReadIndex(context.Context, *ReadIndexRequest) (*ReadIndexResponse, error)
 	// ConfirmTerm gives the node's current term.
 	ConfirmTerm(context.Context, *ConfirmTermRequest) (*ConfirmTermResponse, error)
+	// ReadIndexStream answers each request like ReadIndex, and ends with the first error.
+	ReadIndexStream(grpc.BidiStreamingServer[ReadIndexRequest, ReadIndexResponse]) error
+	// ConfirmTermStream answers each request like ConfirmTerm, and ends with the first error.
+	ConfirmTermStream(grpc.BidiStreamingServer[ConfirmTermRequest, ConfirmTermResponse]) error
 	// HashAt gives the node's state hash at an index, once it has come that far.
 	HashAt(context.Context, *HashAtRequest) (*HashAtResponse, error)
 	// Join asks the leader to make the calling node a member.
@@ -214,6 +250,12 @@ func (UnimplementedPeerServer) ReadIndex(context.Context, *ReadIndexRequest) (*R
 }
 func (UnimplementedPeerServer) ConfirmTerm(context.Context, *ConfirmTermRequest) (*ConfirmTermResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ConfirmTerm not implemented")
+}
+func (UnimplementedPeerServer) ReadIndexStream(grpc.BidiStreamingServer[ReadIndexRequest, ReadIndexResponse]) error {
+	return status.Error(codes.Unimplemented, "method ReadIndexStream not implemented")
+}
+func (UnimplementedPeerServer) ConfirmTermStream(grpc.BidiStreamingServer[ConfirmTermRequest, ConfirmTermResponse]) error {
+	return status.Error(codes.Unimplemented, "method ConfirmTermStream not implemented")
 }
 func (UnimplementedPeerServer) HashAt(context.Context, *HashAtRequest) (*HashAtResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method HashAt not implemented")
@@ -310,6 +352,20 @@ func _Peer_ConfirmTerm_Handler(srv interface{}, ctx context.Context, dec func(in
 	}
 	return interceptor(ctx, in, info, handler)
 }
+
+func _Peer_ReadIndexStream_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(PeerServer).ReadIndexStream(&grpc.GenericServerStream[ReadIndexRequest, ReadIndexResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Peer_ReadIndexStreamServer = grpc.BidiStreamingServer[ReadIndexRequest, ReadIndexResponse]
+
+func _Peer_ConfirmTermStream_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(PeerServer).ConfirmTermStream(&grpc.GenericServerStream[ConfirmTermRequest, ConfirmTermResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Peer_ConfirmTermStreamServer = grpc.BidiStreamingServer[ConfirmTermRequest, ConfirmTermResponse]
 
 func _Peer_HashAt_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(HashAtRequest)
@@ -485,6 +541,19 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Peer_Forward_Handler,
 		},
 	},
-	Streams:  []grpc.StreamDesc{},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "ReadIndexStream",
+			Handler:       _Peer_ReadIndexStream_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
+		},
+		{
+			StreamName:    "ConfirmTermStream",
+			Handler:       _Peer_ConfirmTermStream_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
+		},
+	},
 	Metadata: "acquired/state/v1/peer.proto",
 }
