@@ -13,6 +13,7 @@ import (
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/internal/call"
 	"acquired/server/servertest"
 )
 
@@ -96,14 +97,24 @@ func TestOpenStreamsDoNotDelayAStop(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+		leader := leaderOf(t, c)
+		stream, err := statev1.NewPeerClient(speakAs(t, cluster, followerOf(t, cluster, c), leader)).ReadIndexStream(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		began := time.Now()
-		if err := cluster.Node(leaderOf(t, c)).Stop(ctx); err != nil {
+		if err := cluster.Node(leader).Stop(ctx); err != nil {
 			t.Fatal(err)
 		}
 		if took := time.Since(began); took > 10*time.Second {
 			t.Errorf("the leader took %v of virtual time to stop, want it not to wait for idle streams", took)
+		}
+		if _, err := stream.Recv(); !call.IsLeaderChange(fault.FromGRPC(err)) {
+			t.Errorf("the stream ended with %v, want an error for which a follower holds its reads", err)
 		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	statev1 "acquired/proto/acquired/state/v1"
+	"acquired/proto/fault"
 	"acquired/server/internal/call"
 )
 
@@ -33,7 +34,10 @@ type peerStream struct {
 func (s *Server) servePeerStream(authenticated *authenticatedStream, method string, handle streamHandler) error {
 	from := grpc.ServerTransportStreamFromContext(authenticated.ctx).(transportReader) // only gRPC has these methods
 	// A stopping node must still confirm reads while it hands over, but must not wait for an idle stream after that.
-	stop := context.AfterFunc(s.draining, func() { _ = from.WriteStatus(status.Convert(call.ErrStopping())) })
+	// A request that is cut off belongs to a read, which its node should hold for the next leader.
+	stop := context.AfterFunc(s.draining, func() {
+		_ = from.WriteStatus(status.Convert(call.LeaderChange(fault.Definite, "the node is stopping")))
+	})
 	defer stop()
 	stream := &peerStream{authenticatedStream: authenticated, server: s, from: from, method: method}
 	err := handle(stream)

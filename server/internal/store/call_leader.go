@@ -13,8 +13,8 @@ import (
 	"acquired/server/internal/call"
 )
 
-// A LeaderCall makes one gRPC call. It must pass the CallOption to gRPC, because the option records whether the
-// call was sent.
+// A LeaderCall makes one gRPC call. If that can have an effect, it must pass the CallOption to gRPC, because the
+// option records whether the call was sent.
 type LeaderCall func(context.Context, grpc.CallOption) error
 
 // leaderlessElections is how many election timeouts CallLeader keeps waiting while there is no leader.

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -28,11 +29,11 @@ type commitHint struct {
 }
 
 // set records a committed entry, which has the term of the leader that reported it. Rounds can end out of order, so
-// it keeps a later entry of the same leader.
+// it keeps an entry that is later.
 func (h *commitHint) set(committed entryID) {
 	for {
 		known := h.entry.Load()
-		isOutdated := known != nil && known.term == committed.term && known.index > committed.index
+		isOutdated := known != nil && cmp.Or(cmp.Compare(known.term, committed.term), cmp.Compare(known.index, committed.index)) > 0
 		if isOutdated || h.entry.CompareAndSwap(known, &committed) {
 			break
 		}

@@ -11,11 +11,11 @@
 //
 //   - Startup and shutdown: store.go, config.go, reconcile.go, commit_mark.go, stop.go.
 //   - Writes: forward.go, propose.go, commit_index.go, replica.go, write_gate.go.
-//   - Reads: read.go, readindex.go, freshness.go, acknowledged.go, cut_off.go.
+//   - Reads: read.go, readindex.go, read_rounds.go, freshness.go, acknowledged.go, cut_off.go.
 //   - Leadership and time: leader.go, succession.go, transfer.go, hold.go, clocks.go.
 //   - Membership: formation.go, discovery.go, members.go, addresses.go, promotion.go, standby.go,
 //     removal.go.
-//   - Calls between nodes: peers.go, peer_service.go, call_leader.go, peer_health.go.
+//   - Calls between nodes: peers.go, peer_service.go, peer_streams.go, call_leader.go, peer_health.go.
 //   - Adapters for the Raft library: raft_*.go.
 //   - Snapshots and log compaction: snapshots.go, compaction.go, engine_ref.go.
 //   - Backup and restore: backup.go, restore.go, lostrestore.go, offline*.go.

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
 
 	statev1 "acquired/proto/acquired/state/v1"
 )
@@ -32,14 +33,15 @@ func (p *peers) askReadIndex(ctx context.Context, id string, req *statev1.ReadIn
 	return conn.readIndexes.ask(ctx, p.store.siteID(), req)
 }
 
-// askTerm calls ConfirmTerm on another node.
-func (p *peers) askTerm(ctx context.Context, id string) (*statev1.ConfirmTermResponse, error) {
+// askTerm calls ConfirmTerm on another node. It is given the format because it can outlast its round, and so must not
+// read the state.
+func (p *peers) askTerm(ctx context.Context, id string, format uint32) (*statev1.ConfirmTermResponse, error) {
 	conn, err := p.conn(id)
 	if err != nil {
 		return nil, err
 	}
 	req := &statev1.ConfirmTermRequest{}
-	if p.store.appliedFormat() < peerStreamsFormat {
+	if format < peerStreamsFormat {
 		return statev1.NewPeerClient(conn).ConfirmTerm(ctx, req, grpc.WaitForReady(true))
 	}
 	return conn.terms.ask(ctx, p.store.siteID(), req)
@@ -73,7 +75,7 @@ func (p streamPool[Req, Res]) ask(ctx context.Context, site uint64, req *Req) (*
 		if err == nil || ctx.Err() != nil {
 			return res, err
 		}
-		// The stream may have ended while it was idle, so its error says nothing about the node today.
+		// The stream may have ended while it was idle, so its error may be out of date. A real refusal is simply repeated.
 	}
 	stream, err := p.openStream(ctx, site)
 	if err != nil {
@@ -116,9 +118,12 @@ func (p streamPool[Req, Res]) exchange(ctx context.Context, stream *pooledStream
 	stop := context.AfterFunc(ctx, stream.cancel)
 	res, err := stream.sendAndReceive(req)
 	isCancelled := !stop()
-	if err != nil || isCancelled {
+	if isCancelled {
+		return nil, status.FromContextError(ctx.Err()).Err()
+	}
+	if err != nil {
 		stream.cancel()
-		return res, err
+		return nil, err
 	}
 	select {
 	case p.idle <- stream:

@@ -31,13 +31,14 @@ func TestGapBetweenRounds(t *testing.T) {
 	}
 }
 
-func TestHintKeepsTheLaterEntryOfALeader(t *testing.T) {
+func TestHintKeepsTheLaterEntry(t *testing.T) {
 	var hint commitHint
 	for _, step := range []struct{ reported, want entryID }{
 		{entryID{7, 2}, entryID{7, 2}},
 		{entryID{6, 2}, entryID{7, 2}},
 		{entryID{8, 2}, entryID{8, 2}},
-		{entryID{8, 3}, entryID{8, 3}},
+		{entryID{9, 3}, entryID{9, 3}},
+		{entryID{8, 2}, entryID{9, 3}},
 	} {
 		hint.set(step.reported)
 		if got := *hint.entry.Load(); got != step.want {

@@ -43,7 +43,6 @@ func (s *Store) readIndex(ctx context.Context) (uint64, error) {
 		return 0, s.NotLeader()
 	}
 	var res *statev1.ReadIndexResponse
-	// The option is not needed: a read has no effect, whether or not its request was sent.
 	err := s.CallLeader(ctx, leader, func(ctx context.Context, _ grpc.CallOption) (err error) {
 		res, err = s.peers.askReadIndex(ctx, leader, &statev1.ReadIndexRequest{Term: term})
 		return err
@@ -92,7 +91,7 @@ func (s *Store) leaderReadIndex(ctx context.Context, asker string, askerTerm uin
 	if err != nil {
 		return nil, err
 	}
-	if err := s.confirmTerm(ctx, voters, term, asker, askerTerm); err != nil {
+	if err := s.confirmTerm(ctx, voters, term, at.Format, asker, askerTerm); err != nil {
 		return nil, err
 	}
 	return &statev1.ReadIndexResponse{Index: index, Term: term}, nil
@@ -154,7 +153,7 @@ func (r *readIndexer) quickestFirst(voters []string) {
 }
 
 // confirmTerm returns nil once more than half of the voters are in the term.
-func (s *Store) confirmTerm(ctx context.Context, voters []string, term uint64, asker string, askerTerm uint64) error {
+func (s *Store) confirmTerm(ctx context.Context, voters []string, term uint64, format uint32, asker string, askerTerm uint64) error {
 	need := len(voters)/2 + 1
 	var ask []string
 	for _, voter := range voters {
@@ -168,15 +167,22 @@ func (s *Store) confirmTerm(ctx context.Context, voters []string, term uint64, a
 	if need <= 0 {
 		return nil
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	s.reads.quickestFirst(ask)
 	confirmed := make(chan string, len(ask)) // the voter, or "" if it is not in the term
-	asked := 0
+	asked, answers, began := 0, 0, time.Now()
+	asking, cancel := context.WithTimeout(s.life, readIndexTimeout)
+	defer func() {
+		if answers == asked {
+			cancel()
+			return
+		}
+		// Cancelling a request discards its stream, so the slower voters get as long again to respond.
+		time.AfterFunc(time.Since(began), cancel)
+	}()
 	askUpTo := func(count int) {
 		for ; asked < min(count, len(ask)); asked++ {
 			go func(voter string) {
-				if s.termOf(ctx, voter) != term {
+				if s.termOf(asking, voter, format) != term {
 					voter = ""
 				}
 				confirmed <- voter
@@ -186,7 +192,7 @@ func (s *Store) confirmTerm(ctx context.Context, voters []string, term uint64, a
 	askUpTo(need)
 	late := time.After(askOthersAfter)
 	var quorum []string
-	for answers := 0; answers < len(ask); {
+	for answers < len(ask) {
 		select {
 		case voter := <-confirmed:
 			answers++
@@ -209,8 +215,8 @@ func (s *Store) confirmTerm(ctx context.Context, voters []string, term uint64, a
 }
 
 // termOf asks a node for its current term. It returns 0 if the node does not respond.
-func (s *Store) termOf(ctx context.Context, node string) uint64 {
-	res, err := s.peers.askTerm(ctx, node)
+func (s *Store) termOf(ctx context.Context, node string, format uint32) uint64 {
+	res, err := s.peers.askTerm(ctx, node, format)
 	if err != nil {
 		return 0
 	}
