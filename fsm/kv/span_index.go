@@ -1,11 +1,11 @@
 package kv
 
-import "slices"
-
 // A spanIndex finds the watched spans of one table that contain a key. It files each span under the prefix that all
 // its keys share, so a search takes one lookup for each length of prefix, however many spans there are.
 type spanIndex struct {
 	byPrefix map[string][]watchedSpan
+	// positions holds each span's place in its list of byPrefix. Thousands of watchers can share one list.
+	positions map[watchedSpan]int
 	// countByLength holds the number of spans for each length of prefix.
 	countByLength []int
 }
@@ -26,8 +26,10 @@ func (s span) sharedPrefix() string {
 func (x *spanIndex) add(s watchedSpan) {
 	if x.byPrefix == nil {
 		x.byPrefix = make(map[string][]watchedSpan)
+		x.positions = make(map[watchedSpan]int)
 	}
 	prefix := s.sharedPrefix()
+	x.positions[s] = len(x.byPrefix[prefix])
 	x.byPrefix[prefix] = append(x.byPrefix[prefix], s)
 	for len(x.countByLength) <= len(prefix) {
 		x.countByLength = append(x.countByLength, 0)
@@ -37,10 +39,14 @@ func (x *spanIndex) add(s watchedSpan) {
 
 func (x *spanIndex) remove(s watchedSpan) {
 	prefix := s.sharedPrefix()
-	x.byPrefix[prefix] = slices.DeleteFunc(x.byPrefix[prefix], func(other watchedSpan) bool {
-		return other.watcher == s.watcher && other.span == s.span
-	})
-	if len(x.byPrefix[prefix]) == 0 {
+	spans := x.byPrefix[prefix]
+	position, last := x.positions[s], len(spans)-1
+	spans[position] = spans[last]
+	x.positions[spans[position]] = position
+	delete(x.positions, s)
+	spans[last] = watchedSpan{}
+	x.byPrefix[prefix] = spans[:last]
+	if last == 0 {
 		delete(x.byPrefix, prefix)
 	}
 	x.countByLength[len(prefix)]--

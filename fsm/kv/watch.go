@@ -19,7 +19,9 @@ type Watchers struct {
 	written []writtenKey
 	// wakesAll is set if the next Dispatch must wake every watcher.
 	wakesAll bool
-	signal   func()
+	// isAnnounced is set if the next Dispatch must wake the watchers that listen.
+	isAnnounced bool
+	signal      func()
 
 	mu      sync.Mutex
 	all     []*Watcher
@@ -64,6 +66,14 @@ func (ws *Watchers) WakeAll() {
 	ws.signal()
 }
 
+// Announce makes the next Dispatch wake the watchers that have called Listen, whatever they have read.
+func (ws *Watchers) Announce() {
+	ws.queueMu.Lock()
+	defer ws.queueMu.Unlock()
+	ws.isAnnounced = true
+	ws.signal()
+}
+
 // noteWrites queues the changes of a transaction whose version is already published.
 func (ws *Watchers) noteWrites(changes []change) {
 	if ws == nil {
@@ -90,8 +100,8 @@ func (ws *Watchers) noteWrites(changes []change) {
 // Dispatch wakes the watchers of the keys that were written since the last call.
 func (ws *Watchers) Dispatch() {
 	ws.queueMu.Lock()
-	written, wakesAll := ws.written, ws.wakesAll
-	ws.written, ws.wakesAll = nil, false
+	written, wakesAll, isAnnounced := ws.written, ws.wakesAll, ws.isAnnounced
+	ws.written, ws.wakesAll, ws.isAnnounced = nil, false, false
 	ws.queueMu.Unlock()
 
 	ws.mu.Lock()
@@ -101,8 +111,11 @@ func (ws *Watchers) Dispatch() {
 		comparisons += ws.byTable[written[i].table.slot].wake(written[i].key)
 		wakesAll = comparisons > maxComparisons
 	}
-	if wakesAll {
-		for _, w := range ws.all {
+	if !wakesAll && !isAnnounced {
+		return
+	}
+	for _, w := range ws.all {
+		if wakesAll || w.listens {
 			w.wake()
 		}
 	}
@@ -113,6 +126,8 @@ func (ws *Watchers) Dispatch() {
 type Watcher struct {
 	registry *Watchers
 	wake     func()
+	// listens is guarded by the registry's mu.
+	listens bool
 	// watched is what the last run read, and recording is what the current run has read so far.
 	watched, recording *readSet
 }
@@ -125,6 +140,13 @@ func (ws *Watchers) Add(wake func()) *Watcher {
 	defer ws.mu.Unlock()
 	ws.all = append(ws.all, w)
 	return w
+}
+
+// Listen makes every later Announce wake the watcher too.
+func (w *Watcher) Listen() {
+	w.registry.mu.Lock()
+	defer w.registry.mu.Unlock()
+	w.listens = true
 }
 
 // Record starts a run: it notes all later reads of the view, of its overlays and of its past.

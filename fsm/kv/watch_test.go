@@ -200,6 +200,43 @@ func TestWatcherIgnoresUndoneWritesAndEnds(t *testing.T) {
 	}
 }
 
+func TestAnnouncementWakesOnlyListeners(t *testing.T) {
+	s := newWatchedStore()
+	readNothing := func(*kv.View) string { return "" }
+	listener, other := s.watch(readNothing), s.watch(readNothing)
+	listener.watcher.Listen()
+	s.watchers.Announce()
+	s.watchers.Dispatch()
+	if !listener.woken || other.woken {
+		t.Errorf("got listener woken %t and other woken %t, want only the listener", listener.woken, other.woken)
+	}
+	listener.run()
+	s.watchers.Dispatch()
+	if listener.woken {
+		t.Error("one announcement woke the listener twice")
+	}
+}
+
+func TestClosingAWatcherKeepsOthersOfTheSameKey(t *testing.T) {
+	s := newWatchedStore()
+	var queries []*watchedQuery
+	for range 20 {
+		queries = append(queries, s.watch(func(v *kv.View) string { return fmt.Sprint(stored.records.Get(v, 1)) }))
+	}
+	closingOrder := rand.New(rand.NewPCG(1, 0)).Perm(len(queries))
+	for step, closed := range closingOrder {
+		queries[closed].watcher.Close()
+		s.put(stored, 1)
+		for i, q := range queries {
+			want := !slices.Contains(closingOrder[:step+1], i)
+			if q.woken != want {
+				t.Fatalf("after closing %v, watcher %d: got woken %t, want %t", closingOrder[:step+1], i, q.woken, want)
+			}
+			q.woken = false
+		}
+	}
+}
+
 func TestNewStoreAndHugeEntryWakeEveryWatcher(t *testing.T) {
 	s := newWatchedStore()
 	q := s.watch(func(v *kv.View) string { return fmt.Sprint(resident.records.Get(v, 70_000)) })
