@@ -4,6 +4,7 @@ package aclapi
 
 import (
 	"io"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
@@ -19,11 +20,13 @@ import (
 type API struct {
 	pb.UnimplementedAclServer
 	server *rpc.Server
+	// started is the origin of progressTick.
+	started time.Time
 }
 
 // New returns the service of the access tree.
 func New(server *rpc.Server) rpc.Service {
-	a := &API{server: server}
+	a := &API{server: server, started: time.Now()}
 	guards := a.historyGuards()
 	guards["people.export"] = a.recordExport
 	guards[acl.Export.Name] = refuseIncompleteDump

@@ -12,10 +12,12 @@ import (
 	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/internal/call"
+	"acquired/server/internal/rpc"
 )
 
-// This file implements long polling for workers. While any worker waits, one goroutine checks the state after each
-// log entry, and wakes the workers that have a job to take or to stop. Waking a worker to take a job is "calling" it.
+// This file implements long polling for workers. While any worker waits, one goroutine checks the state whenever
+// something that it has read is written, and wakes the workers that have a job to take or to stop. Waking a worker to
+// take a job is "calling" it.
 
 // workerWaitList has the workers that wait at this node.
 type workerWaitList struct {
@@ -24,8 +26,8 @@ type workerWaitList struct {
 	workers []*waitingWorker
 	// called holds the workers that were offered a job and have not called Wait again, by worker id.
 	called map[uint64]*waitingWorker
-	// nudge makes the watch goroutine check the state again. It is nil while that goroutine is not running.
-	nudge func()
+	// changes wakes the watch goroutine. It is nil while that goroutine is not running.
+	changes *rpc.Subscription
 	// renewed is when the leases of waiting workers were last renewed.
 	renewed time.Time
 }
@@ -42,7 +44,7 @@ type waitingWorker struct {
 const (
 	// calledFor is how long a worker has to take a job that it was offered.
 	calledFor = time.Second
-	// lookInterval is how often watch checks the state when nothing is written.
+	// lookInterval is how often watch checks the state when nothing that it has read is written.
 	lookInterval = time.Second
 	// lookShare limits watch to about a tenth of the time, because a check is slow when jobs of many sizes are
 	// waiting. The pause between checks is never longer than lookInterval.
@@ -55,11 +57,13 @@ func (l *workerWaitList) wait(ctx context.Context, a *API, req *pb.WaitForJobsRe
 	l.mu.Lock()
 	delete(l.called, req.Worker)
 	l.workers = append(l.workers, g)
-	if l.nudge == nil {
-		l.nudge = func() {}
-		a.server.Go(func() { l.watch(a) })
+	if l.changes == nil {
+		changes := a.server.Subscribe()
+		l.changes = changes
+		a.server.Go(func() { l.watch(a, changes) })
+	} else {
+		l.changes.Wake()
 	}
-	l.nudge()
 	l.mu.Unlock()
 	select {
 	case answer := <-g.answer:
@@ -72,33 +76,30 @@ func (l *workerWaitList) wait(ctx context.Context, a *API, req *pb.WaitForJobsRe
 	return nil
 }
 
-// watch checks the state after each log entry, while any worker is waiting.
-func (l *workerWaitList) watch(a *API) {
+// watch checks the state after each change, while any worker is waiting.
+func (l *workerWaitList) watch(a *API, changes *rpc.Subscription) {
+	defer changes.Close()
 	for {
-		ctx, cancel := context.WithTimeout(a.server.Life(), lookInterval)
 		l.mu.Lock()
-		l.nudge = cancel
 		if len(l.workers) == 0 || a.server.Life().Err() != nil {
-			l.nudge = nil
+			l.changes = nil
 			l.mu.Unlock()
-			cancel()
 			return
 		}
-		v := a.server.View(command.Caller{})
-		index, began, took := v.Index, time.Now(), time.Duration(0)
-		l.wakeAfterRestore(v)
-		if !job.Calm(v) {
-			l.look(v, began)
-			took = time.Since(began)
-		}
+		began, took := time.Now(), time.Duration(0)
+		changes.Read(func(v *command.Reading) {
+			l.wakeAfterRestore(v)
+			if !job.Calm(v) {
+				l.look(v, began)
+				took = time.Since(began)
+			}
+		})
 		if began.Sub(l.renewed) >= renewInterval {
 			l.renewed = began
-			l.renew(a, v)
+			l.renew(a)
 		}
-		v.Close()
 		l.mu.Unlock()
-		_ = a.server.WaitApplied(ctx, index+1)
-		cancel()
+		changes.Wait(a.server.Life(), lookInterval-time.Since(began))
 		time.Sleep(min(lookShare*took, lookInterval) - time.Since(began))
 	}
 }
@@ -120,7 +121,9 @@ func (l *workerWaitList) wakeAfterRestore(v *command.Reading) {
 }
 
 // renew renews the leases of waiting workers, so that they need not send heartbeats.
-func (l *workerWaitList) renew(a *API, v *command.Reading) {
+func (l *workerWaitList) renew(a *API) {
+	v := a.server.View(command.Caller{})
+	defer v.Close()
 	var waiting []uint64
 	for _, g := range l.workers {
 		waiting = append(waiting, g.request.Worker)

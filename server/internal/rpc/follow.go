@@ -13,7 +13,6 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"acquired/fsm/command"
-	"acquired/fsm/kv"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/api"
 	"acquired/proto/fault"
@@ -29,33 +28,6 @@ type liveService struct {
 	pb.UnimplementedLiveServer
 	server      *Server
 	definitions map[string]*command.Definition
-}
-
-// wakeFollowers wakes the followers of written keys, until the node stops.
-func (s *Server) wakeFollowers() {
-	watchers := s.store.Watchers()
-	pending := newSignal()
-	watchers.OnPending(pending.raise)
-	for {
-		watchers.Dispatch()
-		select {
-		case <-pending:
-		case <-s.life.Done():
-			return
-		}
-	}
-}
-
-// A signal wakes one goroutine. Raising it never blocks, and repeats are merged.
-type signal chan struct{}
-
-func newSignal() signal { return make(signal, 1) }
-
-func (s signal) raise() {
-	select {
-	case s <- struct{}{}:
-	default:
-	}
 }
 
 // Follow sends the answer to a read whenever it changes.
@@ -81,9 +53,8 @@ func (l *liveService) Follow(req *pb.FollowRequest, stream grpc.ServerStreamingS
 	ctx = call.With(call.WithoutHold(ctx), &later)
 	ctx = trace.ContextWithSpanContext(ctx, trace.SpanContextFromContext(ctx)) // or every run would add a span to the trace
 
-	f := follower{server: s, query: query, request: request, stream: stream, share: share, woken: newSignal()}
-	f.watcher = s.store.Watchers().Add(f.woken.raise)
-	defer f.watcher.Close()
+	f := follower{server: s, query: query, request: request, stream: stream, share: share, changes: s.Subscribe()}
+	defer f.changes.Close()
 	err = f.run(ctx)
 	if errors.Is(stream.Context().Err(), context.Canceled) && !later.IsWaiting() && errors.Is(err, fault.Unavailable) {
 		return nil // the caller has left, which is the normal end and must not count as a failed call
@@ -123,8 +94,7 @@ type follower struct {
 	request proto.Message
 	stream  grpc.ServerStreamingServer[pb.FollowResponse]
 	share   *followerShare
-	watcher *kv.Watcher
-	woken   signal
+	changes *Subscription
 	// sent is the digest of the last answer that was sent.
 	sent [sha256.Size]byte
 }
@@ -141,18 +111,7 @@ func (f *follower) run(ctx context.Context) error {
 		if pause > 0 {
 			sleep(ctx, pause, nil)
 		}
-		sleep(ctx, followInterval, f.woken)
-	}
-}
-
-// sleep returns after the duration, or sooner if the signal is raised or ctx ends.
-func sleep(ctx context.Context, d time.Duration, interrupt signal) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-interrupt:
-	case <-ctx.Done():
+		f.changes.Wait(ctx, followInterval)
 	}
 }
 
@@ -173,8 +132,8 @@ func (f *follower) checkNode(ctx context.Context) error {
 // answer runs the query, and sends its response if that has changed. It returns how long the follower must pause to
 // stay within its principal's share of work. The state is released before sending, so a slow receiver delays only itself.
 func (f *follower) answer(ctx context.Context) (pause time.Duration, err error) {
-	response, index, err := f.server.queryRecorded(ctx, f.query, f.request, f.watcher)
-	work := f.watcher.Watch()
+	response, index, err := f.server.queryRecorded(ctx, f.query, f.request, f.changes.watcher)
+	work := f.changes.endRun()
 	if err != nil {
 		return 0, err
 	}

@@ -52,7 +52,7 @@ func newFollowerLimiter(limits store.Limits) *followerLimiter {
 		slots:        limit.NewBudget(total, perPrincipal),
 		total:        total,
 		perPrincipal: perPrincipal,
-		runs:         prometheus.NewCounter(prometheus.CounterOpts{Name: "acquired_followed_runs_total", Help: "Runs of followed reads, whether or not the answer changed."}),
+		runs:         prometheus.NewCounter(prometheus.CounterOpts{Name: "acquired_followed_runs_total", Help: "Runs of followed reads, watches and checks for waiting workers, whether or not the answer changed."}),
 		rates:        make(map[path.Path]*sharedRate),
 	}
 }
@@ -95,7 +95,6 @@ func (s *followerShare) leave() {
 
 // charge accounts for one answer, and returns how long the follower must pause before the next.
 func (s *followerShare) charge(query string, work int64, bytes int) (time.Duration, error) {
-	s.limiter.runs.Inc()
 	const advice = "ask for a smaller page, a narrower path or a shorter period"
 	if work > maxFollowedWork {
 		// The exact work would tell the caller about records that it may not see.
