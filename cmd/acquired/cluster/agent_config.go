@@ -61,8 +61,6 @@ type AgentConfig struct {
 	Limits  limitsConfig `yaml:"limits,omitempty"`
 	// Tracing configures the export of OpenTelemetry traces.
 	Tracing tracingConfig `yaml:"tracing,omitempty"`
-	// TimerSlack is how late Linux may wake the node's threads. It defaults to 1ms, and 0 leaves it unchanged.
-	TimerSlack string `yaml:"timer_slack,omitempty" scope:"node"`
 
 	// folder is the directory that contains agent.yaml.
 	folder string
@@ -175,6 +173,9 @@ func readAgentConfig(path string, getenv func(string) string) (AgentConfig, erro
 	if err != nil {
 		return AgentConfig{}, err
 	}
+	if err := refuseRemovedKeys(content); err != nil {
+		return AgentConfig{}, cli.Usage("%s: %w", path, err)
+	}
 	var c AgentConfig
 	if err := cli.DecodeStrict(content, &c); err != nil {
 		return AgentConfig{}, cli.Usage("%s: %w", path, err)
@@ -189,6 +190,18 @@ func readAgentConfig(path string, getenv func(string) string) (AgentConfig, erro
 		}
 	}
 	return c.validated(path)
+}
+
+// refuseRemovedKeys explains what to do about a setting of an earlier release, which would otherwise look like a
+// misspelling. It leaves all other errors to the strict decoder.
+func refuseRemovedKeys(content []byte) error {
+	var removed struct {
+		TimerSlack yaml.Node `yaml:"timer_slack"`
+	}
+	if yaml.Unmarshal(content, &removed) != nil || removed.TimerSlack.IsZero() {
+		return nil
+	}
+	return fmt.Errorf("line %d: timer_slack was removed in release 0.10: delete the line", removed.TimerSlack.Line)
 }
 
 // validated returns the configuration in its normal form, or an error that names its source.
@@ -235,9 +248,6 @@ func (c AgentConfig) validate() error {
 		return err
 	}
 	if err := c.Tracing.validate(); err != nil {
-		return err
-	}
-	if _, err := c.timerSlack(); err != nil {
 		return err
 	}
 	if f := c.Log.Format; f != "" && f != "text" && f != "json" {

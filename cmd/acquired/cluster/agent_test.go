@@ -3,6 +3,7 @@ package cluster
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -21,6 +22,20 @@ func TestFilesFolder(t *testing.T) {
 		c.Files.Folder = step.setting
 		if got := c.filesFolder(); got != step.want {
 			t.Errorf("%+v: got %q", step, got)
+		}
+	}
+}
+
+func TestRemovedKeySaysToDeleteItsLine(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "agent.yaml")
+	for _, value := range []string{"1ms", "0", ""} {
+		if err := os.WriteFile(path, []byte("node: n1\ntimer_slack: "+value+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		const want = "line 2: timer_slack was removed in release 0.10: delete the line"
+		_, err := readAgentConfig(path, nil)
+		if err == nil || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("value %q: got %v, want %s", value, err, want)
 		}
 	}
 }
