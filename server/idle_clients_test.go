@@ -69,6 +69,13 @@ func TestTransfersWakeNoWatch(t *testing.T) {
 				t.Errorf("after 5 seconds: got %v and %v, want one message with index %d", messages, err, s.Operator().Index())
 			}
 		}
+		s.Make("/account/new")
+		for _, watch := range watches {
+			messages, err := watch.settled()
+			if err != nil || len(messages) != 2 || len(messages[1].(*pb.WatchResponse).Events) != 1 {
+				t.Errorf("after a change of the tree: got %v and %v, want a second message with its event", messages, err)
+			}
+		}
 	})
 }
 

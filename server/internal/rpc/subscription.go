@@ -17,6 +17,8 @@ type Subscription struct {
 	server  *Server
 	watcher *kv.Watcher
 	woken   signal
+	// hasTimedOut is set if the last Wait ended without a wake-up, and nothing was read since.
+	hasTimedOut bool
 }
 
 // Subscribe returns a subscription that has read nothing yet. Close it after use.
@@ -42,11 +44,23 @@ func (s *Subscription) Read(read func(*command.Reading)) {
 
 // ReadSubscribed runs a query without a guard for the caller in ctx, and returns the index of the state that it read.
 // It subscribes to what the query reads, which includes the records that keep the caller's credential valid.
+//
+// After a Wait that timed out, it keeps the previous subscription, which is cheaper. So the query must not read other
+// records merely because time has passed.
 func ReadSubscribed[Req, Res proto.Message](ctx context.Context, s *Subscription, q command.Query[Req, Res], req Req) (Res, uint64, error) {
-	answer, index, err := s.server.queryRecorded(ctx, q.Definition, req, s.watcher)
-	s.endRun()
+	answer, index, err := s.query(ctx, q.Definition, req)
 	res, err := typedResponse[Res](answer, err)
 	return res, index, err
+}
+
+func (s *Subscription) query(ctx context.Context, d *command.Definition, req proto.Message) (proto.Message, uint64, error) {
+	if s.hasTimedOut {
+		s.hasTimedOut = false
+		s.server.followers.runs.Inc()
+		return s.server.queryRecorded(ctx, d, req, nil)
+	}
+	defer s.endRun()
+	return s.server.queryRecorded(ctx, d, req, s.watcher)
 }
 
 // endRun subscribes to the recorded reads, and returns their work.
@@ -56,7 +70,9 @@ func (s *Subscription) endRun() (work int64) {
 }
 
 // Wait returns when the subscriber should read again, after atMost, or when ctx ends.
-func (s *Subscription) Wait(ctx context.Context, atMost time.Duration) { sleep(ctx, atMost, s.woken) }
+func (s *Subscription) Wait(ctx context.Context, atMost time.Duration) {
+	s.hasTimedOut = !sleep(ctx, atMost, s.woken)
+}
 
 // Wake ends the current or the next Wait.
 func (s *Subscription) Wake() { s.woken.raise() }
@@ -89,12 +105,14 @@ func (s signal) raise() {
 }
 
 // sleep returns after the duration, or sooner if the signal is raised or ctx ends.
-func sleep(ctx context.Context, d time.Duration, interrupt signal) {
+func sleep(ctx context.Context, d time.Duration, interrupt signal) (wasRaised bool) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
 	case <-interrupt:
+		return true
 	case <-ctx.Done():
 	}
+	return false
 }
