@@ -52,10 +52,13 @@ func (r *results) add(h hit) {
 	}
 }
 
-// scan calls visit for up to most items of a list, which it fetches batch items at a time. It sets r.Partial if it
-// stops before the end of the list.
+// isFinal reports whether no further hit could change what is shown.
+func (r *results) isFinal() bool { return r.Partial && len(r.Hits) == searchRows }
+
+// scan calls visit for up to most items of a list, which it fetches batch items at a time until r is final. It sets
+// r.Partial if it stops before the end of the list.
 func scan[T any](r *results, most, batch int, fetch fetchFunc[T], visit func(T)) (seen int, err error) {
-	for cursor := ""; seen < most; {
+	for cursor := ""; seen < most && !r.isFinal(); {
 		items, next, err := fetch(cursor, uint32(min(batch, most-seen)))
 		if err != nil {
 			return seen, err
