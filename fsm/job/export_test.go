@@ -83,6 +83,9 @@ func Check(v *command.Reading) error {
 		if _, placed := readyJobs.Get(v, readyJob{j.class, j.id}); placed != (j.state == ready) {
 			return fmt.Errorf("job %s is %s, and it has a place: %v", j.id.String(), stateNames[j.state], placed)
 		}
+		if err := j.checkOutcomeIndex(v); err != nil {
+			return err
+		}
 		if j.state == ready {
 			inLanes[j.class]++
 		}
@@ -104,6 +107,11 @@ func Check(v *command.Reading) error {
 			if !j.unfunded {
 				most[j.reservation], _ = most[j.reservation].Add(j.maxRunCost)
 			}
+		}
+	}
+	for row := range jobOutcomes.All(v) {
+		if jobs.Ref(v, row.id) == nil {
+			return fmt.Errorf("the index of outcomes has the deleted job %s", row.id.String())
 		}
 	}
 	for q := range queues.All(v) {
@@ -149,6 +157,17 @@ func Check(v *command.Reading) error {
 		case rsv.openJobs == 0 && !rsv.paymentFailed && !rsv.held.IsZero():
 			return fmt.Errorf("%s is paid, and holds %v", rsv.holdName(), rsv.held)
 		}
+	}
+	return nil
+}
+
+// checkOutcomeIndex compares a job with its row in the index of outcomes. Only a job of an older format may lack one.
+func (j *record) checkOutcomeIndex(v *command.Reading) error {
+	row, isIndexed := jobOutcomes.Get(v, j.id)
+	start, hasStarted := outcomeIndexStart.Get(v, indexStartKey)
+	mustBeIndexed := j.state == ended && hasStarted && !j.id.Before(start.job)
+	if isIndexed && (j.state != ended || row != j.outcomeRow(v)) || !isIndexed && mustBeIndexed {
+		return fmt.Errorf("job %s is %s %s, and the index of outcomes has %+v", j.id.String(), stateNames[j.state], outcomeNames[j.outcome], row)
 	}
 	return nil
 }

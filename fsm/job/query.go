@@ -269,14 +269,9 @@ func isStateList(text string) bool {
 	return true
 }
 
-// scanJobIDs yields job ids from the index that suits the request, newest first, starting after the
-// cursor. By default, it yields the caller's own jobs.
-func scanJobIDs(v *command.Reading, req *pb.JobsRequest) iter.Seq[command.ID] {
-	var after kv.Key
-	if req.Cursor != "" {
-		id, _ := parseID(req.Cursor)
-		after = id
-	}
+// scanJobIDs yields job ids from the index that suits the request, newest first, starting after a
+// job unless after is nil. By default, it yields the caller's own jobs.
+func scanJobIDs(v *command.Reading, req *pb.JobsRequest, after kv.Key) iter.Seq[command.ID] {
 	me := personOf(v, &v.Caller)
 	key, value, _ := strings.Cut(req.Tag, "=")
 	switch {
@@ -372,6 +367,10 @@ func list(v *command.Reading, req *pb.JobsRequest) (*pb.JobsResponse, error) {
 			}
 		}
 		if len(res.Jobs) == limit || scanned == maxScanned {
+			// With an equality, only jobs that the caller may read come this far.
+			if len(res.Jobs) < limit && skipsJobs(req) && !hasEquality {
+				id = cursorAfterLongScan(v, req, res.Jobs)
+			}
 			res.Cursor = id.String()
 			break
 		}

@@ -37,10 +37,10 @@ func matchTags(v *command.Reading, id command.ID, s selector.Selector) (matches,
 	return s.Matches(labels), true
 }
 
-// candidateJobIDs is like scanJobIDs, but uses the index of tags to leave out jobs that cannot match, if it can.
+// candidateJobIDs is like scanWithSkips, but uses the index of tags to leave out jobs that cannot match, if it can.
 func candidateJobIDs(v *command.Reading, req *pb.JobsRequest, s selector.Selector) iter.Seq[command.ID] {
 	if req.Array != "" || req.Tag != "" || req.Name != "" {
-		return scanJobIDs(v, req)
+		return scanWithSkips(v, req)
 	}
 	search := &tagSearch{v: v, req: req}
 	if req.Cursor != "" {
@@ -48,7 +48,7 @@ func candidateJobIDs(v *command.Reading, req *pb.JobsRequest, s selector.Selecto
 	}
 	ids, ok := selector.Candidates(s, search.lookup)
 	if !ok {
-		return scanJobIDs(v, req)
+		return scanWithSkips(v, req)
 	}
 	ids = slices.DeleteFunc(ids, func(id command.ID) bool { return !search.isInList(id) })
 	slices.SortFunc(ids, newestFirst)
