@@ -71,7 +71,7 @@ func (s *selection) filterUnfinished(ctx context.Context, c *client.Client) (ids
 	return ids, nil
 }
 
-// candidates returns the jobs of --tag, --name or --array, or else all of the caller's.
+// candidates returns the jobs of --tag, --name or --array, or else all of the caller's. It may omit ended jobs.
 func (s *selection) candidates(ctx context.Context, c *client.Client) ([]*pb.JobDescription, error) {
 	f := s.filter
 	named := slices.DeleteFunc([]string{f.name, f.array}, func(name string) bool { return name == "" })
@@ -81,12 +81,15 @@ func (s *selection) candidates(ctx context.Context, c *client.Client) ([]*pb.Job
 	if f.name != "" && isID(f.name) { // a name can look like the id of another job
 		return listAll(ctx, c, &pb.JobsRequest{Name: f.name})
 	}
+	if len(named) == 0 {
+		return s.unfinishedJobs(ctx, c)
+	}
 	all, err := s.jobs(ctx, c, named)
 	if err != nil || f.array == "" || f.states == "" {
 		return all, err
 	}
 	array := all[len(all)-1]
-	tasks, err := listAll(ctx, c, &pb.JobsRequest{Array: array.Id})
+	tasks, err := listAll(ctx, c, &pb.JobsRequest{Array: array.Id, State: strings.Join(unfinishedStates, ",")})
 	if err != nil {
 		return nil, err
 	}
@@ -98,4 +101,18 @@ func (s *selection) candidates(ctx context.Context, c *client.Client) ([]*pb.Job
 			array.Id, waiting-uint64(created), array.Id)
 	}
 	return tasks, nil
+}
+
+// unfinishedJobs returns the caller's unfinished jobs, or those with the tag. A tag that no job has is an error.
+func (s *selection) unfinishedJobs(ctx context.Context, c *client.Client) ([]*pb.JobDescription, error) {
+	unfinished, err := listAll(ctx, c, &pb.JobsRequest{Tag: s.tag, State: strings.Join(unfinishedStates, ",")})
+	if err != nil || len(unfinished) > 0 || s.tag == "" {
+		return unfinished, err
+	}
+	for page, err := range client.Pages(ctx, c.Job.List, &pb.JobsRequest{Tag: s.tag, Limit: 1}) {
+		if err != nil || len(page.Jobs) > 0 {
+			return nil, err
+		}
+	}
+	return nil, s.unknownTagError()
 }

@@ -67,7 +67,7 @@ func listAll(ctx context.Context, c *client.Client, req *pb.JobsRequest) (all []
 func (s *selection) jobs(ctx context.Context, c *client.Client, ids []string) (all []*pb.JobDescription, err error) {
 	if len(ids) == 0 {
 		if all, err = listAll(ctx, c, &pb.JobsRequest{Tag: s.tag}); err == nil && len(all) == 0 && s.tag != "" {
-			err = fault.NotFound.New("you have no job with the tag %s", s.tag)
+			err = s.unknownTagError()
 		}
 		return all, err
 	}
@@ -82,6 +82,10 @@ func (s *selection) jobs(ctx context.Context, c *client.Client, ids []string) (a
 		all = append(all, j)
 	}
 	return all, nil
+}
+
+func (s *selection) unknownTagError() error {
+	return fault.NotFound.New("you have no job with the tag %s", s.tag)
 }
 
 // toCancel returns the ids of the selected jobs that have not ended.
