@@ -12,12 +12,34 @@ import (
 	"acquired/fsm/path"
 )
 
+// nodesPerPiece is how many nodes are encoded at once. The YAML library keeps every event of a document until its end,
+// which takes over a hundred times the size of the text.
+const nodesPerPiece = 100
+
 // EncodeYAML returns u as a file that Parse can read. The form is canonical: equal universes give equal bytes.
 func (u Universe) EncodeYAML() ([]byte, error) {
+	if len(u.Nodes) == 0 {
+		return encodeYAML(document(nil, nil))
+	}
+	nodes := u.sortedNodes()
+	hasChildren := parents(nodes)
+	const firstLine = "nodes:\n"
+	file := []byte(firstLine)
+	for piece := range slices.Chunk(nodes, nodesPerPiece) {
+		text, err := encodeYAML(document(piece, hasChildren))
+		if err != nil {
+			return nil, err
+		}
+		file = append(file, text[len(firstLine):]...)
+	}
+	return file, nil
+}
+
+func encodeYAML(doc *yaml.Node) ([]byte, error) {
 	var b bytes.Buffer
 	e := yaml.NewEncoder(&b)
 	e.SetIndent(2)
-	if err := e.Encode(u.document()); err != nil {
+	if err := e.Encode(doc); err != nil {
 		return nil, fmt.Errorf("encode as YAML: %w", err)
 	}
 	if err := e.Close(); err != nil {
@@ -28,30 +50,53 @@ func (u Universe) EncodeYAML() ([]byte, error) {
 
 // EncodeJSON is like EncodeYAML, but returns JSON.
 func (u Universe) EncodeJSON() []byte {
-	var b bytes.Buffer
-	appendJSON(&b, u.document(), "")
-	b.WriteByte('\n')
+	if len(u.Nodes) == 0 {
+		return []byte("{\n  \"nodes\": {}\n}\n")
+	}
+	nodes := u.sortedNodes()
+	hasChildren := parents(nodes)
+	const indent = "    "
+	b := bytes.NewBufferString("{\n  \"nodes\": {\n")
+	for i := range nodes {
+		if i > 0 {
+			b.WriteString(",\n")
+		}
+		n := &nodes[i]
+		b.WriteString(indent)
+		appendJSONScalar(b, n.key(hasChildren[n.Path]))
+		b.WriteString(": ")
+		appendJSON(b, n.body(hasChildren[n.Path]), indent)
+	}
+	b.WriteString("\n  }\n}\n")
 	return b.Bytes()
 }
 
-func (u Universe) document() *yaml.Node {
+func (u Universe) sortedNodes() []Node {
 	nodes := slices.Clone(u.Nodes)
 	sortNodes(nodes)
-	above := parents(nodes)
+	return nodes
+}
+
+// document returns the syntax tree of a file with these nodes.
+func document(nodes []Node, hasChildren map[path.Path]bool) *yaml.Node {
 	all := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map"}
 	for i := range nodes {
 		n := &nodes[i]
-		body := n.body(above[n.Path])
-		name := string(n.Path)
-		if n.Kind == Directory && defaultKind(n.Path, above[n.Path]) != Directory {
-			name += "/"
-		}
-		all.Content = append(all.Content, scalar(name), body)
+		all.Content = append(all.Content, n.key(hasChildren[n.Path]), n.body(hasChildren[n.Path]))
 	}
 	if len(all.Content) == 0 {
 		all.Style = yaml.FlowStyle
 	}
 	return &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Content: []*yaml.Node{scalar("nodes"), all}}
+}
+
+// key returns a node's path in a file. A trailing slash marks a directory that would otherwise have another kind.
+func (n *Node) key(hasChildren bool) *yaml.Node {
+	name := string(n.Path)
+	if n.Kind == Directory && defaultKind(n.Path, hasChildren) != Directory {
+		name += "/"
+	}
+	return scalar(name)
 }
 
 // body returns the mapping that follows a node's path in a file.

@@ -25,13 +25,16 @@ type Cluster struct {
 	IsStarter bool
 }
 
-// FromCluster is FromExport with grants and denials. It returns fault.Denied if a subject is hidden.
-func FromCluster(c Cluster) (Universe, error) {
-	u, err := FromExport(c.Nodes)
-	if err != nil {
-		return Universe{}, err
+// Join combines the pages of an export, which FromExport has converted, and adds the cluster's grants and denials. It
+// returns fault.Denied if a subject is hidden.
+func Join(pages []Universe, permissions []*pb.PermissionEntry) (Universe, error) {
+	var nodes [][]Node
+	for _, page := range pages {
+		nodes = append(nodes, page.Nodes)
 	}
-	byPath, err := permissionsByPath(c.Permissions)
+	u := Universe{Nodes: slices.Concat(nodes...)}
+	sortNodes(u.Nodes)
+	byPath, err := permissionsByPath(permissions)
 	if err != nil {
 		return Universe{}, err
 	}
@@ -49,7 +52,7 @@ func FromCluster(c Cluster) (Universe, error) {
 }
 
 // FromExport converts a cluster's exported nodes. It returns fault.Denied if a role is redacted, because the
-// result would be incomplete. For grants and denials, see FromCluster.
+// result would be incomplete. For grants and denials, see Join.
 func FromExport(exported []*pb.ExportedNode) (Universe, error) {
 	var u Universe
 	for _, e := range exported {

@@ -12,6 +12,7 @@ import (
 	"acquired/cmd/acquired/access/universe"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/argtype"
+	fsmacl "acquired/fsm/acl"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -34,6 +35,7 @@ keys that an identity source manages are marked with "source", and acl load leav
 			if err != nil {
 				return err
 			}
+			// Nothing is printed until the whole file is encoded, because a part of it would load like a whole file.
 			content := []byte(nil)
 			if g.Output == cli.FormatJSON {
 				content = u.EncodeJSON()
@@ -48,22 +50,39 @@ keys that an identity source manages are marked with "source", and acl load leav
 }
 
 func dumpTree(ctx context.Context, c *client.Client, notes io.Writer, under string) (universe.Universe, error) {
-	cluster, err := readCluster(ctx, c, under, true)
-	if err != nil {
-		return universe.Universe{}, cli.HintRead(cli.HintVisible(err))
-	}
-	if count := len(cluster.Nodes); count > universe.MaxNodes {
-		fmt.Fprintf(notes, "note: the dump has %d nodes, but acl load accepts at most %d per file: dump it in parts, by path\n", count, universe.MaxNodes)
-	}
-	u, err := universe.FromCluster(cluster)
+	u, err := readUniverse(ctx, c, under)
 	if err != nil {
 		return u, err
+	}
+	if count := len(u.Nodes); count > universe.MaxNodes {
+		fmt.Fprintf(notes, "note: the dump has %d nodes, but acl load accepts at most %d per file: dump it in parts, by path\n", count, universe.MaxNodes)
 	}
 	foreign, err := firstForeignNode(ctx, c, u.Nodes)
 	if foreign != "" {
 		fmt.Fprintf(notes, "note: where you have neither Admin nor Audit, as on %s, the file may lack the grants and denials of other users\n", foreign)
 	}
 	return u, err
+}
+
+// readUniverse returns the tree at and below a path. It converts each page at once, because the responses take more
+// memory than the result.
+func readUniverse(ctx context.Context, c *client.Client, under string) (universe.Universe, error) {
+	var converted []universe.Universe
+	for page, err := range client.Pages(ctx, c.Acl.Export, &pb.ExportRequest{Path: under, Limit: fsmacl.MaxPage}) {
+		if err != nil {
+			return universe.Universe{}, cli.HintRead(cli.HintVisible(err))
+		}
+		part, err := universe.FromExport(page.Nodes)
+		if err != nil {
+			return universe.Universe{}, err
+		}
+		converted = append(converted, part)
+	}
+	permissions, err := readPermissions(ctx, c, under)
+	if err != nil {
+		return universe.Universe{}, cli.HintRead(cli.HintVisible(err))
+	}
+	return universe.Join(converted, permissions)
 }
 
 // firstForeignNode returns the first node on which the caller has neither Admin nor Audit, or "". The cluster may hide
