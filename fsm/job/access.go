@@ -34,7 +34,7 @@ func visibleJob(r kv.Reader, caller *command.Caller, now int64, id command.ID) (
 		return j, o, access, jobNotFound(id)
 	}
 	o = mustOrder(r, id)
-	access = accessTo(r, caller, now, &j, &o)
+	access = accessTo(r, caller, now, &j, &o, nil)
 	if access == (jobAccess{}) {
 		return j, o, access, jobNotFound(id)
 	}
@@ -58,11 +58,11 @@ func visibleJobByRef(r kv.Reader, caller *command.Caller, now int64, text string
 }
 
 // accessTo computes the caller's access to a job. A limited access key has none outside its limits.
-func accessTo(r kv.Reader, caller *command.Caller, now int64, j *record, o *order) (access jobAccess) {
+func accessTo(r kv.Reader, caller *command.Caller, now int64, j *record, o *order, cache *pageCache) (access jobAccess) {
 	if !o.isWithinKeyLimits(r, identity.LimitsOf(r, caller), caller.Key) {
 		return jobAccess{}
 	}
-	may := func(needs ...command.Need) bool { return acl.Any(r, caller, now, needs...) == nil }
+	may := func(needs ...command.Need) bool { return cache.mayAny(r, caller, now, needs...) }
 	access.queueAdmin = may(command.Need{Operation: command.Admin, Path: o.queue})
 	access.full = access.queueAdmin || o.submitter.isCaller(r, caller) ||
 		o.hasProject(r) && may(command.Need{Operation: command.Admin, Path: o.project})
@@ -71,6 +71,9 @@ func accessTo(r kv.Reader, caller *command.Caller, now int64, j *record, o *orde
 	// A forwarder must be able to tell whether a job that it has left at its partner was cancelled.
 	access.status = access.status || j.partner != "" && j.worker.isCaller(r, caller)
 	access.costs = access.full
+	if access.costs && cache != nil { // a command still reads the reservation, because that is part of its work
+		return access
+	}
 	if rsv, ok := reservations.Get(r, j.reservation); ok && !access.costs {
 		// A new account at the path of a removed one gives no access.
 		viaPayer := !reopenedSince(r, rsv.payer, rsv.id) &&

@@ -30,7 +30,7 @@ func isSubmitter(r kv.Reader, p *personal.Person, job command.ID) bool {
 // exportOrder leaves out the values of the environment, which are often secrets.
 func exportOrder(r kv.Reader, _ *personal.Person, o *order, out *personal.Record) {
 	j, _ := jobs.Get(r, o.id)
-	out.Message(describe(r, past.AllNames(r), &j, o, jobAccess{status: true, costs: true}))
+	out.Message(describe(r, past.AllNames(r), &j, o, jobAccess{status: true, costs: true}, nil))
 	out.Text("command", o.command...).Text("script", string(o.script)).Text("payload", string(o.payload))
 	out.Text("directory", o.directory).Text("image", o.image).Text("input", o.inputs...)
 	for _, t := range o.tags {

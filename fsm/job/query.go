@@ -50,7 +50,7 @@ func show(v *command.Reading, req *pb.ShowJobRequest) (*pb.JobDescription, error
 		return nil, err
 	}
 	names := acl.NamesFor(v, &v.Caller, v.Time)
-	described := describe(v, names, &j, &o, access)
+	described := describe(v, names, &j, &o, access, nil)
 	if rsv, ok := reservations.Get(v, j.reservation); ok && access.costs {
 		described.Payers = rsv.describePayers(v, names)
 		described.Refunded = j.describeRefunded(v, rsv.scale)
@@ -86,7 +86,7 @@ func show(v *command.Reading, req *pb.ShowJobRequest) (*pb.JobDescription, error
 
 // describe returns a summary of a job, without large fields such as its spec and output. access selects
 // the fields, and names hides the paths that the caller may not View.
-func describe(r kv.Reader, names *acl.Names, j *record, o *order, access jobAccess) *pb.JobDescription {
+func describe(r kv.Reader, names *acl.Names, j *record, o *order, access jobAccess, cache *pageCache) *pb.JobDescription {
 	d := &pb.JobDescription{
 		Id: j.id.String(), Queue: names.Of(o.queue),
 		SubmittedUnixNanos: j.submitted, StartedUnixNanos: j.started, EndedUnixNanos: j.ended,
@@ -125,10 +125,10 @@ func describe(r kv.Reader, names *acl.Names, j *record, o *order, access jobAcce
 	d.Payer = names.Of(j.payer)
 	d.Asset = j.price.asset
 	d.Milliseconds, d.Capped = used, j.capped
-	rsv, _ := reservations.Get(r, j.reservation)
-	d.Cost = formatParts(cost, rsv.scale)
+	scale := cache.scaleOf(r, j)
+	d.Cost = formatParts(cost, scale)
 	if j.state != ended && !j.unfunded {
-		d.Held = formatParts(reserved, rsv.scale)
+		d.Held = formatParts(reserved, scale)
 	}
 	return d
 }
@@ -340,6 +340,7 @@ func list(v *command.Reading, req *pb.JobsRequest) (*pb.JobsResponse, error) {
 			return nil, err
 		}
 	}
+	cache := newPageCache()
 	filtersByStatus := req.State != "" || req.Outcome != ""
 	scanned, maxScanned := 0, maxScannedPerPage
 	hasEquality := tagSelector.HasEquality()
@@ -355,11 +356,11 @@ func list(v *command.Reading, req *pb.JobsRequest) (*pb.JobsResponse, error) {
 		// The state is compared first, because that is cheaper than checking permissions.
 		if j, ok := jobs.Get(v, id); ok && selected && j.matchesStatus(v, req) {
 			o := mustOrder(v, id)
-			access := accessTo(v, &v.Caller, v.Time, &j, &o)
+			access := accessTo(v, &v.Caller, v.Time, &j, &o, cache)
 			// A filter must not reveal the status to a caller who may see only the costs.
 			visible := access.status || (access != jobAccess{} && !filtersByStatus)
 			if visible && j.isListedUnder(v, &o, req.Project, req.Payer) && (!onlyOwn || o.submitter.isCaller(v, &v.Caller)) {
-				described := describe(v, names, &j, &o, access)
+				described := describe(v, names, &j, &o, access, cache)
 				if stuck, ok := j.findStuckRun(v); ok && access.status {
 					described.DiscardUnixNanos = &stuck.discardAt
 				}
