@@ -36,8 +36,8 @@ func scanWithSkips(v *command.Reading, req *pb.JobsRequest) iter.Seq[command.ID]
 	}
 	return func(yield func(command.ID) bool) {
 		search := &statusSearch{v: v, req: req}
-		skip := search.byStatus()
-		untilSkip := minJobsBetweenSkips + search.ranges
+		var skip skipFunc
+		untilSkip := minJobsBetweenSkips
 		after := cursorOf(req)
 		for hasSkipped := true; hasSkipped; {
 			hasSkipped = false
@@ -46,6 +46,11 @@ func scanWithSkips(v *command.Reading, req *pb.JobsRequest) iter.Seq[command.ID]
 					return
 				}
 				untilSkip--
+				if untilSkip == 0 && skip == nil {
+					// This reads every queue, which a short list should neither pay for nor, if it is followed, wake for.
+					skip = search.byStatus()
+					untilSkip = search.ranges
+				}
 				if untilSkip > 0 {
 					continue
 				}
@@ -92,6 +97,8 @@ type statusSearch struct {
 	req *pb.JobsRequest
 	// ranges counts the ranges of indexes that the skipFunc can seek in, and seeks counts the times that it did.
 	ranges, seeks int
+	// queues is nil until the search needs them.
+	queues []queue
 }
 
 func (s *statusSearch) byStatus() skipFunc {
@@ -174,7 +181,10 @@ func (s *statusSearch) queuesWith(wanted state) (numbers []uint64) {
 		q, _ := queuesByPath.Find(s.v, validatedPath(s.req.Queue))
 		return []uint64{q.number}
 	}
-	for q := range queues.All(s.v) {
+	if s.queues == nil {
+		s.queues = slices.Collect(queues.All(s.v))
+	}
+	for _, q := range s.queues {
 		if q.jobs[wanted] > 0 {
 			numbers = append(numbers, q.number)
 		}

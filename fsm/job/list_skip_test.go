@@ -356,3 +356,36 @@ func TestFilteredListsAgreeWithANaiveFilter(t *testing.T) {
 		}
 	}
 }
+
+func TestAShortFilteredListReadsNoOtherQueue(t *testing.T) {
+	t.Parallel()
+	c := newListCentre(t, system.Format)
+	c.submitCopies(c.paul, 3, spec(free))
+	req := &pb.JobsRequest{State: "running"}
+	_, before := c.listPage("/user/physics/paul", req)
+	for i := range 50 {
+		fsmtest.Must(c.Operator, job.CreateQueue, &pb.CreateQueueRequest{Path: fmt.Sprint("/queue/other", i)})
+	}
+	if _, after := c.listPage("/user/physics/paul", req); after != before {
+		t.Errorf("the list takes %d units of work, and took %d with 50 queues fewer", after, before)
+	}
+}
+
+func TestAListReadsOneReservationForEachAsset(t *testing.T) {
+	t.Parallel()
+	c := newListCentre(t, system.Format)
+	for range 50 {
+		c.submit(c.paul, spec(short, tiny))
+	}
+	c.submitCopies(c.marie, 50, spec(free, tiny))
+	paid, paidWork := c.listPage("/user/physics/paul", &pb.JobsRequest{})
+	_, freeWork := c.listPage("/user/physics/marie", &pb.JobsRequest{})
+	if paidWork > freeWork*6/5 {
+		t.Errorf("50 paid jobs take %d units of work, and 50 free ones %d", paidWork, freeWork)
+	}
+	for _, row := range paid.Jobs {
+		if row.Cost != "0.00" || row.Held != paid.Jobs[0].Held {
+			t.Errorf("job %s costs %q and holds %q, want 0.00 and %q", row.Id, row.Cost, row.Held, paid.Jobs[0].Held)
+		}
+	}
+}
