@@ -165,3 +165,27 @@ func TestTransfersWakeNoCheckForWaitingWorkers(t *testing.T) {
 		}
 	})
 }
+
+func TestIgnoredOfferPassesOnAfterASecond(t *testing.T) {
+	testFollowing(t, servertest.Options{Nodes: 1, Configure: withHTTP}, func(t *testing.T, s *followSite) {
+		const queue = "/queue/free"
+		ctx, c := t.Context(), s.Operator()
+		size := &pb.JobSize{CoreThousandths: 1000, MemoryMib: 65536}
+		succeeds(t)(c.Job.CreateQueue(ctx, &pb.CreateQueueRequest{Path: queue}))
+		succeeds(t)(c.Job.Submit(ctx, &pb.SubmitJobsRequest{Jobs: []*pb.JobSpec{{Queue: queue, Command: []string{"true"}}}}))
+		awaitOffer := func() time.Time {
+			joined, err := c.Job.Join(ctx, &pb.JoinWorkersRequest{Queues: []string{queue}, Size: size, LeaseSeconds: 3600})
+			succeeds(t)(joined, err)
+			offer, err := c.Job.Wait(ctx, &pb.WaitForJobsRequest{Worker: joined.Worker, Free: size, Seconds: 60})
+			if err != nil || !offer.Ready {
+				t.Fatalf("got %v and %v, want an offer", offer, err)
+			}
+			return time.Now()
+		}
+		first := awaitOffer()
+		wait(t, 900*time.Millisecond)
+		if took := awaitOffer().Sub(first); took < time.Second || took > 1100*time.Millisecond {
+			t.Errorf("the second worker got the offer after %v of virtual time, want a second", took)
+		}
+	})
+}

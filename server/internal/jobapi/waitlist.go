@@ -98,8 +98,9 @@ func (l *workerWaitList) watch(a *API, changes *rpc.Subscription) {
 			l.renewed = began
 			l.renew(a)
 		}
+		next := l.nextLook(began)
 		l.mu.Unlock()
-		changes.Wait(a.server.Life(), lookInterval-time.Since(began))
+		changes.Wait(a.server.Life(), time.Until(next))
 		time.Sleep(min(lookShare*took, lookInterval) - time.Since(began))
 	}
 }
@@ -118,6 +119,17 @@ func (l *workerWaitList) wakeAfterRestore(v *command.Reading) {
 		g.answer <- &pb.WaitForJobsResponse{}
 		return true
 	})
+}
+
+// nextLook returns when to check the state again if nothing is written: after lookInterval, or when an offer expires.
+func (l *workerWaitList) nextLook(last time.Time) time.Time {
+	next := last.Add(lookInterval)
+	for _, g := range l.called {
+		if g.givenUp.After(last) && g.givenUp.Before(next) {
+			next = g.givenUp
+		}
+	}
+	return next
 }
 
 // renew renews the leases of waiting workers, so that they need not send heartbeats.
@@ -145,7 +157,7 @@ func (l *workerWaitList) renew(a *API) {
 func (l *workerWaitList) look(v *command.Reading, now time.Time) {
 	var all []job.Guest
 	for worker, g := range l.called {
-		if g.givenUp.Before(now) {
+		if !g.givenUp.After(now) {
 			delete(l.called, worker)
 			continue
 		}
