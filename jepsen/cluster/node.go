@@ -61,6 +61,9 @@ func (n *Node) HTTP() string    { return n.read()["http"].(string) }
 func (n *Node) SSH() string     { return n.read()["ssh"].(string) }
 func (n *Node) Gossip() string  { return n.read()["gossip"].(map[string]any)["listen"].(string) }
 
+// HTTPS is where the node serves the console and the REST API.
+func (n *Node) HTTPS() string { return n.read()["https"].(map[string]any)["listen"].(string) }
+
 // DataDir is where the node keeps its data.
 func (n *Node) DataDir() string {
 	dir := n.read()["data"].(string)

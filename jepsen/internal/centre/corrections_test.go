@@ -134,11 +134,11 @@ func (s *site) keepWriting(t *testing.T, running context.Context) (longestWait, 
 	for lastBusy := time.Now(); time.Since(lastBusy) < quietTime; {
 		<-pace.C
 		transfer := &pb.Transfer{Id: rand.Text(), Debit: centre.Pool, Credit: centre.Revenue, Amount: "0.01"}
-		began, cpuBefore := time.Now(), s.cpuTime()
+		began, cpuBefore := time.Now(), s.node.CPUTime()
 		res, err := s.clients[operator].Ledger.Transfer(t.Context(), &pb.TransferRequest{Transfers: []*pb.Transfer{transfer}})
 		check(t, err)
 		longestWait = max(longestWait, time.Since(began))
-		mostCPU = max(mostCPU, s.cpuTime()-cpuBefore)
+		mostCPU = max(mostCPU, s.node.CPUTime()-cpuBefore)
 		if running.Err() == nil || res.Index != lastIndex+1 {
 			lastBusy = time.Now()
 		}

@@ -1,21 +1,15 @@
 package centre_test
 
 import (
-	"errors"
 	"fmt"
-	"io"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/prometheus/procfs"
-	"golang.org/x/sys/unix"
 
-	pb "acquired/proto/acquired/v1"
+	"acquired/jepsen/cluster"
 )
 
 type benchmark struct {
@@ -49,7 +43,7 @@ func (b *benchmark) printFigure(missed bool, format string, args ...any) {
 func (b *benchmark) runPhase(t *testing.T, name string, phase func(*testing.T)) {
 	t.Run(name, func(t *testing.T) {
 		for _, s := range b.sites {
-			s.waitUntilIdle()
+			s.node.WaitIdle()
 		}
 		phase(t)
 		b.printPeakMemory(t)
@@ -104,13 +98,13 @@ func (b *benchmark) measure(t *testing.T, name string, sites []*site, do task) {
 	sizes := make([]int, len(sites))
 	for times[0].needsMoreRuns() || len(times[0]) < runsOfAMiss && growthOf(times) > maxGrowth {
 		for i, s := range sites {
-			before := s.cpuTime()
+			before := s.node.CPUTime()
 			size, err := do(s)
 			if err != nil {
 				t.Errorf("%s, with %d jobs: %v", name, s.Jobs, err)
 				return
 			}
-			times[i] = append(times[i], s.cpuTime()-before)
+			times[i] = append(times[i], s.node.CPUTime()-before)
 			sizes[i] = size
 		}
 		if !b.timed {
@@ -130,7 +124,7 @@ func (b *benchmark) measure(t *testing.T, name string, sites []*site, do task) {
 
 	if *profilesFlag != "" {
 		defer b.full().startProfile(t, name)()
-		for began := time.Now(); time.Since(began) < profileTime; {
+		for began := time.Now(); time.Since(began) < cluster.ProfileTime; {
 			_, err := do(b.full())
 			check(t, err)
 		}
@@ -139,52 +133,6 @@ func (b *benchmark) measure(t *testing.T, name string, sites []*site, do task) {
 
 func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
 
-// cpuTime returns the CPU time that the node has used, or 0 if it has exited. /proc only has steps of 10 ms.
-func (s *site) cpuTime() time.Duration {
-	clock := int32(^s.node.PID()<<3 | 2) // what clock_getcpuclockid(3) returns
-	var used unix.Timespec
-	_ = unix.ClockGettime(clock, &used)
-	return time.Duration(used.Nano())
-}
-
-// waitUntilIdle waits for the work that follows a start or many writes, which would count as a task's.
-// After a start, the node verifies its whole state, which takes minutes.
-func (s *site) waitUntilIdle() {
-	const interval = 500 * time.Millisecond
-	for {
-		before := s.cpuTime()
-		time.Sleep(interval)
-		if s.cpuTime()-before < interval/50 {
-			return
-		}
-	}
-}
-
-const profileTime = 5 * time.Second
-
-var punctuation = regexp.MustCompile(`\W+`)
-
-// startProfile profiles the node for profileTime. The result waits for the profile, and saves it.
 func (s *site) startProfile(t *testing.T, name string) (save func()) {
-	stream, err := s.clients[operator].Cluster.Debug(t.Context(), &pb.DebugRequest{ProfileSeconds: uint32(profileTime.Seconds())})
-	check(t, err)
-	files := make(map[string][]byte)
-	for files["heap.pprof"] == nil { // the last file before the profile starts
-		part, err := stream.Recv()
-		check(t, err)
-		files[part.File] = part.Data
-	}
-	return func() {
-		for {
-			part, err := stream.Recv()
-			if errors.Is(err, io.EOF) {
-				break
-			}
-			check(t, err)
-			files[part.File] = append(files[part.File], part.Data...)
-		}
-		file := fmt.Sprintf("%.200s.pprof", strings.Trim(punctuation.ReplaceAllString(name, "-"), "-"))
-		check(t, os.MkdirAll(*profilesFlag, 0o755))
-		check(t, os.WriteFile(filepath.Join(*profilesFlag, file), files["processor.pprof"], 0o644))
-	}
+	return cluster.StartProfile(t, s.clients[operator], *profilesFlag, name)
 }

@@ -30,7 +30,7 @@ func (b *benchmark) measureOperations(t *testing.T) {
 	}
 	b.measureElapsed("restart after SIGKILL", func() { restart(s.node.Kill) })
 	b.measureElapsed("restart after SIGTERM", func() { restart(s.node.Stop) })
-	b.measureElapsed("verification in the background", s.waitUntilIdle)
+	b.measureElapsed("verification in the background", s.node.WaitIdle)
 	b.measureElapsed("restore", func() { s.mustRun(t, operator, "cluster snapshot restore --yes --revive-access", s.backupFile()) })
 }
 
