@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"acquired/fsm/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/kv"
 	"acquired/fsm/path"
@@ -14,15 +15,15 @@ import (
 // ForLogin returns the principal that logs in under a path. Clients send a bare name as /user/NAME. If that
 // principal does not exist, the name means the LDAP directory's user or, at a site without LDAP, the oldest local
 // user of that name. ForLogin returns p if there is no such user.
-func ForLogin(r kv.Reader, p path.Path) path.Path {
-	if p.Parent() != tree.Users || identity.IsPrincipal(tree.Find(r, p)) {
+func ForLogin(v *command.Reading, p path.Path) path.Path {
+	if p.Parent() != tree.Users || identity.IsPrincipal(tree.Find(v, p)) {
 		return p
 	}
 	var user *tree.Node
-	if directories := ldapSources(r); len(directories) > 0 {
-		user = findDirectoryUser(r, directories, p.Base())
+	if directories := ldapSources(v); len(directories) > 0 {
+		user = findDirectoryUser(v, directories, p.Base())
 	} else {
-		user = findOldestLocalUser(r, p.Base())
+		user = findOldestLocalUser(v.View, p.Base())
 	}
 	if user == nil {
 		return p
@@ -50,16 +51,14 @@ func findDirectoryUser(r kv.Reader, directories []Source, name string) *tree.Nod
 
 // findOldestLocalUser returns the oldest user of a name in any directory, or nil. Age decides, so that a newcomer
 // cannot take a working login away. Users of a source never count, because they may have chosen their names.
-//
-// It scans all users, because an index would add to the work of commands in logs that are already written.
-func findOldestLocalUser(r kv.Reader, name string) (oldest *tree.Node) {
-	for n := range tree.Subtree(r, tree.Users, "") {
-		if n.Path.Base() != name || !identity.IsPrincipal(n) {
+func findOldestLocalUser(v *kv.View, name string) (oldest *tree.Node) {
+	for n := range tree.UsersWithName(v, name) {
+		if n.Path.Base() != name || !identity.IsPrincipal(&n) {
 			continue
 		}
-		isLocal := len(loginPolicy(r, n.Path).Sources) == 0
+		isLocal := len(loginPolicy(v, n.Path).Sources) == 0
 		if isLocal && (oldest == nil || n.Born < oldest.Born) {
-			oldest = n
+			oldest = &n
 		}
 	}
 	return oldest

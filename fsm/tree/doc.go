@@ -14,7 +14,7 @@
 //
 // Start with tree.go, header.go and clause.go.
 //
-//   - Nodes: tree.go, move.go, ref.go, letter_case.go, former_contact.go
+//   - Nodes: tree.go, move.go, ref.go, letter_case.go, user_search.go, former_contact.go
 //   - Annotations: header.go, clause.go, text.go, list.go, boundary.go, version.go
 //   - Listing paths, and finding those that a role can reach: scan.go, select.go, search.go, span*.go
 //   - Events, auditing, history and personal data: event.go, facts.go, history.go, personal.go

@@ -78,11 +78,13 @@ func (w wanted) address() string {
 	return w.id
 }
 
-// finder answers one request. It reads the list of users at most once, and only if a name is not a path.
+// finder answers one request. It reads the list of users at most once, and only if a name is no path, login or address.
 type finder struct {
 	*directory
-	all []user
-	// These indexes contain only the keys that the request asks for.
+	names []wanted
+	all   []user
+	// These indexes contain only the keys that the request asks for, and the users whom the caller sees. byName is
+	// nil until all users have been read.
 	byLogin, byAddress, byName map[string][]user
 	// words[i] are the search words of all[i]. They are computed when the first name needs suggestions.
 	words   [][]string
@@ -90,16 +92,12 @@ type finder struct {
 }
 
 func find(v *command.Reading, req *pb.FindPeopleRequest) (*pb.FindPeopleResponse, error) {
-	f := &finder{directory: directoryFor(v)}
-	names := make([]wanted, len(req.Names))
-	for i, name := range req.Names {
-		names[i] = parseWanted(name)
-	}
-	if slices.ContainsFunc(names, func(w wanted) bool { return !w.isPath() }) {
-		f.read(names)
+	f := &finder{directory: directoryFor(v), byLogin: map[string][]user{}, byAddress: map[string][]user{}}
+	for _, name := range req.Names {
+		f.names = append(f.names, parseWanted(name))
 	}
 	res := &pb.FindPeopleResponse{}
-	for i, w := range names {
+	for i, w := range f.names {
 		match := f.match(w)
 		match.Name, match.Address = req.Names[i], w.address()
 		res.Matches = append(res.Matches, match)
@@ -107,25 +105,47 @@ func find(v *command.Reading, req *pb.FindPeopleRequest) (*pb.FindPeopleResponse
 	return res, nil
 }
 
-func (f *finder) read(names []wanted) {
-	f.byLogin, f.byAddress, f.byName = map[string][]user{}, map[string][]user{}, map[string][]user{}
-	for _, w := range names {
-		id := strings.ToLower(w.id)
-		f.byLogin[id], f.byAddress[id], f.byName[nameKey(w.typed)] = nil, nil, nil
+// lookUp adds an id in lower case to byLogin and byAddress. A login is the last segment of a path, or the path
+// below /user.
+func (f *finder) lookUp(id string) {
+	_, isKnown := f.byLogin[id]
+	if isKnown || id == "" {
+		return
 	}
-	add := func(to map[string][]user, key string, u user) {
-		if found, isWanted := to[key]; isWanted && key != "" && f.sees(u.path) {
-			to[key] = append(found, u)
+	lastSegment := id[strings.LastIndexByte(id, '/')+1:]
+	candidates := slices.Collect(tree.UsersWithAddress(f.v.View, id))
+	for n := range tree.UsersWithName(f.v.View, lastSegment) {
+		candidates = append(candidates, n.Path)
+	}
+	var withLogin, withAddress []user
+	for u := range f.users(tree.Among(f.v, candidates, tree.Users, "")) {
+		hasLogin := strings.ToLower(u.path.Base()) == id || strings.ToLower(u.belowUsers()) == id
+		if hasLogin && f.sees(u.path) {
+			withLogin = append(withLogin, u)
 		}
+		if strings.ToLower(u.email) == id && f.sees(u.path) {
+			withAddress = append(withAddress, u)
+		}
+	}
+	f.byLogin[id], f.byAddress[id] = withLogin, withAddress
+}
+
+// readAll fills all and byName, unless it has done so before.
+func (f *finder) readAll() {
+	if f.byName != nil {
+		return
+	}
+	f.byName = map[string][]user{}
+	for _, w := range f.names {
+		f.byName[nameKey(w.typed)] = nil
 	}
 	for u := range f.users(tree.Subtree(f.v, tree.Users, "")) {
 		f.all = append(f.all, u)
-		add(f.byLogin, strings.ToLower(u.path.Base()), u)
-		if u.path.Parent() != tree.Users {
-			add(f.byLogin, strings.ToLower(u.belowUsers()), u)
+		key := nameKey(u.name)
+		found, isWanted := f.byName[key]
+		if isWanted && key != "" && f.sees(u.path) {
+			f.byName[key] = append(found, u)
 		}
-		add(f.byAddress, strings.ToLower(u.email), u)
-		add(f.byName, nameKey(u.name), u)
 	}
 }
 
@@ -142,6 +162,7 @@ func (f *finder) match(w wanted) *pb.PersonMatch {
 	if len(claiming) > 0 {
 		return f.refuse(unverified, "nobody has verified that the address "+fault.Quote(w.id)+" belongs to the user who gave it", claiming)
 	}
+	f.readAll()
 	named := f.byName[nameKey(w.typed)]
 	switch {
 	case len(named) == 0:
@@ -164,6 +185,7 @@ func (f *finder) matchPath(w wanted) *pb.PersonMatch {
 // only claim it as their address.
 func (f *finder) identified(w wanted) (identified, claiming []user) {
 	id := strings.ToLower(w.id)
+	f.lookUp(id)
 	for _, u := range f.byLogin[id] {
 		// A login that looks like an address does not show that its user has that address.
 		if w.address() != "" && !f.hasAddress(u, id) && source.ChoseLogin(f.v, u.path) {
