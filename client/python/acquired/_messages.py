@@ -9,11 +9,12 @@ import functools
 import json
 import os
 import typing
-from typing import Any, BinaryIO, Iterator, Mapping, TypeVar
+from typing import Any, BinaryIO, Callable, Iterator, Mapping, TypeVar
 
 from ._transport import Fault, Transport
 
 T = TypeVar("T")
+_Decoder = Callable[[Any], Any]
 
 # An idle stream sends an empty line every 15 seconds.
 STREAM_SILENCE = 45
@@ -57,28 +58,44 @@ def _is_unset(message: object, field: dataclasses.Field[object]) -> bool:
     return value is None or value == field.default or value in ([], {})
 
 
-@functools.lru_cache(maxsize=None)
-def _field_types(message: Any) -> dict[str, Any]:
-    return typing.get_type_hints(message)
-
-
 def decode(kind: Any, value: Any) -> Any:
     """Returns JSON as a value of the type. Fields that a newer cluster adds are left out."""
+    return _decoder(kind)(value)
+
+
+@functools.lru_cache(maxsize=None)
+def _decoder(kind: Any) -> _Decoder:
+    """Inspects a type only once, because that takes far longer than decoding a value."""
     origin, arguments = typing.get_origin(kind), typing.get_args(kind)
     if origin is typing.Union:
-        return None if value is None or value == "" and arguments[0] is decimal.Decimal else decode(arguments[0], value)
+        present = _decoder(arguments[0])
+        absent = (None, "") if arguments[0] is decimal.Decimal else (None,)
+        return lambda value: None if value in absent else present(value)
     if origin is list:
-        return [decode(arguments[0], item) for item in value]
+        element = _decoder(arguments[0])
+        return lambda value: [element(item) for item in value]
     if origin is dict:
-        return {name: decode(arguments[1], item) for name, item in value.items()}
+        entry = _decoder(arguments[1])
+        return lambda value: {name: entry(item) for name, item in value.items()}
     if dataclasses.is_dataclass(kind):
-        fields = _field_types(kind).items()
-        return kind(**{name: decode(field, value[name.rstrip("_")]) for name, field in fields if name.rstrip("_") in value})
+        return functools.partial(_decode_message, kind)
     if kind is bytes:
-        return base64.b64decode(value)
-    if kind is decimal.Decimal and value == "unlimited":
-        return _UNLIMITED
-    return kind(value) if kind in (int, decimal.Decimal) else value
+        return base64.b64decode
+    if kind is decimal.Decimal:
+        return lambda value: _UNLIMITED if value == "unlimited" else decimal.Decimal(value)
+    if kind is int:
+        return int
+    return lambda value: value
+
+
+def _decode_message(kind: Any, value: dict[str, Any]) -> Any:
+    return kind(**{name: decoder(value[key]) for name, key, decoder in _field_decoders(kind) if key in value})
+
+
+@functools.lru_cache(maxsize=None)
+def _field_decoders(message: Any) -> list[tuple[str, str, _Decoder]]:
+    """Returns each field's name in Python, its name in JSON, and its decoder."""
+    return [(name, name.rstrip("_"), _decoder(kind)) for name, kind in typing.get_type_hints(message).items()]
 
 
 class Service:
