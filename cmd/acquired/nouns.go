@@ -94,25 +94,35 @@ func nouns(g *cli.Globals) (all []*cobra.Command) {
 	return all
 }
 
-// nounsFor builds only the noun that a command line starts with, if a verb of that noun follows.
-// Building all nouns would be a third of the program's start. Help, completion and the suggestions
+// nounsFor builds only the noun that a command line names, if a verb of that noun follows.
+// Building all nouns would double the program's start. Help, completion and the suggestions
 // for an unknown word need them all, and so does "request make", whose arguments are another command.
 func nounsFor(g *cli.Globals, args []string) []*cobra.Command {
 	builders := nounBuilders()
-	if len(args) == 0 || args[0] == "request" || builders[args[0]] == nil {
+	words := cli.SkipGlobalFlags(args)
+	if len(words) == 0 || words[0] == "request" || builders[words[0]] == nil {
 		return nouns(g)
 	}
-	noun := argtype.DeclaredOnly(builders[args[0]](g))
-	verb := noun
-	for _, word := range args[1:] {
-		next := slices.IndexFunc(verb.Commands(), func(c *cobra.Command) bool { return c.Name() == word })
-		if next < 0 {
-			break
-		}
-		verb = verb.Commands()[next]
-	}
-	if verb.HasSubCommands() {
+	noun := argtype.DeclaredOnly(builders[words[0]](g))
+	if !namesVerb(noun, words[1:]) {
 		return nouns(g)
 	}
 	return []*cobra.Command{noun}
+}
+
+// namesVerb reports whether the words after a command lead to one that has no subcommands.
+func namesVerb(cmd *cobra.Command, words []string) bool {
+	if !cmd.HasSubCommands() {
+		return true
+	}
+	words = cli.SkipGlobalFlags(words)
+	if len(words) == 0 {
+		return false
+	}
+	for _, child := range cmd.Commands() {
+		if child.Name() == words[0] {
+			return namesVerb(child, words[1:])
+		}
+	}
+	return false
 }
