@@ -54,8 +54,8 @@ func TestTypesDoNotDependOnHelp(t *testing.T) {
 // finds a declaration that was forgotten.
 func TestTypesAreTheSameInOtherPrograms(t *testing.T) {
 	for _, build := range nounBuilders() {
-		ours := commandsFrom(cli.Noun("acquired", "", argtype.DeclaredOnly(build(cli.DefaultGlobals()))))
-		for i, cmd := range commandsFrom(cli.Noun("acquired", "", build(cli.DefaultGlobals()))) {
+		ours := commandsFrom(cli.Noun("acquired", "", argtype.DeclaredOnly(buildNoun(cli.DefaultGlobals(), build))))
+		for i, cmd := range commandsFrom(cli.Noun("acquired", "", buildNoun(cli.DefaultGlobals(), build))) {
 			here, there := argtype.OfArgs(ours[i]), argtype.OfArgs(cmd)
 			for at := range there {
 				if here.At(at) != there.At(at) {

@@ -14,6 +14,7 @@ import (
 	"acquired/cmd/acquired/claim"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster"
+	"acquired/cmd/acquired/command/account"
 	"acquired/cmd/acquired/drive"
 	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/permission"
@@ -31,10 +32,13 @@ import (
 // A command line has the form "acquired NOUN VERB". A noun is a top-level command, such as "job", and a verb is one
 // of its subcommands, such as "submit". This file lists the nouns and builds them on demand.
 
+// A builder returns a new command, with its subcommands.
+type builder func(*cli.Globals) *cobra.Command
+
 // nounBuilders returns the function that builds each noun, by the noun's name.
-func nounBuilders() map[string]func(*cli.Globals) *cobra.Command {
-	return map[string]func(*cli.Globals) *cobra.Command{
-		"account":    accountNoun,
+func nounBuilders() map[string]builder {
+	return map[string]builder{
+		"account":    account.Command,
 		"acl":        withSynonyms(access.ACLCommand, roleMoves),
 		"agent":      agentNoun,
 		"allocation": allocation.Command,
@@ -48,7 +52,7 @@ func nounBuilders() map[string]func(*cli.Globals) *cobra.Command {
 		"identity":   access.IdentityCommand,
 		"invoice":    invoiceNoun,
 		"job":        withSynonyms(job.Command, queueMoves),
-		"ledger":     withSynonyms(ledgerNoun, accountMoves, invoiceMoves),
+		"ledger":     withSynonyms(ledgerNoun, invoiceMoves),
 		"login":      access.LoginCommand,
 		"logout":     access.LogoutCommand,
 		"notify":     notify.Command,
@@ -85,11 +89,18 @@ func ledgerNoun(g *cli.Globals) *cobra.Command {
 	return ledger.Command(g, books.ExportCommand(g), books.ImportCommand(g), books.ImportLogCommand(g))
 }
 
+// buildNoun builds a top-level command, with the aliases below it.
+func buildNoun(g *cli.Globals, build builder) *cobra.Command {
+	noun := build(g)
+	addAliases(g, noun)
+	return noun
+}
+
 // nouns builds all top-level commands.
 func nouns(g *cli.Globals) (all []*cobra.Command) {
 	builders := nounBuilders()
 	for _, name := range slices.Sorted(maps.Keys(builders)) {
-		all = append(all, argtype.DeclaredOnly(builders[name](g)))
+		all = append(all, argtype.DeclaredOnly(buildNoun(g, builders[name])))
 	}
 	return all
 }
@@ -103,7 +114,7 @@ func nounsFor(g *cli.Globals, args []string) []*cobra.Command {
 	if len(words) == 0 || words[0] == "request" || builders[words[0]] == nil {
 		return nouns(g)
 	}
-	noun := argtype.DeclaredOnly(builders[words[0]](g))
+	noun := argtype.DeclaredOnly(buildNoun(g, builders[words[0]]))
 	if !namesVerb(noun, words[1:]) {
 		return nouns(g)
 	}
@@ -119,10 +130,16 @@ func namesVerb(cmd *cobra.Command, words []string) bool {
 	if len(words) == 0 {
 		return false
 	}
-	for _, child := range cmd.Commands() {
-		if child.Name() == words[0] {
-			return namesVerb(child, words[1:])
+	child := childNamed(cmd, words[0])
+	return child != nil && namesVerb(child, words[1:])
+}
+
+// childNamed returns the subcommand with a name, or nil.
+func childNamed(parent *cobra.Command, name string) *cobra.Command {
+	for _, child := range parent.Commands() {
+		if child.Name() == name {
+			return child
 		}
 	}
-	return false
+	return nil
 }

@@ -20,16 +20,6 @@ import (
 type move struct{ from, to string }
 
 var (
-	accountMoves = []move{
-		{"ledger open-account", "account create"},
-		{"ledger accounts", "account list"},
-		{"ledger account show", "account show"},
-		{"ledger account set", "account change"},
-		{"ledger limits", "account set-limits"},
-		{"ledger freeze", "account freeze"},
-		{"ledger unfreeze", "account unfreeze"},
-		{"ledger close", "account close"},
-	}
 	invoiceMoves = []move{
 		{"ledger invoice credit", "invoice credit"},
 		{"ledger invoice issue", "invoice issue"},
@@ -63,7 +53,8 @@ func (m move) find(noun *cobra.Command) *cobra.Command {
 func (m move) take(spare *cobra.Command) *cobra.Command {
 	cmd := m.find(spare)
 	cmd.Parent().RemoveCommand(cmd)
-	return cli.Rename(help.Moved(cmd, m.from), m.from, m.to)
+	help.NoteAlias(cmd, m.from)
+	return cli.Rename(cmd, m.from, m.to)
 }
 
 func takeAll(spare *cobra.Command, moves []move) []*cobra.Command {
@@ -83,17 +74,6 @@ func withSynonyms(build func(*cli.Globals) *cobra.Command, moves ...[]move) func
 		}
 		return noun
 	}
-}
-
-func accountNoun(g *cli.Globals) *cobra.Command {
-	spare := ledgerNoun(g)
-	noun := cli.Noun("account", "Create, list, limit and close the accounts that hold funds", takeAll(spare, accountMoves)...)
-	noun.Long = `An account holds money or another asset. For its balance, statement and transfers, see "acquired ledger".
-People are under "acquired user".`
-	for _, m := range []move{{"ledger balance", "account balance"}, {"ledger statement", "account statement"}} {
-		noun.AddCommand(help.Synonym(m.take(spare), m.from))
-	}
-	return noun
 }
 
 func invoiceNoun(g *cli.Globals) *cobra.Command {

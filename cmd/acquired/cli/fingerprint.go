@@ -30,7 +30,7 @@ func fingerprintRelativeTimes(cmd *cobra.Command, args []string) {
 // requestWords returns the command, its arguments and its own flags, sorted by name. It leaves out the
 // flags that a retry may change: the global ones, such as --timeout, and --request-id.
 func requestWords(cmd *cobra.Command, args []string) []string {
-	words := append([]string{help.OriginalPath(cmd)}, args...)
+	words := append([]string{help.FingerprintPath(cmd)}, args...)
 	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
 		if flag.Changed && flag.Name != "request-id" {
 			words = append(words, "--"+flag.Name+"="+flag.Value.String())

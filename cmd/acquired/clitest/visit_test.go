@@ -15,6 +15,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/clitest"
 	"acquired/cmd/acquired/cluster"
+	"acquired/cmd/acquired/command/account"
 	"acquired/cmd/acquired/ledger"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/visittest"
@@ -30,7 +31,7 @@ var visitVerbs = []cli.Verb{
 func nouns(g *cli.Globals) []*cobra.Command {
 	return []*cobra.Command{
 		cli.Noun("visit", "Guests of a house", cli.Commands(g, visitVerbs)...),
-		cluster.AgentCommand(), cluster.Command(g), ledger.Command(g), ledger.AuditCommand(g),
+		account.Command(g), cluster.AgentCommand(), cluster.Command(g), ledger.Command(g), ledger.AuditCommand(g),
 	}
 }
 
@@ -60,8 +61,8 @@ func TestVerbsOfANewDomain(t *testing.T) {
 	}
 	expect("cluster upgrade", 0)
 	expect("ledger create-asset USD --scale 2", 0)
-	expect("ledger open-account /account/house --asset USD", 0)
-	expect("ledger open-account /account/guest --asset USD --overdraft 10 --hold-overdraft", 0)
+	expect("account create /account/house --asset USD", 0)
+	expect("account create /account/guest --asset USD --overdraft 10 --hold-overdraft", 0)
 
 	expect("visit enter --help", 0, "acquired visit enter ACCOUNT ID [flags]", "--seconds uint32", "--request-id")
 	expect("visit enter /account/guest", 2, "acquired: visit enter expects ACCOUNT ID, but got 1 argument")

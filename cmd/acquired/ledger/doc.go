@@ -1,4 +1,4 @@
-// Package ledger implements the commands for accounts, payments, signed documents and the audit log.
+// Package ledger implements the commands for balances, payments, signed documents and the audit log.
 // Exporting and importing the journal are in package books.
 //
 // Money moves in steps, such as a transfer, a hold or a capture. Each step has an id, so a retry does not
@@ -10,7 +10,7 @@
 // Read ledger.go first for the list of commands, then verbs.go and step.go. By topic, the files are:
 //
 //   - The noun, and verbs that are a single call: ledger.go, verbs.go.
-//   - Accounts: account.go, owner.go.
+//   - Personal accounts: owner.go.
 //   - Moving money: transfer.go, hold.go, capture.go, exchange.go, op.go.
 //   - Flags and output that steps share: step.go, time.go, sentences.go.
 //   - Documents: document*.go, cheque.go, invoice*.go.

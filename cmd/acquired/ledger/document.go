@@ -301,7 +301,7 @@ func gatherDocuments(ctx context.Context, c *client.Client, list *cli.ListFlags,
 		req.Cursor, req.Limit = cursor, limit
 		answer, err := c.Ledger.Documents(ctx, req)
 		if err != nil {
-			return nil, "", cli.HintRead(hintAccount(err))
+			return nil, "", cli.HintRead(HintAccount(err))
 		}
 		page := make([]document, len(answer.Documents))
 		for i, d := range answer.Documents {

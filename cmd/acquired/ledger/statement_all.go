@@ -29,7 +29,7 @@ func streamStatement(g *cli.Globals, cmd *cobra.Command, request *pb.StatementRe
 	for {
 		answer, err := c.Ledger.Statement(cmd.Context(), request)
 		if err != nil {
-			return cli.HintRead(hintAccount(err))
+			return cli.HintRead(HintAccount(err))
 		}
 		page := statement{answer, request}
 		if err := printer.print(page); err != nil {

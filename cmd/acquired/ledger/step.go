@@ -131,7 +131,7 @@ func sendOp(request *cli.RequestFlag, ctx context.Context, c *client.Client, has
 		if len(steps) == 1 && !hasExplicitID {
 			err = withoutGeneratedID(err, request.ID)
 		}
-		return 0, nil, request.Explain(hintStoredRefusal(request, hintAccount(err), hasExplicitID))
+		return 0, nil, request.Explain(hintStoredRefusal(request, HintAccount(err), hasExplicitID))
 	}
 	if len(response.Results) != len(steps) {
 		return 0, nil, fmt.Errorf("invalid response: sent %d steps, but the cluster returned %d results", len(steps), len(response.Results))

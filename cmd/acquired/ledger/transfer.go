@@ -119,7 +119,7 @@ The exit status is 1 if any chain is refused.`,
 					if !hasExplicitID {
 						err = withoutGeneratedID(err, id)
 					}
-					err = hintStoredRefusal(&request, hintAccount(err), hasExplicitID)
+					err = hintStoredRefusal(&request, HintAccount(err), hasExplicitID)
 					return nil, request.Explain(hintReserved(ctx, c, err))
 				}
 				result = describeTransfer(transfers, answer)

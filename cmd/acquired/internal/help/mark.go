@@ -13,7 +13,7 @@ const (
 	everydayAnnotation = "everyday"
 	synonymAnnotation  = "synonym-of"
 	nounAnnotation     = "noun"
-	movedAnnotation    = "moved-from"
+	aliasAnnotation    = "first-alias"
 )
 
 // Noun returns the annotations of a command that only gathers verbs.
@@ -41,17 +41,21 @@ func Synonym(cmd *cobra.Command, preferred string) *cobra.Command {
 	return annotate(cmd, synonymAnnotation, preferred)
 }
 
-// Moved records the name that a command was first released with, such as "acl grant".
-func Moved(cmd *cobra.Command, from string) *cobra.Command {
-	return annotate(cmd, movedAnnotation, from)
+// NoteAlias records that a command has another name, such as "acl grant". Only the first one is kept.
+func NoteAlias(cmd *cobra.Command, name string) {
+	if cmd.Annotations[aliasAnnotation] == "" {
+		annotate(cmd, aliasAnnotation, name)
+	}
 }
 
-// OriginalPath returns the path that a command had before it was moved, or else its present one.
-func OriginalPath(cmd *cobra.Command) string {
-	if from := cmd.Annotations[movedAnnotation]; from != "" {
-		return cmd.Root().Name() + " " + from
+// FingerprintPath returns the name of a command in the fingerprints of its requests: its first alias, or else its
+// path. A retry therefore still matches after the command has been given a new preferred name.
+func FingerprintPath(cmd *cobra.Command) string {
+	alias := cmd.Annotations[aliasAnnotation]
+	if alias == "" {
+		return cmd.CommandPath()
 	}
-	return cmd.CommandPath()
+	return cmd.Root().Name() + " " + alias
 }
 
 func annotate(cmd *cobra.Command, key, value string) *cobra.Command {

@@ -1,12 +1,10 @@
-package ledger
+package account
 
 import (
-	"io"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
@@ -61,43 +59,4 @@ func requireAnyFlag(cmd *cobra.Command, message string, flags ...string) {
 		}
 		return nil
 	})
-}
-
-func accountSetCommand(g *cli.Globals) *cobra.Command {
-	change := &pb.ChangeAccountRequest{}
-	cmd := setAccount.With(g, change)
-	addMetadataFlag(cmd, &change.Metadata, "; KEY= removes it")
-	requireAnyFlag(cmd, "nothing to set: give --owner or --metadata", "owner", "metadata")
-	acceptNone(cmd, "owner")
-	acceptPersonName(g, cmd, "owner")
-	return cmd
-}
-
-func limitsCommand(g *cli.Globals) *cobra.Command {
-	cmd := limits.Command(g)
-	requireAnyFlag(cmd, "no limit to set: give --overdraft, --ceiling, --hold-overdraft or --daily-limit", "overdraft", "ceiling", "hold-overdraft", "daily-limit")
-	acceptNone(cmd, "ceiling", "daily-limit")
-	return cmd
-}
-
-func printAccount(w io.Writer, response proto.Message) {
-	account := response.(*pb.AccountResponse)
-	cli.Row(w, "path", account.Path)
-	cli.Row(w, "asset", account.Asset)
-	cli.Row(w, "kind", account.Kind)
-	cli.Row(w, "state", account.State)
-	cli.Row(w, "version", cli.Number(account.Version))
-	cli.Row(w, "opened", cli.FormatTime(account.OpenedUnixNanos))
-	cli.Row(w, "overdraft", account.Overdraft)
-	cli.Row(w, "ceiling", orNone(account.Ceiling))
-	cli.Row(w, "hold overdraft", cli.YesNo(account.HoldOverdraft))
-	cli.Row(w, "daily limit", orNone(account.DailyLimit))
-	if account.DailyLimit != "" {
-		cli.Row(w, "spent today", account.SpentToday)
-	}
-	cli.Row(w, "owner", cli.OrDash(cli.OneLine(account.Owner)))
-	for _, m := range account.Metadata {
-		cli.Row(w, "metadata", m.Key+"="+cli.OneLine(m.Value))
-	}
-	cli.Answer{Message: account.Balance.ProtoReflect(), Shows: balanceColumns}.Table(w)
 }

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/command/account"
+	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/ledger"
+)
+
+// An alias is another name of a command, such as "ledger open-account" for "account create". It runs like the
+// preferred name, and the help does not list it.
+type alias struct {
+	name, preferred string
+	// build is the function that defines the command.
+	build builder
+}
+
+// aliases lists every alias. An alias of a noun comes before those of its verbs.
+var aliases = []alias{
+	{"ledger open-account", "account create", account.CreateCommand},
+	{"ledger accounts", "account list", account.ListCommand},
+	{"ledger account", "account", aliasNoun("Show an account, or set its owner and metadata")},
+	{"ledger account show", "account show", account.ShowCommand},
+	{"ledger account set", "account change", account.ChangeCommand},
+	{"ledger limits", "account set-limits", account.SetLimitsCommand},
+	{"ledger freeze", "account freeze", account.FreezeCommand},
+	{"ledger unfreeze", "account unfreeze", account.UnfreezeCommand},
+	{"ledger close", "account close", account.CloseCommand},
+	{"account balance", "ledger balance", ledger.BalanceCommand},
+	{"account statement", "ledger statement", ledger.StatementCommand},
+}
+
+// aliasNoun returns the builder of a noun whose verbs are all aliases.
+func aliasNoun(short string) builder {
+	return func(*cli.Globals) *cobra.Command { return cli.Noun("", short) }
+}
+
+// addAliases adds the aliases that start with a noun, and tells the noun's own commands their first alias.
+func addAliases(g *cli.Globals, noun *cobra.Command) {
+	for _, a := range aliases {
+		name := strings.Fields(a.name)
+		if name[0] == noun.Name() {
+			last := len(name) - 1
+			cmd := a.build(g)
+			cmd.Use = name[last] + strings.TrimPrefix(cmd.Use, cmd.Name())
+			descend(noun, name[1:last]).AddCommand(help.Synonym(cmd, a.preferred))
+		}
+		preferred := strings.Fields(a.preferred)
+		if preferred[0] == noun.Name() {
+			help.NoteAlias(descend(noun, preferred[1:]), a.name)
+		}
+	}
+}
+
+// descend returns the command that some names lead to from cmd. It panics if there is none; the tests build all nouns.
+func descend(cmd *cobra.Command, names []string) *cobra.Command {
+	for _, name := range names {
+		child := childNamed(cmd, name)
+		if child == nil {
+			panic(cmd.CommandPath() + " has no command " + name)
+		}
+		cmd = child
+	}
+	return cmd
+}
