@@ -7,6 +7,7 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/command/account"
+	"acquired/cmd/acquired/command/invoice"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/ledger"
 )
@@ -32,6 +33,14 @@ var aliases = []alias{
 	{"ledger close", "account close", account.CloseCommand},
 	{"account balance", "ledger balance", ledger.BalanceCommand},
 	{"account statement", "ledger statement", ledger.StatementCommand},
+
+	{"ledger invoice", "invoice", aliasNoun("Issue, list, pay and correct invoices")},
+	{"ledger invoice credit", "invoice credit", invoice.CreditCommand},
+	{"ledger invoice issue", "invoice issue", invoice.IssueCommand},
+	{"ledger invoice list", "invoice list", invoice.ListCommand},
+	{"ledger invoice pay", "invoice pay", invoice.PayCommand},
+	{"ledger invoice show", "invoice show", invoice.ShowCommand},
+	{"ledger invoice void", "invoice void", invoice.VoidCommand},
 }
 
 // aliasNoun returns the builder of a noun whose verbs are all aliases.

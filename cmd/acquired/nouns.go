@@ -15,6 +15,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster"
 	"acquired/cmd/acquired/command/account"
+	"acquired/cmd/acquired/command/invoice"
 	"acquired/cmd/acquired/drive"
 	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/permission"
@@ -50,9 +51,9 @@ func nounBuilders() map[string]builder {
 		"context":    cli.ContextCommand,
 		"drive":      driveNoun,
 		"identity":   access.IdentityCommand,
-		"invoice":    invoiceNoun,
+		"invoice":    invoice.Command,
 		"job":        withSynonyms(job.Command, queueMoves),
-		"ledger":     withSynonyms(ledgerNoun, invoiceMoves),
+		"ledger":     ledgerNoun,
 		"login":      access.LoginCommand,
 		"logout":     access.LogoutCommand,
 		"notify":     notify.Command,

@@ -20,14 +20,6 @@ import (
 type move struct{ from, to string }
 
 var (
-	invoiceMoves = []move{
-		{"ledger invoice credit", "invoice credit"},
-		{"ledger invoice issue", "invoice issue"},
-		{"ledger invoice list", "invoice list"},
-		{"ledger invoice pay", "invoice pay"},
-		{"ledger invoice show", "invoice show"},
-		{"ledger invoice void", "invoice void"},
-	}
 	queueMoves = []move{
 		{"job create-queue", "queue create"},
 		{"job queues", "queue list"},
@@ -74,10 +66,6 @@ func withSynonyms(build func(*cli.Globals) *cobra.Command, moves ...[]move) func
 		}
 		return noun
 	}
-}
-
-func invoiceNoun(g *cli.Globals) *cobra.Command {
-	return cli.Noun("invoice", "Issue, list, pay and correct invoices", takeAll(ledgerNoun(g), invoiceMoves)...)
 }
 
 func queueNoun(g *cli.Globals) *cobra.Command {

@@ -189,3 +189,31 @@ func TestHelpSaysWhatADateMeans(t *testing.T) {
 	g := cli.DefaultGlobals()
 	visit(cli.Root(g, nouns(g)...))
 }
+
+// A time that is counted from now makes another step of the same command: the help
+// of each that writes says so.
+func TestHelpOfLedgerTimes(t *testing.T) {
+	t.Parallel()
+	found := 0
+	var visit func(cmd *cobra.Command)
+	visit = func(cmd *cobra.Command) {
+		writes := cmd.Flags().Lookup("request-id") != nil
+		cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+			if !writes || !strings.Contains(flag.Usage, cli.InstantForm) {
+				return
+			}
+			found++
+			if !strings.Contains(flag.Usage, cli.WrittenInstantForm) {
+				t.Errorf("%s: --%s does not say that a time from now is another at each try: use writtenInstantForm", cmd.CommandPath(), flag.Name)
+			}
+		})
+		for _, verb := range cmd.Commands() {
+			visit(verb)
+		}
+	}
+	g := cli.DefaultGlobals()
+	visit(buildNoun(g, ledgerNoun)) // its aliases include the verbs of account and invoice
+	if found == 0 {
+		t.Error("found no times")
+	}
+}

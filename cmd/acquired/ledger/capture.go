@@ -40,14 +40,14 @@ hold's delegate.`,
   acquired ledger capture job-7 --share /account/centre:9 --share /account/tax:1`,
 		Flags: map[string]string{
 			"final":       "release the rest of the hold (default: it stays held)",
-			"effective":   effectiveHelp,
-			"description": descriptionHelp,
+			"effective":   EffectiveHelp,
+			"description": DescriptionHelp,
 		},
 
 		ArgTypes:  argtype.Args{argtype.HoldID, argtype.Amount},
 		FlagTypes: argtype.Flags{"effective": argtype.Time},
 	}.Fill(capture.ProtoReflect(), func(cmd *cobra.Command) error {
-		capture.Id = flags.resolve()
+		capture.Id = flags.ResolveID()
 		steps := []*pb.Step{{Step: &pb.Step_Capture{Capture: capture}}}
 		if receipt != "" {
 			issue := &pb.IssueReceipt{Id: receipt, Hold: capture.Hold}

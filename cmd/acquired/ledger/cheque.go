@@ -22,7 +22,7 @@ func chequeCommand(g *cli.Globals) *cobra.Command {
 
 func chequeWriteCommand(g *cli.Globals) *cobra.Command {
 	cheque := &pb.WriteCheque{}
-	cmd := stepVerb{field: "write_cheque", noun: "cheque", isSigned: true, Verb: cli.Verb{
+	cmd := StepVerb{Field: "write_cheque", Noun: "cheque", IsSigned: true, Verb: cli.Verb{
 		Use:   "write ACCOUNT RECIPIENT CEILING --resource TEXT",
 		Short: "Write a cheque that lets a principal draw on an account",
 		Long: `write creates a cheque that lets the principal RECIPIENT draw up to CEILING in total from ACCOUNT, for
@@ -33,12 +33,12 @@ account's limit of 10000 open holds.`,
     --resource "run of job 7" --for 36h --save cheque.note`,
 		Flags: map[string]string{
 			"resource":    "what the cheque is for, 1 to 256 bytes; the recipient must name the same",
-			"description": descriptionHelp,
+			"description": DescriptionHelp,
 		},
 
 		ArgTypes:  argtype.Args{argtype.Account, argtype.Path, argtype.Amount},
 		FlagTypes: argtype.Flags{"resource": argtype.Text},
-	}}.withStep(g, &pb.Step{Step: &pb.Step_WriteCheque{WriteCheque: cheque}})
+	}}.WithStep(g, &pb.Step{Step: &pb.Step_WriteCheque{WriteCheque: cheque}})
 	cmd.Flags().Uint32Var(&cheque.Uses, "uses", 1, "how many times it can be cashed, 1 to 1000000")
 	var expiry expiryFlags
 	expiry.register(cmd.Flags(), "7d")
@@ -58,7 +58,7 @@ account's limit of 10000 open holds.`,
 
 func chequeCashCommand(g *cli.Globals) *cobra.Command {
 	var flags stepFlags
-	var source noteFlags
+	var source NoteFlags
 	var lifetime string
 	cash := &pb.CashCheque{}
 	cmd := cli.Verb{
@@ -72,7 +72,7 @@ cash it. --key verifies the signature first. With --hash and --resource, FILE is
 		Flags: map[string]string{
 			"resource":    "with --hash: what the cheque is for (default: taken from FILE)",
 			"hold":        "reserve the amount instead of moving it",
-			"description": descriptionHelp,
+			"description": DescriptionHelp,
 		},
 
 		ArgTypes:  argtype.Args{argtype.Text, argtype.Account, argtype.Amount},
@@ -89,17 +89,17 @@ cash it. --key verifies the signature first. With --hash and --resource, FILE is
 		if (source.hash == "") != (cash.Resource == "") {
 			return cli.Usage("--hash and --resource must be given together, in place of FILE")
 		}
-		cheque, err := source.document(cmd, "cheque", cash.Cheque)
+		cheque, err := source.Document(cmd, "cheque", cash.Cheque)
 		if err != nil {
 			return err
 		}
-		cash.Id = flags.resolve()
+		cash.Id = flags.ResolveID()
 		cash.Cheque, cash.Hash = cheque.ID, cheque.Hash
 		cash.Resource = cmp.Or(cash.Resource, cheque.Value("resource"))
 		return flags.runStep(g, cmd, &pb.Step{Step: &pb.Step_CashCheque{CashCheque: cash}})
 	})
 	flags.register(cmd.Flags(), "resulting transfer or hold")
-	source.register(cmd.Flags())
+	source.Register(cmd.Flags())
 	cmd.Flags().StringVar(&lifetime, "for", "", "with --hold: the hold's lifetime, such as 90m, 36h or 7d; it expires no later than the cheque (default: 7d)")
 	return cmd
 }

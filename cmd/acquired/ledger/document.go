@@ -25,8 +25,8 @@ func documentCommand(g *cli.Globals) *cobra.Command {
 	)
 }
 
-// document is the printed form of a cheque, invoice, receipt, refund or exchange.
-type document struct {
+// Document is the printed form of a cheque, invoice, receipt, refund or exchange.
+type Document struct {
 	ID   string `json:"id"`
 	Type string `json:"type"`
 	// State is "open", "spent", "cancelled" or "expired" for a cheque; "open", "overdue", "paid", "credited" or
@@ -54,12 +54,12 @@ type document struct {
 	text string
 }
 
-func describeDocument(d *pb.DocumentResponse) (document, error) {
+func describeDocument(d *pb.DocumentResponse) (Document, error) {
 	terms, err := client.ParseDocument(d.Text)
 	if err != nil {
-		return document{}, err
+		return Document{}, err
 	}
-	described := document{
+	described := Document{
 		ID:       d.Id,
 		Type:     d.Type,
 		State:    d.State,
@@ -84,7 +84,8 @@ func describeDocument(d *pb.DocumentResponse) (document, error) {
 	return described, nil
 }
 
-func (d document) Table(w io.Writer) {
+// Table implements cli.Shape.
+func (d Document) Table(w io.Writer) {
 	cli.Row(w, "id", d.ID)
 	cli.Row(w, "type", d.Type)
 	cli.Row(w, "state", d.State)
@@ -175,8 +176,8 @@ func (s *saveFlag) ask(g *cli.Globals, cmd *cobra.Command, do func(ctx context.C
 	return plain.Ask(cmd, do)
 }
 
-// fetchDocument returns the document with an id, and checks its type.
-func fetchDocument(ctx context.Context, c *client.Client, kind, id string) (*pb.DocumentResponse, error) {
+// FetchDocument returns the document with an id, and checks its type.
+func FetchDocument(ctx context.Context, c *client.Client, kind, id string) (*pb.DocumentResponse, error) {
 	answer, err := c.Ledger.Document(ctx, &pb.DocumentRequest{Id: id})
 	if err != nil {
 		return nil, cli.HintRead(err)
@@ -196,7 +197,7 @@ func showDocumentCommand(g *cli.Globals, kind string) *cobra.Command {
 		Example: fmt.Sprintf(`  acquired ledger %[1]s show ID
   acquired ledger %[1]s show ID --save FILE`, kind),
 	}, func(_ context.Context, _ *client.Client, id string) (string, error) { return id, nil })
-	if kind == "invoice" || kind == "receipt" {
+	if kind == "receipt" {
 		help.MarkEveryday(cmd)
 	}
 	return cmd
@@ -213,7 +214,7 @@ func ShowDocument(g *cli.Globals, kind string, cmd *cobra.Command, find func(ctx
 			if err != nil {
 				return nil, err
 			}
-			answer, err := fetchDocument(ctx, c, kind, id)
+			answer, err := FetchDocument(ctx, c, kind, id)
 			if err != nil {
 				return nil, err
 			}
@@ -228,14 +229,27 @@ func ShowDocument(g *cli.Globals, kind string, cmd *cobra.Command, find func(ctx
 	return cmd
 }
 
-// documentFlags are the flags of a step that may create a signed document.
-type documentFlags struct {
+const unsavedReceiptWarning = `warning: the payment was made, so do not repeat it, but its receipt was not saved: %v
+To get it later: acquired ledger receipt show %s --save FILE
+`
+
+// DocumentFlags are the flags of a step that may create a signed document.
+type DocumentFlags struct {
 	stepFlags
 	save saveFlag
 }
 
-// run sends the step as an op, prints the result, and saves the step's document if --save is set.
-func (d *documentFlags) run(g *cli.Globals, cmd *cobra.Command, step *pb.Step) error {
+// Register adds --id, --request-id and --save. noun is what the help calls the step.
+func (d *DocumentFlags) Register(flags *pflag.FlagSet, noun string) {
+	d.stepFlags.register(flags, noun)
+	d.save.register(flags)
+}
+
+// Saves reports whether --save is set.
+func (d *DocumentFlags) Saves() bool { return d.save.file != "" }
+
+// Run sends the step as an op, prints the result, and saves the step's document if --save is set.
+func (d *DocumentFlags) Run(g *cli.Globals, cmd *cobra.Command, step *pb.Step) error {
 	return d.save.ask(g, cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 		_, results, err := sendOp(&d.request, ctx, c, d.hasExplicitID, step)
 		if err != nil {
@@ -262,7 +276,7 @@ func (d *documentFlags) run(g *cli.Globals, cmd *cobra.Command, step *pb.Step) e
 
 // documentList is the output of "ledger documents".
 type documentList struct {
-	Documents []document `json:"documents"`
+	Documents []Document `json:"documents"`
 	// Cursor is empty on the last page.
 	Cursor string `json:"cursor"`
 }
@@ -285,7 +299,7 @@ func documentsCommand(g *cli.Globals) *cobra.Command {
 		Args:    cli.Arguments(1, 1, "ACCOUNT"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				documents, cursor, err := gatherDocuments(ctx, c, &list, &pb.DocumentsRequest{Account: args[0]})
+				documents, cursor, err := GatherDocuments(ctx, c, &list, &pb.DocumentsRequest{Account: args[0]})
 				return documentList{documents, cursor}, err
 			})
 		},
@@ -295,15 +309,15 @@ func documentsCommand(g *cli.Globals) *cobra.Command {
 	return cmd
 }
 
-// gatherDocuments reads documents up to the list's limit, and returns the cursor for the rest.
-func gatherDocuments(ctx context.Context, c *client.Client, list *cli.ListFlags, req *pb.DocumentsRequest) ([]document, string, error) {
-	return cli.Gather(list, func(cursor string, limit uint32) ([]document, string, error) {
+// GatherDocuments reads documents up to the list's limit, and returns the cursor for the rest.
+func GatherDocuments(ctx context.Context, c *client.Client, list *cli.ListFlags, req *pb.DocumentsRequest) ([]Document, string, error) {
+	return cli.Gather(list, func(cursor string, limit uint32) ([]Document, string, error) {
 		req.Cursor, req.Limit = cursor, limit
 		answer, err := c.Ledger.Documents(ctx, req)
 		if err != nil {
 			return nil, "", cli.HintRead(HintAccount(err))
 		}
-		page := make([]document, len(answer.Documents))
+		page := make([]Document, len(answer.Documents))
 		for i, d := range answer.Documents {
 			if page[i], err = describeDocument(d); err != nil {
 				return nil, "", err

@@ -29,19 +29,19 @@ func termsOf(fields []client.DocumentField) documentTerms {
 	return terms
 }
 
-// value returns the value of a single-valued key, or "".
-func (t documentTerms) value(key string) string {
+// Value returns the value of a single-valued key, or "".
+func (t documentTerms) Value(key string) string {
 	value, _ := t[key].(string)
 	return value
 }
 
 // summary describes a document in one line: its amount, its parties, and how much of it remains.
-func (d *document) summary() string {
-	term := d.Terms.value
+func (d *Document) summary() string {
+	term := d.Terms.Value
 	switch d.Type {
 	case "cheque":
 		return fmt.Sprintf("%s %s for %s until %s, %s cashed",
-			term("ceiling"), term("asset"), term("recipient"), wholeSeconds(term("expires")), d.Cashed)
+			term("ceiling"), term("asset"), term("recipient"), WholeSeconds(term("expires")), d.Cashed)
 	case "invoice":
 		return d.invoiceSummary()
 	case "receipt":
@@ -60,13 +60,13 @@ func (d *document) summary() string {
 }
 
 // invoiceSummary is summary for an invoice, whose payer and due date are optional.
-func (d *document) invoiceSummary() string {
-	text := d.Terms.value("total") + " " + d.Terms.value("asset")
-	if payer := d.Terms.value("payer"); payer != "" {
+func (d *Document) invoiceSummary() string {
+	text := d.Terms.Value("total") + " " + d.Terms.Value("asset")
+	if payer := d.Terms.Value("payer"); payer != "" {
 		text += " from " + payer
 	}
-	if due := d.Terms.value("due"); due != "" {
-		text += ", due " + wholeSeconds(due)
+	if due := d.Terms.Value("due"); due != "" {
+		text += ", due " + WholeSeconds(due)
 	}
 	if strings.Trim(d.Overpaid, "0.") != "" {
 		return text + ", " + d.Overpaid + " overpaid"
@@ -74,8 +74,8 @@ func (d *document) invoiceSummary() string {
 	return text + ", " + d.Open + " open"
 }
 
-// wholeSeconds removes the fraction of a second from a UTC time in RFC 3339.
-func wholeSeconds(instant string) string {
+// WholeSeconds removes the fraction of a second from a UTC time in RFC 3339.
+func WholeSeconds(instant string) string {
 	whole, _, hasFraction := strings.Cut(instant, ".")
 	if !hasFraction {
 		return instant

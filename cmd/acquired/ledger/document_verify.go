@@ -142,19 +142,23 @@ func inputName(file string) string {
 	return file
 }
 
-// noteFlags control how an argument identifies a document: as a file, or with --hash as an id.
-type noteFlags struct {
+// NoteFlags control how an argument identifies a document: as a file, or with --hash as an id.
+type NoteFlags struct {
 	keys keysFlag
 	hash string
 }
 
-func (n *noteFlags) register(flags *pflag.FlagSet) {
+// Register adds --key and --hash.
+func (n *NoteFlags) Register(flags *pflag.FlagSet) {
 	n.keys.register(flags, " (default: the file is not verified)")
 	flags.StringVar(&n.hash, "hash", "", "hash of the document, 64 hexadecimal digits; FILE is then the id of the document, not a file (default: taken from FILE)")
 }
 
-// document returns the document that an argument identifies. With --hash, only its ID and Hash are set.
-func (n *noteFlags) document(cmd *cobra.Command, kind, argument string) (*client.Document, error) {
+// AreSet reports whether --key or --hash is set.
+func (n *NoteFlags) AreSet() bool { return n.hash != "" || len(n.keys.keys) > 0 }
+
+// Document returns the document that an argument identifies. With --hash, only its ID and Hash are set.
+func (n *NoteFlags) Document(cmd *cobra.Command, kind, argument string) (*client.Document, error) {
 	switch {
 	case n.hash == "":
 		return n.keys.open(cmd.InOrStdin(), kind, argument)

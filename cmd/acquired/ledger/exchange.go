@@ -13,7 +13,7 @@ import (
 
 func exchangeCommand(g *cli.Globals) *cobra.Command {
 	exchange := &pb.Exchange{}
-	cmd := stepVerb{field: "exchange", noun: "exchange", isSigned: true, Verb: cli.Verb{
+	cmd := StepVerb{Field: "exchange", Noun: "exchange", IsSigned: true, Verb: cli.Verb{
 		Use:   "exchange FROM TO AMOUNT --rate N/D --broker-takes ACCOUNT --broker-gives ACCOUNT",
 		Args:  "debit credit amount",
 		Short: "Exchange an amount of one asset for another asset",
@@ -25,13 +25,13 @@ remainder. It requires Spend on FROM and on the broker account that pays TO.`,
 		Flags: map[string]string{
 			"broker-takes=broker_credit": "account of the broker that gets AMOUNT",
 			"broker-gives=broker_debit":  "account of the broker that pays TO",
-			"effective":                  effectiveHelp,
-			"description":                descriptionHelp,
+			"effective":                  EffectiveHelp,
+			"description":                DescriptionHelp,
 		},
 
 		ArgTypes:  argtype.Args{argtype.Account, argtype.Account, argtype.Amount},
 		FlagTypes: argtype.Flags{"broker-gives": argtype.Account, "broker-takes": argtype.Account, "effective": argtype.Time},
-	}}.withStep(g, &pb.Step{Step: &pb.Step_Exchange{Exchange: exchange}})
+	}}.WithStep(g, &pb.Step{Step: &pb.Step_Exchange{Exchange: exchange}})
 	rate := cmd.Flags().String("rate", "", "N/D: TO gets N units for each D units that FROM pays; whole numbers from 1")
 	cli.Check(cmd, func(*cobra.Command, []string) (err error) {
 		exchange.RateNumerator, exchange.RateDenominator, err = parseRate(*rate)

@@ -12,7 +12,7 @@ import (
 
 func holdCommand(g *cli.Globals) *cobra.Command {
 	hold := &pb.PlaceHold{}
-	cmd := stepVerb{field: "hold", noun: "hold", Verb: cli.Verb{
+	cmd := StepVerb{Field: "hold", Noun: "hold", Verb: cli.Verb{
 		Use:      "hold FROM TO AMOUNT",
 		Args:     "debit credit amount",
 		Short:    "Reserve an amount until it is captured, released or expires",
@@ -24,12 +24,12 @@ limit on the day it is placed, even if it is later released.`,
   acquired ledger hold show job-7`,
 		Flags: map[string]string{
 			"delegate":    "a principal that may also capture and release; you need View on it (default: none)",
-			"description": descriptionHelp,
+			"description": DescriptionHelp,
 		},
 
 		ArgTypes:  argtype.Args{argtype.Account, argtype.Account, argtype.Amount},
 		FlagTypes: argtype.Flags{"delegate": argtype.Person},
-	}}.withStep(g, &pb.Step{Step: &pb.Step_Hold{Hold: hold}})
+	}}.WithStep(g, &pb.Step{Step: &pb.Step_Hold{Hold: hold}})
 	cmd.Args = cli.Arguments(3, 3, "FROM TO AMOUNT, or show ID")
 	var expiry expiryFlags
 	expiry.register(cmd.Flags(), "7d")

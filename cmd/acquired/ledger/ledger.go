@@ -31,7 +31,6 @@ func Command(g *cli.Globals, more ...*cobra.Command) *cobra.Command {
 		refund.Command(g),
 		exchangeCommand(g),
 		chequeCommand(g),
-		invoiceCommand(g),
 		cli.Noun("receipt", "Issue, show and verify receipts for holds and invoice payments",
 			issueReceipt.Command(g), showDocumentCommand(g, "receipt"), verifyDocumentCommand(g, "receipt")),
 		documentCommand(g),

@@ -11,42 +11,12 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 	"golang.org/x/mod/sumdb/note"
 	"google.golang.org/protobuf/testing/protocmp"
 
-	pb "acquired/proto/acquired/v1"
-
 	"acquired/cmd/acquired/cli"
+	pb "acquired/proto/acquired/v1"
 )
-
-// A time that is counted from now makes another step of the same command: the help
-// of each that writes says so.
-func TestHelpOfTimes(t *testing.T) {
-	t.Parallel()
-	found := 0
-	var visit func(cmd *cobra.Command)
-	visit = func(cmd *cobra.Command) {
-		writes := cmd.Flags().Lookup("request-id") != nil
-		cmd.Flags().VisitAll(func(flag *pflag.Flag) {
-			if !writes || !strings.Contains(flag.Usage, cli.InstantForm) {
-				return
-			}
-			found++
-			if !strings.Contains(flag.Usage, cli.WrittenInstantForm) {
-				t.Errorf("%s: --%s does not say that a time from now is another at each try: use writtenInstantForm", cmd.CommandPath(), flag.Name)
-			}
-		})
-		for _, verb := range cmd.Commands() {
-			visit(verb)
-		}
-	}
-	visit(Command(cli.DefaultGlobals()))
-	if found == 0 {
-		t.Error("found no times")
-	}
-}
 
 func TestExpiryFlags(t *testing.T) {
 	t.Parallel()

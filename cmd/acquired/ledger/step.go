@@ -71,8 +71,8 @@ func (s *stepFlags) register(flags *pflag.FlagSet, noun string) {
 	flags.StringVar(&s.id, "id", "", "id of the "+noun+", 1 to 128 bytes of A-Z a-z 0-9 and ._~:/@+-; it can never be reused (default: the request id)")
 }
 
-// resolve returns the step's id, which defaults to the request id.
-func (s *stepFlags) resolve() string {
+// ResolveID returns the step's id, which defaults to the request id.
+func (s *stepFlags) ResolveID() string {
 	s.hasExplicitID = s.id != "" || s.request.ID != ""
 	if s.id == "" {
 		s.id = s.request.Resolve()
@@ -91,33 +91,33 @@ func (s *stepFlags) runStep(g *cli.Globals, cmd *cobra.Command, step *pb.Step) e
 	})
 }
 
-// A stepVerb declares a command that sends an op with a single step.
-type stepVerb struct {
-	// field is the name of the step's field in pb.Step.
-	field string
-	// noun is what the help of --id calls the step.
-	noun string
-	// isSigned is set if the step creates a signed document, which --save can write to a file.
-	isSigned bool
+// A StepVerb declares a command that sends an op with a single step.
+type StepVerb struct {
+	// Field is the name of the step's field in pb.Step.
+	Field string
+	// Noun is what the help of --id calls the step.
+	Noun string
+	// IsSigned is set if the step creates a signed document, which --save can write to a file.
+	IsSigned bool
 	cli.Verb
 }
 
 // Command builds the verb's command.
-func (v stepVerb) Command(g *cli.Globals) *cobra.Command { return v.withStep(g, new(pb.Step)) }
+func (v StepVerb) Command(g *cli.Globals) *cobra.Command { return v.WithStep(g, new(pb.Step)) }
 
-// withStep is like Command, but uses the caller's step, so that a function added with cli.Check can set further
+// WithStep is like Command, but uses the caller's step, so that a function added with cli.Check can set further
 // fields.
-func (v stepVerb) withStep(g *cli.Globals, step *pb.Step) *cobra.Command {
-	var flags documentFlags
-	stepField := step.ProtoReflect().Descriptor().Fields().ByName(protoreflect.Name(v.field))
+func (v StepVerb) WithStep(g *cli.Globals, step *pb.Step) *cobra.Command {
+	var flags DocumentFlags
+	stepField := step.ProtoReflect().Descriptor().Fields().ByName(protoreflect.Name(v.Field))
 	message := step.ProtoReflect().Mutable(stepField).Message()
 	cmd := v.Fill(message, func(cmd *cobra.Command) error {
 		idField := message.Descriptor().Fields().ByName("id")
-		message.Set(idField, protoreflect.ValueOfString(flags.resolve()))
-		return flags.run(g, cmd, step)
+		message.Set(idField, protoreflect.ValueOfString(flags.ResolveID()))
+		return flags.Run(g, cmd, step)
 	})
-	flags.stepFlags.register(cmd.Flags(), v.noun)
-	if v.isSigned {
+	flags.stepFlags.register(cmd.Flags(), v.Noun)
+	if v.IsSigned {
 		flags.save.register(cmd.Flags())
 	}
 	return cmd
@@ -184,9 +184,9 @@ func hintStoredRefusal(request *cli.RequestFlag, err error, hasExplicitID bool) 
 	return cli.WithHint(err, "id %s stays refused: use a new id to try again", id)
 }
 
-// parseAmounts arranges for parse to run just before the command. A cli.Check would run too early, before amounts
+// ParseAmounts arranges for parse to run just before the command. A cli.Check would run too early, before amounts
 // such as "1,500" are resolved.
-func parseAmounts(cmd *cobra.Command, parse func() error) {
+func ParseAmounts(cmd *cobra.Command, parse func() error) {
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := parse(); err != nil {
@@ -200,7 +200,7 @@ func parseAmounts(cmd *cobra.Command, parse func() error) {
 func addSharesFlag(cmd *cobra.Command, shares *[]*pb.Share) {
 	given := cmd.Flags().StringArray("share", nil, "an account that gets a part: ACCOUNT=AMOUNT for a fixed amount, or ACCOUNT:WEIGHT for a share of the rest; may be repeated, up to 64")
 	argtype.DeclareFlag(cmd.Flags(), "share", argtype.AccountShare)
-	parseAmounts(cmd, func() error {
+	ParseAmounts(cmd, func() error {
 		for _, s := range *given {
 			share, ok := parseShare(s)
 			if !ok {
@@ -229,5 +229,5 @@ func parseShare(s string) (*pb.Share, bool) {
 	return share, err == nil && weight > 0
 }
 
-// descriptionHelp is the help of --description.
-const descriptionHelp = "description for statements, at most 256 bytes (default: none)"
+// DescriptionHelp is the help of --description.
+const DescriptionHelp = "description for statements, at most 256 bytes (default: none)"

@@ -194,9 +194,9 @@ func (f *transferFlags) register(flags *pflag.FlagSet) {
 	flags.StringArrayVar(&f.single.ThenDebit, "then", nil, "fallback account that pays any shortfall; may be repeated, up to 16")
 	argtype.DeclareFlag(flags, "then", argtype.Account)
 	flags.BoolVar(&f.single.UpTo, "up-to", false, "move as much of the amount as is available, even zero (default: all or nothing)")
-	flags.StringVar(&f.effective, "effective", "", effectiveHelp)
+	flags.StringVar(&f.effective, "effective", "", EffectiveHelp)
 	argtype.DeclareFlag(flags, "effective", argtype.Time)
-	flags.StringVar(&f.single.Description, "description", "", descriptionHelp)
+	flags.StringVar(&f.single.Description, "description", "", DescriptionHelp)
 	flags.StringVar(&f.file, "file", "", `file of at most 8190 transfers, "-" is standard input`)
 	flags.BoolVar(&f.chains, "chains", false, "with --file: each chain of linked transfers succeeds or fails alone (default: the whole list does)")
 }

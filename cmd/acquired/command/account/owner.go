@@ -3,13 +3,14 @@ package account
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -61,8 +62,24 @@ func warnOfOwner(ctx context.Context, c *client.Client, request, _ proto.Message
 	if explained.GetReason() == "denied" {
 		return fmt.Sprintf("%s may not Spend from %s because of a denial: see acquired permission list %[2]s --inherited", req.GetOwner(), req.GetPath())
 	}
-	if role, _, _ := ledger.OwnerRole(ctx, c, req.GetPath()); role != "" {
+	if role, _, _ := OwnerRole(ctx, c, req.GetPath()); role != "" {
 		return fmt.Sprintf("--owner changes no permissions: to hand over this personal account, grant %s to %s and revoke it from the previous owner", role, req.GetOwner())
 	}
 	return fmt.Sprintf("%s may not Spend from %s: --owner changes no permissions. Use permission grant, or open an account with --for", req.GetOwner(), req.GetPath())
 }
+
+// OwnerRole returns the role of a personal account, or "" for other accounts, and whether the caller holds it.
+func OwnerRole(ctx context.Context, c *client.Client, account string) (role string, isHeld bool, err error) {
+	explained, err := c.Acl.Explain(ctx, &pb.ExplainRequest{Operation: "Spend", Path: account})
+	for _, clause := range explained.GetClauses() {
+		for _, set := range clause.Sets {
+			at := slices.IndexFunc(set.Roles, isOwnerRole)
+			if at >= 0 && clause.At == account {
+				return set.Roles[at].Path, slices.ContainsFunc(set.Held, isOwnerRole), nil
+			}
+		}
+	}
+	return "", false, err
+}
+
+func isOwnerRole(role *pb.RoleName) bool { return strings.HasPrefix(role.Path, "/role/account-owner/") }

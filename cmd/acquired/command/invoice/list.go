@@ -1,4 +1,4 @@
-package ledger
+package invoice
 
 import (
 	"context"
@@ -10,12 +10,13 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
 )
 
 // invoiceList is the output of "invoice list".
 type invoiceList struct {
-	Invoices []document `json:"invoices"`
+	Invoices []ledger.Document `json:"invoices"`
 	// Cursor is empty on the last page.
 	Cursor string `json:"cursor"`
 }
@@ -23,13 +24,14 @@ type invoiceList struct {
 func (l invoiceList) Table(w io.Writer) {
 	cli.Row(w, "ID", "STATE", "PAYER", "TOTAL", "OPEN", "ASSET", "DUE")
 	for _, d := range l.Invoices {
-		term := d.Terms.value
-		cli.Row(w, d.ID, d.State, cli.OrDash(term("payer")), term("total"), d.Open, term("asset"), cli.OrDash(wholeSeconds(term("due"))))
+		term := d.Terms.Value
+		cli.Row(w, d.ID, d.State, cli.OrDash(term("payer")), term("total"), d.Open, term("asset"), cli.OrDash(ledger.WholeSeconds(term("due"))))
 	}
 	cli.RowCursor(w, l.Cursor)
 }
 
-func invoiceListCommand(g *cli.Globals) *cobra.Command {
+// ListCommand returns "invoice list".
+func ListCommand(g *cli.Globals) *cobra.Command {
 	var list cli.ListFlags
 	filter := &pb.InvoiceFilter{}
 	cmd := &cobra.Command{
@@ -43,7 +45,7 @@ which you have Read or Spend.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var isEmpty bool
 			err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				invoices, cursor, err := gatherDocuments(ctx, c, &list, &pb.DocumentsRequest{Invoices: filter})
+				invoices, cursor, err := ledger.GatherDocuments(ctx, c, &list, &pb.DocumentsRequest{Invoices: filter})
 				isEmpty = len(invoices) == 0
 				return invoiceList{invoices, cursor}, err
 			})

@@ -1,4 +1,6 @@
-package ledger
+// Package invoice implements "acquired invoice". Invoices are signed documents of the ledger, and each write is one of
+// its steps: see package ledger.
+package invoice
 
 import (
 	"context"
@@ -8,25 +10,30 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/argtype"
+	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
 )
 
-func invoiceCommand(g *cli.Globals) *cobra.Command {
+// Command returns the "invoice" command and its verbs.
+func Command(g *cli.Globals) *cobra.Command {
 	return cli.Noun("invoice", "Issue, list, pay and correct invoices",
-		invoiceListCommand(g),
-		invoiceIssueCommand(g),
-		invoicePayCommand(g),
-		creditInvoice.Command(g),
-		voidInvoice.Command(g),
-		showDocumentCommand(g, "invoice"),
+		ListCommand(g),
+		IssueCommand(g),
+		PayCommand(g),
+		CreditCommand(g),
+		VoidCommand(g),
+		ShowCommand(g),
 	)
 }
 
-func invoiceIssueCommand(g *cli.Globals) *cobra.Command {
+// IssueCommand returns "invoice issue".
+func IssueCommand(g *cli.Globals) *cobra.Command {
 	invoice := &pb.IssueInvoice{}
-	cmd := stepVerb{field: "issue_invoice", noun: "invoice", isSigned: true, Verb: cli.Verb{
+	cmd := ledger.StepVerb{Field: "issue_invoice", Noun: "invoice", IsSigned: true, Verb: cli.Verb{
 		Use:      "issue RECEIVABLE REVENUE --line DESCRIPTION=AMOUNT...",
 		Short:    "Issue an invoice",
 		Everyday: true,
@@ -38,16 +45,16 @@ The payer finds it with "invoice list", and anyone with the signed invoice can p
 		Flags: map[string]string{
 			"payer":       "the principal or account that it is addressed to (default: none)",
 			"due":         "when it is overdue: " + cli.WrittenInstantForm + argtype.DueDateHelp + " (default: never)",
-			"effective":   effectiveHelp,
-			"description": descriptionHelp,
+			"effective":   ledger.EffectiveHelp,
+			"description": ledger.DescriptionHelp,
 		},
 
 		ArgTypes:  argtype.Args{argtype.Account, argtype.Account},
 		FlagTypes: argtype.Flags{"due": argtype.DueDate, "effective": argtype.Time, "payer": argtype.Text},
-	}}.withStep(g, &pb.Step{Step: &pb.Step_IssueInvoice{IssueInvoice: invoice}})
+	}}.WithStep(g, &pb.Step{Step: &pb.Step_IssueInvoice{IssueInvoice: invoice}})
 	lines := cmd.Flags().StringArray("line", nil, "DESCRIPTION=AMOUNT, a line of the invoice; may be repeated, up to 256")
 	argtype.DeclareFlag(cmd.Flags(), "line", argtype.KeyedAmount)
-	parseAmounts(cmd, func() (err error) {
+	ledger.ParseAmounts(cmd, func() (err error) {
 		invoice.Lines, err = parseInvoiceLines(*lines)
 		return err
 	})
@@ -71,7 +78,7 @@ The payer finds it with "invoice list", and anyone with the signed invoice can p
 // isHiddenFromPayer reports whether the payer is a principal that may View neither account of an invoice.
 // It returns false if the caller may not ask about the payer.
 func isHiddenFromPayer(ctx context.Context, g *cli.Globals, invoice *pb.IssueInvoice) bool {
-	if invoice.Payer == "" || strings.HasPrefix(invoice.Payer, AccountFolder) {
+	if invoice.Payer == "" || strings.HasPrefix(invoice.Payer, ledger.AccountFolder) {
 		return false
 	}
 	c, err := g.Connect(ctx)
@@ -96,4 +103,47 @@ func parseInvoiceLines(lines []string) ([]*pb.InvoiceLine, error) {
 		parsed[i] = &pb.InvoiceLine{Description: line[:at], Amount: line[at+1:]}
 	}
 	return parsed, nil
+}
+
+// CreditCommand returns "invoice credit".
+func CreditCommand(g *cli.Globals) *cobra.Command {
+	return ledger.StepVerb{Field: "credit_invoice", Noun: "credit note", Verb: cli.Verb{
+		Use:   "credit INVOICE AMOUNT --description WHY",
+		Short: "Reduce an invoice with a credit note",
+		Long: `credit reduces an invoice's total. If the invoice was already paid, the excess stays in the receivable
+account until you run "acquired ledger refund" with the payment's id. It requires Spend on the revenue
+account.`,
+		Example: `  acquired invoice credit invoice-7 30.00 --description "storage was down"
+  acquired ledger refund payment-7 30.00`,
+		Flags: map[string]string{"effective": ledger.EffectiveHelp, "description": "the reason, 1 to 256 bytes"},
+
+		ArgTypes:  argtype.Args{argtype.TransferID, argtype.Amount},
+		FlagTypes: argtype.Flags{"effective": argtype.Time},
+	}}.Command(g)
+}
+
+// VoidCommand returns "invoice void".
+func VoidCommand(g *cli.Globals) *cobra.Command {
+	return ledger.StepVerb{Field: "void_invoice", Noun: "voiding", Verb: cli.Verb{
+		Use:     "void INVOICE",
+		Short:   "Cancel an invoice that has no payments or credit notes",
+		Confirm: true,
+		Long:    "void cancels a whole invoice. It requires Spend on its revenue account.",
+		Example: "  acquired invoice void invoice-7",
+		Flags:   map[string]string{"effective": ledger.EffectiveHelp, "description": ledger.DescriptionHelp},
+
+		ArgTypes:  argtype.Args{argtype.TransferID},
+		FlagTypes: argtype.Flags{"effective": argtype.Time},
+	}}.Command(g)
+}
+
+// ShowCommand returns "invoice show".
+func ShowCommand(g *cli.Globals) *cobra.Command {
+	return ledger.ShowDocument(g, "invoice", &cobra.Command{
+		Use:         "show ID",
+		Short:       "Print a signed invoice and its current state",
+		Annotations: help.Everyday(),
+		Example: `  acquired invoice show ID
+  acquired invoice show ID --save FILE`,
+	}, func(_ context.Context, _ *client.Client, id string) (string, error) { return id, nil })
 }

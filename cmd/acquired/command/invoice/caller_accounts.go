@@ -1,30 +1,12 @@
-package ledger
+package invoice
 
 import (
 	"context"
-	"slices"
-	"strings"
 
-	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/command/account"
 	pb "acquired/proto/acquired/v1"
 )
-
-// OwnerRole returns the role of a personal account, or "" for other accounts, and whether the caller holds it.
-func OwnerRole(ctx context.Context, c *client.Client, account string) (role string, isHeld bool, err error) {
-	explained, err := c.Acl.Explain(ctx, &pb.ExplainRequest{Operation: "Spend", Path: account})
-	for _, clause := range explained.GetClauses() {
-		for _, set := range clause.Sets {
-			at := slices.IndexFunc(set.Roles, isOwnerRole)
-			if at >= 0 && clause.At == account {
-				return set.Roles[at].Path, slices.ContainsFunc(set.Held, isOwnerRole), nil
-			}
-		}
-	}
-	return "", false, err
-}
-
-func isOwnerRole(role *pb.RoleName) bool { return strings.HasPrefix(role.Path, "/role/account-owner/") }
 
 // callerAccounts lists the accounts in one asset that the caller may read, except closed ones.
 type callerAccounts struct {
@@ -54,20 +36,20 @@ func findCallerAccounts(ctx context.Context, g *cli.Globals, asset string) (*cal
 		return nil, err
 	}
 	found := &callerAccounts{principal: me.Principal}
-	for _, account := range accounts {
-		if account.Asset != asset || account.State == "closed" {
+	for _, listed := range accounts {
+		if listed.Asset != asset || listed.State == "closed" {
 			continue
 		}
-		found.readable = append(found.readable, account.Path)
-		if account.Owner != me.Principal {
+		found.readable = append(found.readable, listed.Path)
+		if listed.Owner != me.Principal {
 			continue
 		}
-		_, isHeld, err := OwnerRole(ctx, c, account.Path)
+		_, isHeld, err := account.OwnerRole(ctx, c, listed.Path)
 		if err != nil {
 			return nil, err
 		}
 		if isHeld {
-			found.personal = append(found.personal, account.Path)
+			found.personal = append(found.personal, listed.Path)
 		}
 	}
 	return found, nil

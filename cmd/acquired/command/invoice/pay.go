@@ -1,4 +1,4 @@
-package ledger
+package invoice
 
 import (
 	"context"
@@ -13,22 +13,20 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/argtype"
+	"acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
-const unsavedReceiptWarning = `warning: the payment was made, so do not repeat it, but its receipt was not saved: %v
-To get it later: acquired ledger receipt show %s --save FILE
-`
-
 // invoicePayment holds the arguments and flags of "invoice pay".
 type invoicePayment struct {
 	step  *pb.PayInvoice
-	flags documentFlags
-	note  noteFlags
+	flags ledger.DocumentFlags
+	note  ledger.NoteFlags
 }
 
-func invoicePayCommand(g *cli.Globals) *cobra.Command {
+// PayCommand returns "invoice pay".
+func PayCommand(g *cli.Globals) *cobra.Command {
 	p := &invoicePayment{step: &pb.PayInvoice{}}
 	cmd := cli.Verb{
 		Use:      "pay INVOICE [FROM] [AMOUNT]",
@@ -44,14 +42,13 @@ It requires Spend on FROM. You can omit FROM if the invoice is addressed to your
 --save writes the signed receipt. "acquired ledger receipt show" prints it later, given the payment's id.`,
 		Example: `  acquired invoice pay invoice-7 --save receipt.note
   acquired invoice pay invoice.note /account/physics 50.00 --key keys`,
-		Flags: map[string]string{"effective": effectiveHelp, "description": descriptionHelp},
+		Flags: map[string]string{"effective": ledger.EffectiveHelp, "description": ledger.DescriptionHelp},
 
 		ArgTypes:  argtype.Args{argtype.TransferID, argtype.AccountOrAmount, argtype.Amount},
 		FlagTypes: argtype.Flags{"effective": argtype.Time},
 	}.Fill(p.step.ProtoReflect(), func(cmd *cobra.Command) error { return p.run(g, cmd) })
-	p.flags.stepFlags.register(cmd.Flags(), "payment")
-	p.flags.save.register(cmd.Flags())
-	p.note.register(cmd.Flags())
+	p.flags.Register(cmd.Flags(), "payment")
+	p.note.Register(cmd.Flags())
 	return cmd
 }
 
@@ -66,7 +63,7 @@ func (p *invoicePayment) run(g *cli.Globals, cmd *cobra.Command) (err error) {
 	if byID {
 		invoice, err = fetchInvoice(cmd.Context(), g, p.step.Invoice)
 	} else {
-		invoice, err = p.note.document(cmd, "invoice", p.step.Invoice)
+		invoice, err = p.note.Document(cmd, "invoice", p.step.Invoice)
 	}
 	if err != nil {
 		return err
@@ -76,10 +73,10 @@ func (p *invoicePayment) run(g *cli.Globals, cmd *cobra.Command) (err error) {
 			return err
 		}
 	}
-	p.step.Id = p.flags.resolve()
+	p.step.Id = p.flags.ResolveID()
 	p.step.Invoice, p.step.Hash = invoice.ID, invoice.Hash
-	err = p.flags.run(g, cmd, &pb.Step{Step: &pb.Step_PayInvoice{PayInvoice: p.step}})
-	if err == nil && byID && p.flags.save.file == "" && g.Output == cli.FormatTable {
+	err = p.flags.Run(g, cmd, &pb.Step{Step: &pb.Step_PayInvoice{PayInvoice: p.step}})
+	if err == nil && byID && !p.flags.Saves() && g.Output == cli.FormatTable {
 		fmt.Fprintln(cmd.OutOrStdout(), "For the receipt: acquired ledger receipt show", p.step.Id)
 	}
 	return err
@@ -87,7 +84,7 @@ func (p *invoicePayment) run(g *cli.Globals, cmd *cobra.Command) (err error) {
 
 // isByID reports whether INVOICE is an id to look up in the cluster, rather than a file or an id with --hash.
 func (p *invoicePayment) isByID() bool {
-	if p.step.Invoice == "-" || p.note.hash != "" || len(p.note.keys.keys) > 0 {
+	if p.step.Invoice == "-" || p.note.AreSet() {
 		return false
 	}
 	info, err := os.Stat(p.step.Invoice)
@@ -100,7 +97,7 @@ func fetchInvoice(ctx context.Context, g *cli.Globals, id string) (*client.Docum
 		return nil, err
 	}
 	defer c.Close()
-	found, err := fetchDocument(ctx, c, "invoice", id)
+	found, err := ledger.FetchDocument(ctx, c, "invoice", id)
 	if errors.Is(err, fault.NotFound) {
 		return nil, cli.WithHint(cli.Usage("%q is neither a file nor the id of one of your invoices", id), "acquired invoice list\n      %s", cli.BillsAdvice)
 	}
