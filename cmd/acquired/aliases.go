@@ -5,9 +5,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"acquired/cmd/acquired/access"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/command/account"
 	"acquired/cmd/acquired/command/invoice"
+	"acquired/cmd/acquired/command/role"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/ledger"
 )
@@ -41,6 +43,12 @@ var aliases = []alias{
 	{"ledger invoice pay", "invoice pay", invoice.PayCommand},
 	{"ledger invoice show", "invoice show", invoice.ShowCommand},
 	{"ledger invoice void", "invoice void", invoice.VoidCommand},
+
+	{"acl grant", "role grant", role.GrantCommand},
+	{"acl revoke", "role revoke", role.RevokeCommand},
+	{"identity apply-role", "role grant", role.GrantCommand},
+	{"identity drop-role", "role revoke", role.RevokeCommand},
+	{"identity whoami", "whoami", access.WhoamiCommand},
 }
 
 // aliasNoun returns the builder of a noun whose verbs are all aliases.

@@ -16,10 +16,13 @@ import (
 	"acquired/cmd/acquired/cluster"
 	"acquired/cmd/acquired/command/account"
 	"acquired/cmd/acquired/command/invoice"
+	"acquired/cmd/acquired/command/role"
 	"acquired/cmd/acquired/drive"
+	"acquired/cmd/acquired/internal/acl"
 	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/permission"
 	"acquired/cmd/acquired/internal/service"
+	"acquired/cmd/acquired/internal/user"
 	"acquired/cmd/acquired/internal/userlimit"
 	"acquired/cmd/acquired/job"
 	"acquired/cmd/acquired/ledger"
@@ -40,7 +43,7 @@ type builder func(*cli.Globals) *cobra.Command
 func nounBuilders() map[string]builder {
 	return map[string]builder{
 		"account":    account.Command,
-		"acl":        withSynonyms(access.ACLCommand, roleMoves),
+		"acl":        acl.Command,
 		"agent":      agentNoun,
 		"allocation": allocation.Command,
 		"audit":      auditNoun,
@@ -64,11 +67,11 @@ func nounBuilders() map[string]builder {
 		"quota":      claim.QuotaCommand,
 		"request":    request.Command,
 		"resource":   claim.ResourceCommand,
-		"role":       roleNoun,
+		"role":       role.Command,
 		"service":    service.Command,
 		"slurm":      slurm.Command,
 		"usage":      usage.Command,
-		"user":       userNoun,
+		"user":       user.Command,
 		"user-limit": userlimit.Command,
 		"version":    cli.VersionCommand,
 		"whoami":     access.WhoamiCommand,

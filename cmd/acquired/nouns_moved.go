@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"acquired/cmd/acquired/access"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/job"
@@ -25,10 +24,6 @@ var (
 		{"job queues", "queue list"},
 		{"job change-queue", "queue change"},
 		{"job remove-queue", "queue rm"},
-	}
-	roleMoves = []move{
-		{"acl grant", "role grant"},
-		{"acl revoke", "role revoke"},
 	}
 )
 
@@ -71,14 +66,4 @@ func withSynonyms(build func(*cli.Globals) *cobra.Command, moves ...[]move) func
 func queueNoun(g *cli.Globals) *cobra.Command {
 	verbs := append(takeAll(job.Command(g), queueMoves), job.ShowQueueCommand(g))
 	return cli.Noun("queue", "Manage the queues that jobs are submitted to", verbs...)
-}
-
-func roleNoun(g *cli.Globals) *cobra.Command {
-	spare := access.ACLCommand(g)
-	noun := cli.Noun("role", "Create roles, and grant them to users and workloads", takeAll(spare, roleMoves)...)
-	noun.Long = `To give a role access to a path, use "acquired permission grant". To list a person's roles, use
-"acquired acl roles". The roles within one project are under "acquired project role".`
-	noun.AddCommand(roleVerbs(spare)...)
-	noun.AddCommand(access.RoleTwoFactorCommands(g)...)
-	return noun
 }

@@ -37,9 +37,6 @@ func IdentityCommand(g *cli.Globals) *cobra.Command {
 		enablePrincipal.Command(g),
 		argtype.AllowEmpty(setContact.Command(g), "email", "display-name"),
 		showContact.Command(g),
-		help.Synonym(whoami.Command(g), "whoami"),
-		identityApplyRoleCommand(g),
-		identityDropRoleCommand(g),
 		identitySSHKeyCommand(g),
 		identityAccessKeyCommand(g),
 		identityKeyPairCommand(g),
@@ -158,18 +155,6 @@ func createOwnProject(request *cli.RequestFlag, ctx context.Context, c *client.C
 		return nil, cli.WithHint(fmt.Errorf("%s was created, but its project was not: %w", manager, err), "acquired project create %s --manager %s", project, manager)
 	}
 	return cli.Say(cli.Written{Index: answer.Index}, "Created %s and its project %s", manager, project), nil
-}
-
-func identityApplyRoleCommand(g *cli.Globals) *cobra.Command {
-	cmd := acl.GrantCommand(g)
-	cmd.Use = "apply-role ROLE PRINCIPAL"
-	return help.Synonym(cmd, "role grant")
-}
-
-func identityDropRoleCommand(g *cli.Globals) *cobra.Command {
-	cmd := acl.RevokeCommand(g)
-	cmd.Use = "drop-role ROLE PRINCIPAL"
-	return help.Synonym(cmd, "role revoke")
 }
 
 var whoami = cli.Verb{

@@ -10,7 +10,6 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	pb "acquired/proto/acquired/v1"
-	"acquired/proto/fault"
 )
 
 func TestAnnotationNames(t *testing.T) {
@@ -144,31 +143,5 @@ func TestPages(t *testing.T) {
 	_, _, err := pages(&limitFlag{-1}, func(string, uint32) ([]int, string, error) { return nil, "", nil })
 	if cli.FailureOf(err).Status != cli.StatusUsage {
 		t.Errorf("limit -1: error %v, want a usage error", err)
-	}
-}
-
-func TestWithdrawTakesEveryApplication(t *testing.T) {
-	applied := func(unique, version uint64, role string) *pb.Annotation {
-		a := RoleAnnotation(role)
-		a.Unique, a.Version = unique, version
-		return a
-	}
-	change, err := revocationChange("/role/a", &pb.DescribeResponse{
-		Node:        &pb.Node{Path: "/user/x"},
-		Annotations: []*pb.Annotation{applied(1, 4, "/role/a"), applied(2, 1, "/role/b"), applied(3, 2, "/role/a")},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var got []string
-	for _, c := range change.Changes {
-		u := c.GetUnannotate()
-		got = append(got, annotationName(u.Tag, u.Unique)+" at "+cli.Number(uint64(u.IfVersion)))
-	}
-	if diff := cmp.Diff([]string{"applied-role-1 at 4", "applied-role-3 at 2"}, got); diff != "" {
-		t.Errorf("what is removed (-want +got):\n%s", diff)
-	}
-	if _, err := revocationChange("/role/c", &pb.DescribeResponse{Node: &pb.Node{Path: "/user/x"}}); fault.KindOf(err) != fault.NotFound {
-		t.Errorf("a role that it has not: error %v, want not found", err)
 	}
 }

@@ -71,7 +71,7 @@ func parseUndoStep(text string) (step undoStep, err error) {
 // undoOfAllow returns the command that reverses an allow. before describes the path just before the allow, and last is
 // the last clause that the allow wrote. It returns "" if the two are inconsistent, which happens after a retry, or if
 // somebody else edited the clauses in between.
-func undoOfAllow(before *pb.DescribeResponse, allowed *pb.Clause, last annotated) string {
+func undoOfAllow(before *pb.DescribeResponse, allowed *pb.Clause, last Annotated) string {
 	if before == nil {
 		return ""
 	}

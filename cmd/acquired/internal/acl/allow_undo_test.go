@@ -17,13 +17,13 @@ func TestUndoOfAllowNeedsTheStateBeforeIt(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		before *pb.DescribeResponse
-		last   annotated
+		last   Annotated
 		want   string
 	}{
-		"as read":           {before, annotated{Unique: 2, Version: 6}, "acquired acl undo-allow /data/a 2@6=/role/in/x/+member"},
-		"edited in between": {before, annotated{Unique: 2, Version: 7}, ""},
-		"added in between":  {before, annotated{Unique: 3, Version: 2}, ""},
-		"not read":          {nil, annotated{Unique: 2, Version: 6}, ""},
+		"as read":           {before, Annotated{Unique: 2, Version: 6}, "acquired acl undo-allow /data/a 2@6=/role/in/x/+member"},
+		"edited in between": {before, Annotated{Unique: 2, Version: 7}, ""},
+		"added in between":  {before, Annotated{Unique: 3, Version: 2}, ""},
+		"not read":          {nil, Annotated{Unique: 2, Version: 6}, ""},
 	} {
 		if got := undoOfAllow(test.before, read("/role/guest"), test.last); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)

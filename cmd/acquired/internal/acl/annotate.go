@@ -16,7 +16,7 @@ import (
 
 func aclAnnotateCommand(g *cli.Globals) *cobra.Command {
 	var request cli.RequestFlag
-	var times timesFlag
+	var times TimesFlag
 	var unique uint64
 	var version int64
 	cmd := &cobra.Command{
@@ -45,7 +45,7 @@ On a user or workload, a new ssh-public-key annotation is saved as ssh-pubkey, t
 			if err != nil {
 				return err
 			}
-			start, end, err := times.parse(time.Now())
+			start, end, err := times.Parse(time.Now())
 			if err != nil {
 				return err
 			}
@@ -56,7 +56,7 @@ On a user or workload, a new ssh-public-key annotation is saved as ssh-pubkey, t
 				Tag: tag, Unique: unique, StartUnixNanos: start, EndUnixNanos: end, Content: &pb.Annotation_Text{Text: text},
 			}
 			return changeTree(g, cmd, &request, ChangesOf(AnnotateChange(args[0], a, version)), func(answer *pb.ChangeResponse) cli.Shape {
-				saved := annotatedBy(answer)
+				saved := AnnotatedBy(answer)
 				return cli.Say(saved, "Saved annotation %s#%s (version %d)", args[0], annotationName(tag, saved.Unique), saved.Version)
 			})
 		},
@@ -65,7 +65,7 @@ On a user or workload, a new ssh-public-key annotation is saved as ssh-pubkey, t
 	request.Register(cmd.Flags())
 	cmd.Flags().Uint64Var(&unique, "unique", 0, "number of the annotation among those with its tag (default: the next free number)")
 	cmd.Flags().Int64Var(&version, "version", 0, "the expected current version: 0 if it must not exist, -1 for any")
-	times.register(cmd)
+	times.Register(cmd)
 	return cmd
 }
 

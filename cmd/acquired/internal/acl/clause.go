@@ -26,7 +26,7 @@ type clauseFlags struct {
 	to               []string
 	everyone, nobody bool
 	local, endWidens bool
-	times            timesFlag
+	times            TimesFlag
 	// unique is the number of the clause to replace, and remove is the number of the clause to remove. 0 means none.
 	unique, remove uint64
 }
@@ -55,7 +55,7 @@ func (f *clauseFlags) annotation(now time.Time) (*pb.Annotation, error) {
 	if err != nil {
 		return nil, err
 	}
-	start, end, err := f.times.parse(now)
+	start, end, err := f.times.Parse(now)
 	if err != nil {
 		return nil, err
 	}
@@ -159,7 +159,7 @@ A rule with --end requires --end-widens, because its expiry may allow more acces
 	cmd.Flags().BoolVar(&flags.endWidens, "end-widens", false, "confirm that access may widen when the clause expires")
 	cmd.Flags().Uint64Var(&flags.unique, "unique", 0, "replace the clause with this number")
 	cmd.Flags().Uint64Var(&flags.remove, "remove", 0, "remove the clause with this number")
-	flags.times.register(cmd)
+	flags.times.Register(cmd)
 	forceFlag(cmd, &writer.force)
 	writer.dryRun.Register(cmd)
 	return cmd
@@ -199,7 +199,7 @@ func (w *clauseWriter) put(g *cli.Globals, cmd *cobra.Command, path string, writ
 				warnOfKeptMark(cmd, same.Unique)
 			}
 			if clause.IsDefault == nil || clause.GetIsDefault() == same.GetClause().GetIsDefault() {
-				existing := annotated{cli.Written{Index: c.Index()}, same.Unique, same.Version}
+				existing := Annotated{cli.Written{Index: c.Index()}, same.Unique, same.Version}
 				return preview.Nothing(existing, "%s already has this rule as clause %d", path, same.Unique), nil
 			}
 			written.Unique = same.Unique // only its mark changes
@@ -210,7 +210,7 @@ func (w *clauseWriter) put(g *cli.Globals, cmd *cobra.Command, path string, writ
 		change.Force = w.force
 		warnOfGrantsAbove(ctx, c, cmd, change.Changes)
 		return planChange(ctx, c, cmd, &w.request, change, func(answer *pb.ChangeResponse) preview.Outcome {
-			saved := annotatedBy(answer)
+			saved := AnnotatedBy(answer)
 			if answer.Changed[0].Warning != "" && written.Unique == 0 {
 				fmt.Fprintf(cmd.ErrOrStderr(), "to undo it: acquired acl clause %s --remove %d; to only give a permission: acquired permission grant\n", path, saved.Unique)
 			}

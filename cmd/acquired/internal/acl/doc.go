@@ -1,4 +1,4 @@
-// Package acl has the verbs of acquired acl. It exports the tree changes that the verbs of acquired identity
+// Package acl has the verbs of acquired acl. It exports the tree changes that the verbs of identity, role and user
 // also make.
 //
 // # Files

@@ -75,7 +75,7 @@ func isSameRoleOrKey(a, b *pb.Annotation) bool {
 	if a.Tag != b.Tag {
 		return false
 	}
-	if a.Tag == roleTag {
+	if a.Tag == RoleTag {
 		role, err := cli.ParsePath(b.GetRole().GetPath())
 		return err == nil && a.GetRole().GetPath() == role
 	}
@@ -89,7 +89,7 @@ func keyWithoutComment(key *pb.Annotation) []string {
 }
 
 func missingAnnotationError(path string, wanted *pb.Annotation) error {
-	if wanted.Tag == roleTag {
+	if wanted.Tag == RoleTag {
 		role := wanted.GetRole().Path
 		return cli.WithHint(fault.Exists.New("%s exists, but lacks the role %s", path, role), "to grant it: acquired role grant %s %s", role, path)
 	}

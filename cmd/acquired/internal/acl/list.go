@@ -16,8 +16,8 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// rolesRoot is the directory that contains all roles.
-const rolesRoot = "/role"
+// RolesRoot is the directory that contains all roles.
+const RolesRoot = "/role"
 
 // listing is the output of "acl ls": the nodes below a path.
 type listing struct {
@@ -42,7 +42,7 @@ func (n listedNode) mark() string {
 	switch {
 	case n.Kind == "account":
 		return " (account)"
-	case n.Kind == "leaf" && strings.HasPrefix(n.Path, rolesRoot+"/"), n.isProjectRole():
+	case n.Kind == "leaf" && strings.HasPrefix(n.Path, RolesRoot+"/"), n.isProjectRole():
 		return " (role)"
 	}
 	return ""
@@ -126,9 +126,6 @@ func createdAt(index uint64) string {
 }
 
 func aclListCommand(g *cli.Globals) *cobra.Command {
-	var recursive, long bool
-	var limit limitFlag
-	var selector cli.SelectorFlag
 	cmd := &cobra.Command{
 		Use:         "ls [PATH]",
 		Short:       "List the nodes below a path (default: the root)",
@@ -138,34 +135,42 @@ accounts and roles are marked.`,
 		Example: "  acquired acl ls /user -r\n  acquired acl ls /data -r --selector team=ocean",
 		Args: func(cmd *cobra.Command, args []string) error {
 			looksLikeSelector := func(arg string) bool { return strings.ContainsAny(arg, "=!(") }
+			long, _ := cmd.Flags().GetBool("long")
 			if long && (len(args) > 1 || slices.ContainsFunc(args, looksLikeSelector)) {
 				return cli.Usage("%s takes at most one path, and its -l is short for --long: to select by annotations, use --selector", cmd.CommandPath())
 			}
 			return cli.Arguments(0, 1, "at most PATH")(cmd, args)
 		},
-		RunE: func(cmd *cobra.Command, args []string) error {
-			p, err := cli.ParsePath(argumentOr(args, "/"))
-			if err != nil {
-				return err
-			}
-			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				nodes, more, err := pages(&limit, func(cursor string, most uint32) ([]listedNode, string, error) {
-					answer, err := c.Acl.List(ctx, &pb.ListRequest{Path: p, Recursive: recursive, Selector: string(selector), Cursor: cursor, Limit: most})
-					return describeList(answer), answer.GetCursor(), err
-				})
-				if err != nil {
-					return nil, cli.HintRead(cli.HintVisible(err))
-				}
-				return listing{Path: p, Nodes: nodes, More: more, long: long}, nil
-			})
-		},
 	}
-	argtype.Declare(cmd, argtype.Node)
-	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "list all descendants, not only the children")
+	ListNodes(g, cmd, false)
+	return argtype.Declare(cmd, argtype.Node)
+}
+
+// ListNodes sets up cmd to list the nodes below its argument. recursive is the default of --recursive.
+func ListNodes(g *cli.Globals, cmd *cobra.Command, recursive bool) {
+	var long bool
+	var limit limitFlag
+	var selector cli.SelectorFlag
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		p, err := cli.ParsePath(argumentOr(args, "/"))
+		if err != nil {
+			return err
+		}
+		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+			nodes, more, err := pages(&limit, func(cursor string, most uint32) ([]listedNode, string, error) {
+				answer, err := c.Acl.List(ctx, &pb.ListRequest{Path: p, Recursive: recursive, Selector: string(selector), Cursor: cursor, Limit: most})
+				return describeList(answer), answer.GetCursor(), err
+			})
+			if err != nil {
+				return nil, cli.HintRead(cli.HintVisible(err))
+			}
+			return listing{Path: p, Nodes: nodes, More: more, long: long}, nil
+		})
+	}
+	cmd.Flags().BoolVarP(&recursive, "recursive", "r", recursive, "list all descendants, not only the children")
 	cmd.Flags().BoolVarP(&long, "long", "l", false, "also show the kind of each node and the index at which it was created")
 	selector.Register(cmd.Flags(), "", "annotations")
 	limit.register(cmd.Flags())
-	return cmd
 }
 
 func describeList(answer *pb.ListResponse) []listedNode {

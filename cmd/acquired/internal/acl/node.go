@@ -16,48 +16,50 @@ import (
 )
 
 func aclMkdirCommand(g *cli.Globals) *cobra.Command {
-	cmd := createCommand(g, true)
-	cmd.Use = "mkdir PATH"
-	cmd.Short = "Create a directory"
-	help.MarkEveryday(cmd)
-	cmd.Example = "  acquired acl mkdir /data/physics/lhc --parents"
-	return cmd
+	cmd := &cobra.Command{
+		Use:         "mkdir PATH",
+		Short:       "Create a directory",
+		Annotations: help.Everyday(),
+		Example:     "  acquired acl mkdir /data/physics/lhc --parents",
+		Args:        cli.Arguments(1, 1, "PATH"),
+	}
+	createNode(g, cmd, true)
+	return argtype.Declare(cmd, argtype.UnresolvedNode)
 }
 
 func aclCreateCommand(g *cli.Globals) *cobra.Command {
-	cmd := createCommand(g, false)
-	cmd.Use = "create PATH"
-	cmd.Short = "Create a leaf node, such as a role or a data set"
-	help.MarkEveryday(cmd)
-	cmd.Example = "  acquired acl create /role/physics/member --parents"
-	return cmd
+	cmd := &cobra.Command{
+		Use:         "create PATH",
+		Short:       "Create a leaf node, such as a role or a data set",
+		Annotations: help.Everyday(),
+		Example:     "  acquired acl create /role/physics/member --parents",
+		Args:        cli.Arguments(1, 1, "PATH"),
+	}
+	CreateLeaf(g, cmd)
+	return argtype.Declare(cmd, argtype.UnresolvedNode)
 }
 
-func createCommand(g *cli.Globals, directory bool) *cobra.Command {
+// CreateLeaf sets up cmd to create the leaf node that its argument names.
+func CreateLeaf(g *cli.Globals, cmd *cobra.Command) { createNode(g, cmd, false) }
+
+func createNode(g *cli.Globals, cmd *cobra.Command, directory bool) {
 	var request cli.RequestFlag
 	var parents, ifNotExists bool
-	cmd := &cobra.Command{
-		Args: cli.Arguments(1, 1, "PATH"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			change := ChangesOf(CreateChange(args[0], directory, parents))
-			if !ifNotExists {
-				return changeTree(g, cmd, &request, change, saying("Created %s", args[0]))
-			}
-			return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
-				return EnsureNode(ctx, c, &request, change)
-			})
-		},
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		change := ChangesOf(CreateChange(args[0], directory, parents))
+		if !ifNotExists {
+			return changeTree(g, cmd, &request, change, saying("Created %s", args[0]))
+		}
+		return g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
+			return EnsureNode(ctx, c, &request, change)
+		})
 	}
-	argtype.Declare(cmd, argtype.UnresolvedNode)
 	request.Register(cmd.Flags())
 	cmd.Flags().BoolVar(&parents, "parents", false, "also create missing directories above the path")
 	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed without a change if it already exists")
-	return cmd
 }
 
 func aclRemoveCommand(g *cli.Globals) *cobra.Command {
-	var request cli.RequestFlag
-	var recursive, force bool
 	cmd := &cobra.Command{
 		Use:         "rm PATH|PATH#TAG-UNIQUE",
 		Short:       "Remove a node, or an annotation of a node",
@@ -71,30 +73,42 @@ you from reading it although you may read its directory.`,
 		Example: `  acquired acl rm /data/physics/old -r
   acquired acl rm '/data/physics#clause-2'`,
 		Args: cli.Arguments(1, 1, "PATH or PATH#TAG-UNIQUE"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			change, err := removal(args[0], recursive)
-			if err != nil {
-				return err
-			}
-			changes := &pb.ChangeRequest{Changes: []*pb.Change{change}, Force: force}
-			if change.GetUnannotate().GetTag() != ClauseTag {
-				return changeTree(g, cmd, &request, changes, saying("Removed %s", args[0]))
-			}
-			return new(preview.Flag).Run(g, cmd, func(ctx context.Context, c *client.Client) (preview.Plan, error) {
-				return planChange(ctx, c, cmd, &request, changes, reporting("Removed %s", args[0])), nil
-			})
-		},
 	}
-	argtype.Declare(cmd, argtype.Node)
-	request.Register(cmd.Flags())
-	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "also remove all nodes below it")
-	forceFlag(cmd, &force)
-	removesNode := func(args []string) bool { return !strings.Contains(args[0], "#") }
-	return cli.AskFirst(cmd, removesNode)
+	cmd.Flags().BoolP("recursive", "r", false, "also remove all nodes below it")
+	RemoveNode(g, cmd)
+	return argtype.Declare(cmd, argtype.Node)
 }
 
+// RemoveNode sets up cmd to remove the node or annotation that its argument names. It removes descendants only if
+// cmd has a flag --recursive.
+func RemoveNode(g *cli.Globals, cmd *cobra.Command) {
+	var request cli.RequestFlag
+	var force bool
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		recursive, _ := cmd.Flags().GetBool("recursive")
+		change, err := removal(args[0], recursive)
+		if err != nil {
+			return err
+		}
+		changes := &pb.ChangeRequest{Changes: []*pb.Change{change}, Force: force}
+		if change.GetUnannotate().GetTag() != ClauseTag {
+			return changeTree(g, cmd, &request, changes, saying("Removed %s", args[0]))
+		}
+		return new(preview.Flag).Run(g, cmd, func(ctx context.Context, c *client.Client) (preview.Plan, error) {
+			return planChange(ctx, c, cmd, &request, changes, reporting("Removed %s", args[0])), nil
+		})
+	}
+	request.Register(cmd.Flags())
+	forceFlag(cmd, &force)
+	removesNode := func(args []string) bool { return !strings.Contains(args[0], "#") }
+	cli.AskFirst(cmd, removesNode)
+}
+
+// ForceHelp is the help of --force.
+const ForceHelp = "operators only: apply the change even if it leaves a node without an administrator, or removes a role in use"
+
 func forceFlag(cmd *cobra.Command, force *bool) {
-	cmd.Flags().BoolVar(force, "force", false, "operators only: apply the change even if it leaves a node without an administrator, or removes a role in use")
+	cmd.Flags().BoolVar(force, "force", false, ForceHelp)
 }
 
 // removal parses the argument of "acl rm", and returns the change that removes the node or the annotation.
@@ -124,4 +138,23 @@ func cutAnnotationName(name string) (tag string, unique uint64, ok bool) {
 	}
 	unique, err := strconv.ParseUint(name[i+1:], 10, 64)
 	return name[:i], unique, err == nil && unique > 0
+}
+
+// LimitToDirectory makes a verb refuse a path outside the directory of a kind of node, such as /role.
+// Only list takes that directory itself, which is its default.
+func LimitToDirectory(cmd *cobra.Command, kind string) {
+	run, directory := cmd.RunE, "/"+kind
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Name() == "list" && (len(args) == 0 || args[0] == directory) {
+			return run(cmd, []string{directory})
+		}
+		path, err := cli.ParsePath(args[0])
+		if err != nil {
+			return err
+		}
+		if !strings.HasPrefix(path, directory+"/") {
+			return cli.WithHint(cli.Usage("%s is not a %s: it is not below %s", path, kind, directory), "for other paths, see acquired acl --help")
+		}
+		return run(cmd, []string{path})
+	}
 }

@@ -29,7 +29,7 @@ func aclSetCommand(g *cli.Globals) *cobra.Command {
 			switch {
 			case !ok || tag == "":
 				return cli.Usage("%q is not TAG=TEXT", args[1])
-			case tag == ClauseTag || tag == roleTag:
+			case tag == ClauseTag || tag == RoleTag:
 				return cli.Usage("%q is not a text annotation: use acl clause, acl grant or acl rm", tag)
 			}
 			text, err := readText(cmd.InOrStdin(), argument)
@@ -52,7 +52,7 @@ func aclSetCommand(g *cli.Globals) *cobra.Command {
 				if err != nil {
 					return nil, err
 				}
-				printWarnings(cmd, answer)
+				PrintWarnings(cmd, answer)
 				if text == "" {
 					return saying("Removed %s from %s", tag, p)(answer), nil
 				}

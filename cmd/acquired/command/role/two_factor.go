@@ -1,4 +1,4 @@
-package access
+package role
 
 import (
 	"context"
@@ -13,11 +13,6 @@ import (
 	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 )
-
-// RoleTwoFactorCommands returns the verbs "role require-two-factor" and "role two-factor-status".
-func RoleTwoFactorCommands(g *cli.Globals) []*cobra.Command {
-	return []*cobra.Command{requireTwoFactorCommand(g), twoFactorStatus.Command(g)}
-}
 
 var twoFactorStatus = cli.Verb{
 	Method: pb.Identity_TwoFactorStatus_FullMethodName,
