@@ -6,9 +6,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/access"
+	quota "acquired/cmd/acquired/claim"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/command/account"
 	"acquired/cmd/acquired/command/invoice"
+	"acquired/cmd/acquired/command/resource"
 	"acquired/cmd/acquired/command/role"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/ledger"
@@ -49,6 +51,12 @@ var aliases = []alias{
 	{"identity apply-role", "role grant", role.GrantCommand},
 	{"identity drop-role", "role revoke", role.RevokeCommand},
 	{"identity whoami", "whoami", access.WhoamiCommand},
+
+	{"claim limit", "quota set", quota.SetCommand},
+	{"claim limits", "quota list", quota.ListCommand},
+	{"claim put-resource", "resource create", resource.CreateCommand},
+	{"claim resources", "resource list", resource.ListCommand},
+	{"claim remove-resource", "resource rm", resource.RemoveCommand},
 }
 
 // aliasNoun returns the builder of a noun whose verbs are all aliases.

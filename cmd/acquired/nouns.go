@@ -11,11 +11,13 @@ import (
 	"acquired/cmd/acquired/bench"
 	"acquired/cmd/acquired/books"
 	"acquired/cmd/acquired/bucket"
-	"acquired/cmd/acquired/claim"
+	quota "acquired/cmd/acquired/claim"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster"
 	"acquired/cmd/acquired/command/account"
+	"acquired/cmd/acquired/command/claim"
 	"acquired/cmd/acquired/command/invoice"
+	"acquired/cmd/acquired/command/resource"
 	"acquired/cmd/acquired/command/role"
 	"acquired/cmd/acquired/drive"
 	"acquired/cmd/acquired/internal/acl"
@@ -64,9 +66,9 @@ func nounBuilders() map[string]builder {
 		"price":      usage.PriceCommand,
 		"project":    project.Command,
 		"queue":      queueNoun,
-		"quota":      claim.QuotaCommand,
+		"quota":      quota.Command,
 		"request":    request.Command,
-		"resource":   claim.ResourceCommand,
+		"resource":   resource.Command,
 		"role":       role.Command,
 		"service":    service.Command,
 		"slurm":      slurm.Command,

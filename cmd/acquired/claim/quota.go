@@ -1,9 +1,11 @@
+// Package claim implements "acquired quota", which limits how much of a resource a project can hold.
 package claim
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -11,6 +13,7 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/command/resource"
 	"acquired/cmd/acquired/internal/argtype"
 	"acquired/fsm/bucket"
 	"acquired/fsm/path"
@@ -20,28 +23,80 @@ import (
 	"acquired/server/advice"
 )
 
-// QuotaCommand is "quota".
-func QuotaCommand(g *cli.Globals) *cobra.Command {
-	list := cli.Rename(listQuotasCommand(g), "claim limits", "quota list")
+// Command returns the "quota" command and its verbs.
+func Command(g *cli.Globals) *cobra.Command {
+	list := ListCommand(g)
 	list.Aliases = []string{"show"}
-	return cli.Noun("quota", "Limit how much of a resource a project can hold", setQuotaCommand(g), list, removeQuotaCommand(g))
+	return cli.Noun("quota", "Limit how much of a resource a project can hold", SetCommand(g), list, removeQuotaCommand(g))
 }
 
-// ResourceCommand is "resource".
-func ResourceCommand(g *cli.Globals) *cobra.Command {
-	create := cli.Rename(putResourceCommand(g), "claim put-resource", "resource create")
-	create.Aliases = []string{"change"}
-	list, _ := withUnits(g, resources, &pb.ResourcesRequest{}, (*units).printResources)
-	return cli.Noun("resource", "Manage what projects can use: clusters, storage, machines", create,
-		cli.Rename(list, "claim resources", "resource list"),
-		cli.Rename(removeResource.Command(g), "claim remove-resource", "resource rm"))
+var setQuota = cli.Verb{
+	Method:   pb.Claim_SetLimit_FullMethodName,
+	Use:      "set PROJECT RESOURCE",
+	Short:    "Set a project's quotas for a resource",
+	Everyday: true,
+	Long: `set sets quotas for a project and a resource. Each is a quantity, "unlimited" or "none". A
+quota covers subprojects and subresources too, and /project means all projects together. A missing
+resource is created, unless the quota has a unit.
+
+Lowering a quota below current use keeps existing claims, and refuses new ones. Jobs count only if
+their queue says so: see the --count flags of queue change.`,
+	Example: `  acquired quota set physics storage 10TiB
+  acquired quota set /project/physics /resource/cores --total 64 --each-principal 16
+  acquired quota set /project/physics /resource/cores --for /user/u2 --total 32`,
+	Flags: map[string]string{
+		"total":          "maximum that the project may hold at one time, such as 64 or, for a resource that counts a size, 10TiB",
+		"each-project":   "default total for each subproject",
+		"each-principal": "maximum for each member",
+		"largest":        "maximum size of one claim",
+		"for=principal":  "set --total for this member only",
+	},
+	Warning: warnOfUncountedJobs,
+	Hint:    cli.HintVisible,
+
+	ArgTypes:  argtype.Args{argtype.Project, argtype.Resource},
+	FlagTypes: argtype.Flags{"for": argtype.Person},
 }
 
-// setQuotaCommand builds "quota set", which also accepts the value of --total as a third argument.
-func setQuotaCommand(g *cli.Globals) *cobra.Command {
-	cmd := cli.Rename(limitCommand(g), "claim limit", "quota set")
+var quotaFlags = []string{"total", "each-project", "each-principal", "largest"}
+
+// SetCommand returns "quota set". It converts values such as 10TiB to plain numbers in the resource's unit before
+// they are sent.
+func SetCommand(g *cli.Globals) *cobra.Command {
+	req := &pb.SetLimitRequest{}
+	cmd, u := resource.WithUnits(g, setQuota, req, func(u *resource.Units, w io.Writer, _ proto.Message) { printNewLimit(u, w, req) })
+	cli.Check(cmd, func(cmd *cobra.Command, args []string) error {
+		for _, name := range quotaFlags {
+			value := cmd.Flag(name).Value
+			plain, err := u.ParseLimit(args[1], value.String())
+			if err != nil {
+				return err
+			}
+			if err := value.Set(plain); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return withTotalArgument(g, withCountingCheck(g, cmd))
+}
+
+func printNewLimit(u *resource.Units, w io.Writer, req *pb.SetLimitRequest) {
+	resourceUnit, _ := u.Of(req.Resource) // without it, the numbers stay plain
+	said := proto.CloneOf(req)
+	for _, quota := range []*string{&said.Total, &said.EachProject, &said.EachPrincipal, &said.Largest} {
+		if *quota != "" {
+			*quota = resource.FormatLimit(resourceUnit, *quota)
+		}
+	}
+	const sentence = "Set the quota for {resource} in {project}[ for {principal}][, total {total}]" +
+		"[, each project {each_project}][, each principal {each_principal}][, largest claim {largest}]"
+	fmt.Fprintln(w, cli.Expand(sentence, said.ProtoReflect()))
+}
+
+// withTotalArgument makes a command accept the value of --total as a third argument, and print quotaWarning.
+func withTotalArgument(g *cli.Globals, cmd *cobra.Command) *cobra.Command {
 	cmd.Use += " [TOTAL]"
-	cmd.Example = "  acquired quota set physics storage 10TiB\n" + cmd.Example
 	cmd.Args = cli.Arguments(2, 3, "PROJECT RESOURCE, or PROJECT RESOURCE TOTAL")
 	check, run := cmd.PreRunE, cmd.RunE
 	var small []string
@@ -55,9 +110,6 @@ func setQuotaCommand(g *cli.Globals) *cobra.Command {
 			}
 		}
 		small = smallPlainQuotas(cmd) // before check removes the units
-		if check == nil {
-			return nil
-		}
 		return check(cmd, args[:2])
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/command/resource"
 	"acquired/cmd/acquired/internal/argtype"
 	"acquired/fsm/unit"
 	pb "acquired/proto/acquired/v1"
@@ -24,11 +25,12 @@ type quotaRow struct {
 	isDefault bool
 }
 
-func listQuotasCommand(g *cli.Globals) *cobra.Command {
+// ListCommand returns "quota list".
+func ListCommand(g *cli.Globals) *cobra.Command {
 	req := &pb.LimitsRequest{}
 	verb := cli.Verb{
 		Method:   pb.Claim_Limits_FullMethodName,
-		Use:      "limits [PROJECT]",
+		Use:      "list [PROJECT]",
 		Short:    "List the quotas of a project or resource, with current use",
 		Everyday: true,
 		Example:  "  acquired quota list /project/physics",
@@ -38,17 +40,19 @@ func listQuotasCommand(g *cli.Globals) *cobra.Command {
 		ArgTypes:  argtype.Args{argtype.Project},
 		FlagTypes: argtype.Flags{"resource": argtype.Resource},
 	}
-	cmd, _ := withUnits(g, verb, req, func(u *units, w io.Writer, answer proto.Message) {
+	var cmd *cobra.Command
+	verb.Print = func(w io.Writer, answer proto.Message) {
 		list := answer.(*pb.LimitsResponse)
 		rows := cli.Described(list.Limits, func(l *pb.ClaimLimit) quotaRow { return quotaRow{ClaimLimit: l} })
 		// Add defaults only if this page is the whole list. Otherwise a project's own total could be on another page,
 		// and would be mistaken for a default.
-		if list.Cursor == "" && !u.cmd.Flags().Changed("cursor") {
-			rows = addDefaults(rows, exportedQuotas(u.cmd.Context(), g, req))
+		if list.Cursor == "" && !cmd.Flags().Changed("cursor") {
+			rows = addDefaults(rows, exportedQuotas(cmd.Context(), g, req))
 		}
 		printQuotas(w, rows)
 		cli.RowCursor(w, list.Cursor)
-	})
+	}
+	cmd = verb.With(g, req)
 	return cmd
 }
 
@@ -102,16 +106,16 @@ func printQuotas(w io.Writer, quotas []quotaRow) {
 	row(header...)
 	for _, l := range quotas {
 		resourceUnit := unit.Unit(l.Unit)
-		total := formatLimit(resourceUnit, l.Total)
+		total := resource.FormatLimit(resourceUnit, l.Total)
 		if l.isDefault {
 			total += " (default)"
 		}
 		// A service may both claim and report the same space, so the two are not added.
 		use := max(l.Used, l.Reported.GetSize())
 		row(l.Project, l.Resource, "-", formatUse(resourceUnit, use),
-			total, formatLimit(resourceUnit, l.EachProject), formatLimit(resourceUnit, l.EachPrincipal), formatLimit(resourceUnit, l.Largest), formatReported(l.ClaimLimit))
+			total, resource.FormatLimit(resourceUnit, l.EachProject), resource.FormatLimit(resourceUnit, l.EachPrincipal), resource.FormatLimit(resourceUnit, l.Largest), formatReported(l.ClaimLimit))
 		for _, p := range l.Principals {
-			row(l.Project, l.Resource, p.Principal, formatUse(resourceUnit, p.Used), formatLimit(resourceUnit, p.Total), "-", "-", "-", "-")
+			row(l.Project, l.Resource, p.Principal, formatUse(resourceUnit, p.Used), resource.FormatLimit(resourceUnit, p.Total), "-", "-", "-", "-")
 		}
 	}
 }
@@ -138,4 +142,11 @@ func formatReported(l *pb.ClaimLimit) string {
 		notes = append(notes, "incomplete")
 	}
 	return strings.Join(notes, ", ")
+}
+
+func formatUse(resourceUnit unit.Unit, n uint64) string {
+	if resourceUnit == "" {
+		return cli.Number(n)
+	}
+	return resourceUnit.Round(n)
 }

@@ -8,8 +8,8 @@ import (
 
 	"acquired/client"
 	"acquired/client/person"
-	"acquired/cmd/acquired/claim"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/command/resource"
 	"acquired/cmd/acquired/internal/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/advice"
@@ -48,7 +48,7 @@ func createCommand(g *cli.Globals) *cobra.Command {
 	claims := cmd.Flags().StringArray("claim", nil, "a resource to claim for the project's lifetime, such as /resource/port; may be repeated")
 	argtype.DeclareFlag(cmd.Flags(), "claim", argtype.Resource)
 	cli.Check(cmd, func(*cobra.Command, []string) (err error) {
-		req.Claims, err = claim.ParseItems(*claims)
+		req.Claims, err = resource.ParseItems(*claims)
 		return err
 	})
 	return cmd

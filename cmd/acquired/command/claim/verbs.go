@@ -4,12 +4,11 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"strings"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/command/resource"
 	"acquired/cmd/acquired/internal/argtype"
 	"acquired/fsm/claim"
 	pb "acquired/proto/acquired/v1"
@@ -88,57 +87,7 @@ one claim may hold.`,
 
 		FlagTypes: argtype.Flags{"for": argtype.Person, "project": argtype.Project},
 	}
-	putResource = cli.Verb{
-		Method:   pb.Claim_PutResource_FullMethodName,
-		Use:      "put-resource PATH",
-		Short:    "Create or update a resource",
-		Everyday: true,
-		Says:     "Saved resource {path}",
-		Long: `put-resource creates a resource and any missing parents. For an existing resource, it changes only
-the settings that you give.
-
-Claiming a resource also claims its parts. A resource with --units is a pool, such as a range of
-ports or addresses: each unit belongs to one claim at a time.`,
-		Example: `  acquired resource create /resource/instance/m1.large --part /resource/cores=5 --part /resource/ram=12000
-  acquired resource create /resource/ram --unit MiB
-  acquired resource create /resource/port --units 5000-5999 --rest 10m`,
-		Flags: map[string]string{
-			"unit":         "what its amounts count: bytes, a multiple such as MiB, or a name such as cores (default: the unit of the resource above)",
-			"no-parts":     "remove the resource's parts",
-			"units=ranges": "the units of a pool, numbers or addresses, such as 5000-5999 or 192.0.2.0/28; may be repeated",
-		},
-		Hint: cli.HintVisible,
-
-		ArgTypes: argtype.Args{argtype.Resource},
-	}
 )
-
-var limit = cli.Verb{
-	Method:   pb.Claim_SetLimit_FullMethodName,
-	Use:      "limit PROJECT RESOURCE",
-	Short:    "Set a project's quotas for a resource",
-	Everyday: true,
-	Long: `limit sets quotas for a project and a resource. Each is a quantity, "unlimited" or "none". A
-quota covers subprojects and subresources too, and /project means all projects together. A missing
-resource is created, unless the quota has a unit.
-
-Lowering a quota below current use keeps existing claims, and refuses new ones. Jobs count only if
-their queue says so: see the --count flags of queue change.`,
-	Example: `  acquired quota set /project/physics /resource/cores --total 64 --each-principal 16
-  acquired quota set /project/physics /resource/cores --for /user/u2 --total 32`,
-	Flags: map[string]string{
-		"total":          "maximum that the project may hold at one time, such as 64 or, for a resource that counts a size, 10TiB",
-		"each-project":   "default total for each subproject",
-		"each-principal": "maximum for each member",
-		"largest":        "maximum size of one claim",
-		"for=principal":  "set --total for this member only",
-	},
-	Warning: warnOfUncountedJobs,
-	Hint:    cli.HintVisible,
-
-	ArgTypes:  argtype.Args{argtype.Project, argtype.Resource},
-	FlagTypes: argtype.Flags{"for": argtype.Person},
-}
 
 var list = cli.Verb{
 	Method:  pb.Claim_Claims_FullMethodName,
@@ -171,30 +120,6 @@ var fitting = cli.Verb{
 	FlagTypes: argtype.Flags{"for": argtype.Person, "under": argtype.Resource},
 }
 
-var resources = cli.Verb{
-	Method:   pb.Claim_Resources_FullMethodName,
-	Use:      "resources [PATH]",
-	Args:     "under",
-	Short:    "List the resources at and below a path",
-	Everyday: true,
-	Example:  "  acquired resource list /resource/instance",
-	Hint:     cli.HintVisible,
-
-	ArgTypes: argtype.Args{argtype.Resource},
-}
-
-var removeResource = cli.Verb{
-	Method:   pb.Claim_RemoveResource_FullMethodName,
-	Use:      "remove-resource PATH",
-	Short:    "Remove an unclaimed resource and its quotas",
-	Everyday: true,
-	Says:     "Removed resource {path}",
-	Example:  "  acquired resource rm /resource/instance/m1.large",
-	Hint:     cli.HintVisible,
-
-	ArgTypes: argtype.Args{argtype.Resource},
-}
-
 var verifyClaims = cli.Verb{
 	Method: pb.Claim_Verify_FullMethodName,
 	Use:    "verify",
@@ -209,29 +134,29 @@ exits with status 1 if it finds a difference.`,
 	},
 }
 
-func (u *units) printPlaced(w io.Writer, answer proto.Message) {
+func printPlaced(u *resource.Units, w io.Writer, answer proto.Message) {
 	placed := answer.(*pb.PlaceClaimsResponse)
-	u.printRows(w, placed.Claims)
+	printRows(u, w, placed.Claims)
 	if b := placed.Bound; b != nil {
 		fmt.Fprintf(w, "\nNo more claims fit: the %s quota for %s in %s is %s, and %s are used\n",
-			b.Limit, b.Resource, b.Project, u.format(b.Resource, b.Max), u.format(b.Resource, b.Used))
+			b.Limit, b.Resource, b.Project, u.Format(b.Resource, b.Max), u.Format(b.Resource, b.Used))
 	}
 }
 
-func (u *units) printChanged(w io.Writer, answer proto.Message) {
-	u.printRows(w, []*pb.PlacedClaim{answer.(*pb.ChangeClaimResponse).Claim})
+func printChanged(u *resource.Units, w io.Writer, answer proto.Message) {
+	printRows(u, w, []*pb.PlacedClaim{answer.(*pb.ChangeClaimResponse).Claim})
 }
 
-func (u *units) printClaims(w io.Writer, answer proto.Message) {
+func printClaims(u *resource.Units, w io.Writer, answer proto.Message) {
 	list := answer.(*pb.ClaimsResponse)
-	u.printRows(w, list.Claims)
+	printRows(u, w, list.Claims)
 	cli.RowCursor(w, list.Cursor)
 }
 
-func (u *units) printRows(w io.Writer, claims []*pb.PlacedClaim) {
+func printRows(u *resource.Units, w io.Writer, claims []*pb.PlacedClaim) {
 	cli.Row(w, "ID", "PROJECT", "FOR", "RESOURCES", "WITHIN", "EXPIRES")
 	for _, c := range claims {
-		cli.Row(w, c.Id, c.Project, cli.OrDash(c.Principal), u.formatItems(c.Items), cli.OrDash(c.Within), cli.OrDash(cli.FormatTime(c.ExpiresUnixNanos)))
+		cli.Row(w, c.Id, c.Project, cli.OrDash(c.Principal), u.FormatItems(c.Items), cli.OrDash(c.Within), cli.OrDash(cli.FormatTime(c.ExpiresUnixNanos)))
 	}
 }
 
@@ -244,17 +169,17 @@ func formatRoom(room int64) string {
 	return strconv.FormatInt(room, 10)
 }
 
-func (u *units) printFitting(w io.Writer, answer proto.Message) {
+func printFitting(u *resource.Units, w io.Writer, answer proto.Message) {
 	list := answer.(*pb.FittingResponse)
 	cli.Row(w, "RESOURCE", "LEVELS", "ROOM")
 	for _, r := range list.Resources {
-		resourceUnit, _ := u.of(r.Path) // or else a plain number
-		cli.Row(w, r.Path, r.Levels, formatLimit(resourceUnit, formatRoom(r.Room)))
+		resourceUnit, _ := u.Of(r.Path) // or else a plain number
+		cli.Row(w, r.Path, r.Levels, resource.FormatLimit(resourceUnit, formatRoom(r.Room)))
 	}
 	cli.RowCursor(w, list.Cursor)
 }
 
-func (u *units) printRoom(w io.Writer, answer proto.Message) {
+func printRoom(u *resource.Units, w io.Writer, answer proto.Message) {
 	r := answer.(*pb.RoomResponse)
 	cli.Row(w, "room", formatRoom(r.Room))
 	cli.Row(w, "largest", formatRoom(r.Largest))
@@ -262,17 +187,7 @@ func (u *units) printRoom(w io.Writer, answer proto.Message) {
 		cli.Row(w, "limit", b.Limit)
 		cli.Row(w, "project", b.Project)
 		cli.Row(w, "resource", b.Resource)
-		cli.Row(w, "max", u.format(b.Resource, b.Max))
-		cli.Row(w, "used", u.format(b.Resource, b.Used))
+		cli.Row(w, "max", u.Format(b.Resource, b.Max))
+		cli.Row(w, "used", u.Format(b.Resource, b.Used))
 	}
-}
-
-func (u *units) printResources(w io.Writer, answer proto.Message) {
-	list := answer.(*pb.ResourcesResponse)
-	cli.Row(w, "PATH", "UNIT", "PARTS", "POOL", "REST", "SELF-SERVICE")
-	for _, r := range list.Resources {
-		cli.Row(w, r.Path, cli.OrDash(r.Unit), cli.OrDash(u.formatItems(r.Parts)), cli.OrDash(strings.Join(r.Ranges, ",")),
-			(time.Duration(r.RestSeconds) * time.Second).String(), cli.YesNo(r.SelfService))
-	}
-	cli.RowCursor(w, list.Cursor)
 }

@@ -15,7 +15,7 @@ func TestStorageQuotasAndPlainNumbersNeedNoLookUp(t *testing.T) {
 		{"/resource/storage", "each-principal", "unlimited", "unlimited"},
 		{"/resource/ram", "total", "4096", "4096"},
 	} {
-		cmd := limitCommand(&cli.Globals{})
+		cmd := SetCommand(&cli.Globals{})
 		// Without --for-claims, the command asks the cluster whether anything counts against the quota.
 		if err := cmd.Flags().Parse([]string{"--for-claims", "--" + test.flag, test.given}); err != nil {
 			t.Fatal(err)
