@@ -9,6 +9,7 @@ import (
 	quota "acquired/cmd/acquired/claim"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/command/account"
+	"acquired/cmd/acquired/command/budget"
 	"acquired/cmd/acquired/command/invoice"
 	"acquired/cmd/acquired/command/resource"
 	"acquired/cmd/acquired/command/role"
@@ -57,6 +58,8 @@ var aliases = []alias{
 	{"claim put-resource", "resource create", resource.CreateCommand},
 	{"claim resources", "resource list", resource.ListCommand},
 	{"claim remove-resource", "resource rm", resource.RemoveCommand},
+
+	{"project payer list", "budget list", budget.ListCommand},
 }
 
 // aliasNoun returns the builder of a noun whose verbs are all aliases.

@@ -15,6 +15,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster"
 	"acquired/cmd/acquired/command/account"
+	"acquired/cmd/acquired/command/budget"
 	"acquired/cmd/acquired/command/claim"
 	"acquired/cmd/acquired/command/invoice"
 	"acquired/cmd/acquired/command/resource"
@@ -50,7 +51,7 @@ func nounBuilders() map[string]builder {
 		"allocation": allocation.Command,
 		"audit":      auditNoun,
 		"bench":      bench.Command,
-		"budget":     project.BudgetCommand,
+		"budget":     budget.Command,
 		"claim":      claim.Command,
 		"cluster":    cluster.Command,
 		"context":    cli.ContextCommand,

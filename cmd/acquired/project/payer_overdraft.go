@@ -10,9 +10,9 @@ import (
 	pb "acquired/proto/acquired/v1"
 )
 
-// warnOfOverdraft returns a warning if a paying account has no positive balance, and has an overdraft that is not
+// WarnOfOverdraft returns a warning if a paying account has no positive balance, and has an overdraft that is not
 // available for reservations. Jobs and sales reserve their cost in advance, so such an account cannot pay for them.
-func warnOfOverdraft(ctx context.Context, c *client.Client, request, _ proto.Message) string {
+func WarnOfOverdraft(ctx context.Context, c *client.Client, request, _ proto.Message) string {
 	for _, path := range request.(*pb.SetPayerRequest).Accounts {
 		account, err := c.Ledger.Account(ctx, &pb.AccountRequest{Path: path})
 		if err != nil || account.HoldOverdraft || !isAboveZero(account.Overdraft) {

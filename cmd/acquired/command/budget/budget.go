@@ -1,4 +1,5 @@
-package project
+// Package budget implements "acquired budget", which limits what a project can spend in a month.
+package budget
 
 import (
 	"errors"
@@ -14,7 +15,7 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/argtype"
-	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/project"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -23,12 +24,42 @@ import (
 // is a payer's monthly limit (the field Most). The API can only replace a payer as a whole, so "budget set" reads the
 // current payer and sends it again with the new limit.
 
-// BudgetCommand is "budget".
-func BudgetCommand(g *cli.Globals) *cobra.Command {
-	list := cli.Rename(listPayers.Command(g), "project payer list", "budget list")
-	list.Short, list.Aliases = "List the budgets and payers of a project and its parent projects", []string{"show"}
-	help.MarkEveryday(list)
+// Command returns the "budget" command and its verbs.
+func Command(g *cli.Globals) *cobra.Command {
+	list := ListCommand(g)
+	list.Aliases = []string{"show"}
 	return cli.Noun("budget", "Limit how much money a project can spend in a month", setBudgetCommand(g), list)
+}
+
+// ListCommand returns "budget list".
+func ListCommand(g *cli.Globals) *cobra.Command {
+	return cli.Verb{
+		Method:   pb.Project_Payers_FullMethodName,
+		Use:      "list PROJECT",
+		Short:    "List the budgets and payers of a project and its parent projects",
+		Everyday: true,
+		Example:  "  acquired budget list /project/physics --resource /resource/cores",
+		Flags:    map[string]string{"resource": "only who pays for this resource now", "history": "include the payers that have ended"},
+		Print:    printPayers,
+		Hint:     cli.HintVisible,
+
+		ArgTypes:  argtype.Args{argtype.Project},
+		FlagTypes: argtype.Flags{"resource": argtype.Resource},
+	}.Command(g)
+}
+
+// printPayers adds a note for each payer with shares.
+func printPayers(w io.Writer, answer proto.Message) {
+	cli.Answer{Message: answer.ProtoReflect(), Shows: "project accounts resources budget=most asset from_unix_nanos until_unix_nanos"}.Table(w)
+	for _, payer := range answer.(*pb.PayersResponse).Payers {
+		var shares []string
+		for i, share := range payer.Shares {
+			shares = append(shares, payer.Accounts[i]+" pays "+share+" %")
+		}
+		if len(shares) > 0 {
+			fmt.Fprintf(w, "%s from %s: %s\n", payer.Project, cli.FormatTime(payer.FromUnixNanos), strings.Join(shares, ", "))
+		}
+	}
 }
 
 func setBudgetCommand(g *cli.Globals) *cobra.Command {
@@ -54,7 +85,7 @@ Allocations are outside the budget. For periods and shares, see "acquired projec
 			printNewBudget(w, cmd, g, req, answer.(*pb.SetPayerResponse))
 		},
 		Hint:    hintBudgetFlags,
-		Warning: warnOfOverdraft,
+		Warning: project.WarnOfOverdraft,
 
 		ArgTypes:  argtype.Args{argtype.Project, argtype.Amount},
 		FlagTypes: argtype.Flags{"account": argtype.Account, "resource": argtype.Resource},
@@ -66,12 +97,12 @@ Allocations are outside the budget. For periods and shares, see "acquired projec
 	return cmd
 }
 
-// hintBudgetFlags is like hintPayerFlags, but here --keep-others adds a payer only together with --account.
+// hintBudgetFlags is like project.HintPayerFlags, but here --keep-others adds a payer only together with --account.
 func hintBudgetFlags(err error) error {
 	if refusal, ok := errors.AsType[*fault.Fault](err); ok && refusal.Details["reason"] == "drops-resources" {
 		return cli.WithHint(err, "to give these resources their own budget, add --keep-others and a separate --account")
 	}
-	return hintPayerFlags(err)
+	return project.HintPayerFlags(err)
 }
 
 // fallBackToEmptyAmount repeats the command without an amount if the cluster rejects "unlimited". That is how a budget
@@ -80,7 +111,7 @@ func fallBackToEmptyAmount(cmd *cobra.Command) {
 	set := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		err := set(cmd, args)
-		if args[1] == noBudget && errors.Is(err, fault.Invalid) {
+		if args[1] == project.NoBudget && errors.Is(err, fault.Invalid) {
 			return set(cmd, []string{args[0], ""})
 		}
 		return err
@@ -140,7 +171,7 @@ func printNewBudget(w io.Writer, cmd *cobra.Command, g *cli.Globals, req *pb.Set
 	present, _, _ := ownPayers(cmd, g, req.Project) // without them, only the asset is missing
 	stored, _ := choosePayer(req.Project, present, req.Resources, true)
 	said := &pb.SetPayerRequest{Project: req.Project, Accounts: req.Accounts, Resources: req.Resources}
-	hasBudget := req.Most != "" && req.Most != noBudget
+	hasBudget := req.Most != "" && req.Most != project.NoBudget
 	if hasBudget {
 		said.Most = strings.TrimSpace(req.Most + " " + stored.GetAsset())
 	}
@@ -148,7 +179,7 @@ func printNewBudget(w io.Writer, cmd *cobra.Command, g *cli.Globals, req *pb.Set
 	if hasBudget {
 		fmt.Fprintln(w, "The budget does not limit what the project spends from allocations, which pay first")
 	}
-	printReplaced(w, answer.Replaced)
+	project.PrintReplaced(w, answer.Replaced)
 }
 
 // choosePayer returns the present payer whose budget a request changes, or nil for a new payer.
