@@ -11,10 +11,12 @@ import (
 	"acquired/cmd/acquired/command/account"
 	"acquired/cmd/acquired/command/budget"
 	"acquired/cmd/acquired/command/invoice"
+	"acquired/cmd/acquired/command/price"
 	"acquired/cmd/acquired/command/resource"
 	"acquired/cmd/acquired/command/role"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/ledger"
+	"acquired/cmd/acquired/usage"
 )
 
 // An alias is another name of a command, such as "ledger open-account" for "account create". It runs like the
@@ -60,6 +62,12 @@ var aliases = []alias{
 	{"claim remove-resource", "resource rm", resource.RemoveCommand},
 
 	{"project payer list", "budget list", budget.ListCommand},
+
+	{"usage plan", "price", usage.PlanCommand},
+	{"usage plan correct", "price correct", price.CorrectCommand},
+	{"usage plan put", "price put", price.PutCommand},
+	{"usage plan show", "price show", price.ShowCommand},
+	{"usage plan withdraw", "price withdraw", price.WithdrawCommand},
 }
 
 // aliasNoun returns the builder of a noun whose verbs are all aliases.

@@ -18,6 +18,7 @@ import (
 	"acquired/cmd/acquired/command/budget"
 	"acquired/cmd/acquired/command/claim"
 	"acquired/cmd/acquired/command/invoice"
+	"acquired/cmd/acquired/command/price"
 	"acquired/cmd/acquired/command/resource"
 	"acquired/cmd/acquired/command/role"
 	"acquired/cmd/acquired/drive"
@@ -64,7 +65,7 @@ func nounBuilders() map[string]builder {
 		"logout":     access.LogoutCommand,
 		"notify":     notify.Command,
 		"permission": permission.Command,
-		"price":      usage.PriceCommand,
+		"price":      price.Command,
 		"project":    project.Command,
 		"queue":      queueNoun,
 		"quota":      quota.Command,

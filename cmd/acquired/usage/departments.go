@@ -21,6 +21,6 @@ also includes claims that were paid with claim place --pay, in the month of the 
 		Shows:   "month department resource amount asset",
 		JSON:    rowFields,
 	}.With(g, req)
-	monthRangeFlags(cmd, &req.FromUnixNanos, &req.UntilUnixNanos)
+	MonthRangeFlags(cmd, &req.FromUnixNanos, &req.UntilUnixNanos)
 	return cmd
 }

@@ -1,10 +1,8 @@
-// Package usage has the verbs of acquired usage and acquired price, which meter and bill the usage of
-// projects.
+// Package usage has the verbs of acquired usage, which meter and bill the usage of projects.
 //
 // # Files
 //
 //   - The noun, and verbs that are a single call: usage.go, verbs.go, sales.go.
-//   - Plans and prices: plan*.go, price*.go.
 //   - Submitting records: submit*.go, record.go.
 //   - Importing accounting files: import*.go.
 //   - Corrections, credits and debts: correction.go, funds.go.

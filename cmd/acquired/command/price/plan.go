@@ -1,4 +1,4 @@
-package usage
+package price
 
 import (
 	"bytes"
@@ -30,35 +30,34 @@ import (
 // each unit. Per is the quantity that makes one unit, such as 1073741824 for bytes priced by the GiB. This file reads
 // plans from YAML.
 
-var planVerbs = []cli.Verb{{
-	Method:  pb.Usage_Plans_FullMethodName,
-	Use:     "list RESOURCE",
-	Short:   "List the plans of a resource, with all versions",
-	Example: "  acquired usage plan list /resource/object-storage",
-	Shows:   "name version from_unix_nanos revenue without_price",
-	Hint:    cli.HintVisible,
+// ShowCommand returns "price show".
+func ShowCommand(g *cli.Globals) *cobra.Command {
+	return cli.Verb{
+		Method:  pb.Usage_Plans_FullMethodName,
+		Use:     "show RESOURCE [NAME]",
+		Short:   "Show each version of a plan, with its formulas and prices",
+		Example: "  acquired price show /resource/object-storage basic -o yaml",
+		Print:   printPlans,
+		Hint:    cli.HintVisible,
 
-	ArgTypes: argtype.Args{argtype.Resource},
-}, {
-	Method:  pb.Usage_Plans_FullMethodName,
-	Use:     "show RESOURCE [NAME]",
-	Short:   "Show each version of a plan, with its formulas and prices",
-	Example: "  acquired price show /resource/object-storage basic -o yaml",
-	Print:   printPlans,
-	Hint:    cli.HintVisible,
+		ArgTypes: argtype.Args{argtype.Resource, argtype.Text},
+	}.Command(g)
+}
 
-	ArgTypes: argtype.Args{argtype.Resource, argtype.Text},
-}, {
-	Method:  pb.Usage_WithdrawPlan_FullMethodName,
-	Use:     "withdraw RESOURCE NAME --version N",
-	Short:   "Delete a version of a plan that has not started",
-	Says:    "Withdrew version {version} of plan {name}, which would have started at {from_unix_nanos}",
-	Example: "  acquired price withdraw /resource/object-storage basic --version 2",
-	Flags:   map[string]string{"version": "a version that starts tomorrow (UTC) or later"},
-	Hint:    cli.HintVisible,
+// WithdrawCommand returns "price withdraw".
+func WithdrawCommand(g *cli.Globals) *cobra.Command {
+	return cli.Verb{
+		Method:  pb.Usage_WithdrawPlan_FullMethodName,
+		Use:     "withdraw RESOURCE NAME --version N",
+		Short:   "Delete a version of a plan that has not started",
+		Says:    "Withdrew version {version} of plan {name}, which would have started at {from_unix_nanos}",
+		Example: "  acquired price withdraw /resource/object-storage basic --version 2",
+		Flags:   map[string]string{"version": "a version that starts tomorrow (UTC) or later"},
+		Hint:    cli.HintVisible,
 
-	ArgTypes: argtype.Args{argtype.Resource, argtype.Text},
-}}
+		ArgTypes: argtype.Args{argtype.Resource, argtype.Text},
+	}.Command(g)
+}
 
 // planFile is a plan as people write it.
 type planFile struct {
@@ -97,7 +96,8 @@ type termFile struct {
 	Measures []string `yaml:"measures"`
 }
 
-func putPlanCommand(g *cli.Globals) *cobra.Command {
+// PutCommand returns "price put".
+func PutCommand(g *cli.Globals) *cobra.Command {
 	return cli.Askable(&cobra.Command{
 		Use:   "put FILE",
 		Short: "Create a plan, or a new version of it, from a YAML file",

@@ -1,4 +1,5 @@
-package usage
+// Package price implements "acquired price", which shows and sets the price plans of resources.
+package price
 
 import (
 	"context"
@@ -16,15 +17,10 @@ import (
 	"acquired/server/pricing"
 )
 
-// PriceCommand is "price".
-func PriceCommand(g *cli.Globals) *cobra.Command {
-	noun := cli.Noun("price", "Show and set the prices of resources", listPricesCommand(g), setPriceCommand(g))
-	for _, cmd := range append(cli.Commands(g, planVerbs), putPlanCommand(g), correctPriceCommand(g)) {
-		if name := cmd.Name(); name != "list" {
-			noun.AddCommand(cli.Rename(cmd, "usage plan "+name, "price "+name))
-		}
-	}
-	return noun
+// Command returns the "price" command and its verbs.
+func Command(g *cli.Globals) *cobra.Command {
+	return cli.Noun("price", "Show and set the prices of resources",
+		listPricesCommand(g), setPriceCommand(g), ShowCommand(g), PutCommand(g), WithdrawCommand(g), CorrectCommand(g))
 }
 
 type priceList struct {

@@ -1,4 +1,4 @@
-package usage
+package price
 
 import (
 	"context"
@@ -145,11 +145,4 @@ func explainPriceRefusal(req *pb.SetPriceRequest, err error) error {
 		return cli.WithHint(err, "acquired price set --help; for a Slurm cluster, acquired slurm init")
 	}
 	return err
-}
-
-func asUsageError(err error) error {
-	if err == nil {
-		return nil
-	}
-	return cli.Usage("%v", err)
 }
