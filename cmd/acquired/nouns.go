@@ -21,6 +21,7 @@ import (
 	"acquired/cmd/acquired/command/price"
 	"acquired/cmd/acquired/command/resource"
 	"acquired/cmd/acquired/command/role"
+	"acquired/cmd/acquired/command/worker"
 	"acquired/cmd/acquired/drive"
 	"acquired/cmd/acquired/internal/acl"
 	"acquired/cmd/acquired/internal/argtype"
@@ -79,7 +80,7 @@ func nounBuilders() map[string]builder {
 		"user-limit": userlimit.Command,
 		"version":    cli.VersionCommand,
 		"whoami":     access.WhoamiCommand,
-		"worker":     job.WorkerCommand,
+		"worker":     worker.Command,
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package job has the verbs of acquired job and acquired worker. The worker itself is in internal/worker.
+// Package job has the verbs of acquired job.
 //
 // # Files
 //
@@ -6,7 +6,5 @@
 //   - Submitting: submit.go, resubmit.go, script.go, sbatch.go, sbatch_variables.go, size.go.
 //   - Warnings and notes: warnings.go, too_large.go, notes.go.
 //   - Selecting and following jobs: names.go, select.go, cancel_filter.go, wait.go, logs.go, follow.go.
-//   - Workers: worker.go, until.go, hosts.go.
-//   - Autoscaling and forwarding: scale.go, partner.go.
 //   - Audit questions that run as jobs: audit.go.
 package job

@@ -43,7 +43,7 @@ func withResubmission(g *cli.Globals, s *selection, cmd *cobra.Command) *cobra.C
 		}
 		limits := newLimits{seconds: uint64(limit / time.Second)}
 		if flags.Changed("memory") {
-			if limits.memoryMiB, err = parseMebibytes("memory", memory); err != nil {
+			if limits.memoryMiB, err = ParseMebibytes("memory", memory); err != nil {
 				return err
 			}
 			if limits.memoryMiB == 0 {

@@ -58,7 +58,7 @@ func (f *specFlags) applyDirectives(cmd *cobra.Command, script string) error {
 	if cores := asked.Cores(uint64(f.size.gpus)); cores != 0 {
 		set("cores", cli.Number(cores))
 	}
-	size, invalid := f.size.size()
+	size, invalid := f.size.Parse()
 	if invalid != nil {
 		return invalid
 	}

@@ -12,19 +12,21 @@ import (
 
 const mebibyte = 1 << 20
 
-// sizeFlags hold the cores, memory and GPUs that a job needs or that a worker offers.
-type sizeFlags struct {
+// SizeFlags hold the cores, memory and GPUs that a job needs or that a worker offers.
+type SizeFlags struct {
 	cores, memory string
 	gpus          uint32
 }
 
-func (s *sizeFlags) register(flags *pflag.FlagSet, whose, cores string) {
+// Register adds the flags. whose completes their help, as in "the job needs", and cores is the default of --cores.
+func (s *SizeFlags) Register(flags *pflag.FlagSet, whose, cores string) {
 	flags.StringVar(&s.cores, "cores", cores, "CPU cores that "+whose+", such as 4 or 0.5")
 	flags.StringVar(&s.memory, "memory", "", "memory that "+whose+", such as 512M, 4G or 1.5GiB; units are powers of 1024")
 	flags.Uint32Var(&s.gpus, "gpus", 0, "GPUs that "+whose)
 }
 
-func (s *sizeFlags) size() (*pb.JobSize, error) {
+// Parse returns the size that the flags give.
+func (s *SizeFlags) Parse() (*pb.JobSize, error) {
 	size := &pb.JobSize{Gpus: s.gpus}
 	whole, fraction, _ := strings.Cut(s.cores, ".")
 	// Pad the fraction to three digits to get thousandths of a core: "0.5" becomes 500.
@@ -36,15 +38,15 @@ func (s *sizeFlags) size() (*pb.JobSize, error) {
 	if s.memory == "" {
 		return size, nil
 	}
-	size.MemoryMib, err = parseMebibytes("memory", s.memory)
+	size.MemoryMib, err = ParseMebibytes("memory", s.memory)
 	if err != nil {
 		return nil, err
 	}
 	return size, nil
 }
 
-// parseMebibytes parses the size of a flag, and rounds it up to whole MiB.
-func parseMebibytes(flag, text string) (uint64, error) {
+// ParseMebibytes parses the size of a flag, and rounds it up to whole MiB.
+func ParseMebibytes(flag, text string) (uint64, error) {
 	bytes, err := cli.ParseSize(flag, text)
 	if err != nil || bytes == 0 {
 		return 0, err

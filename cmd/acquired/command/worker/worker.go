@@ -1,4 +1,5 @@
-package job
+// Package worker implements "acquired worker": running, scaling, forwarding and draining the workers of a queue.
+package worker
 
 import (
 	"context"
@@ -15,11 +16,12 @@ import (
 	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/worker"
+	"acquired/cmd/acquired/job"
 	pb "acquired/proto/acquired/v1"
 )
 
-// WorkerCommand is "worker".
-func WorkerCommand(g *cli.Globals) *cobra.Command {
+// Command returns the "worker" command and its verbs.
+func Command(g *cli.Globals) *cobra.Command {
 	return cli.Noun("worker", "Run jobs from queues", runCommand(g), scaleCommand(g), forwardCommand(g), reconcileCommand(g), drainVerb.Command(g), resumeVerb.Command(g), cli.Verb{
 		Method:  pb.Job_Workers_FullMethodName,
 		Use:     "list QUEUE",
@@ -76,14 +78,14 @@ lease expires or, with --state, as soon as it restarts. Results that it could no
 // workerFlags are the flags of "worker run".
 type workerFlags struct {
 	config      worker.Config
-	size        sizeFlags
+	size        job.SizeFlags
 	until       untilFlag
 	login       cli.ServiceLogin
 	scratchSize string
 }
 
 func (f *workerFlags) register(flags *pflag.FlagSet) {
-	f.size.register(flags, "the worker offers", strconv.Itoa(runtime.NumCPU()))
+	f.size.Register(flags, "the worker offers", strconv.Itoa(runtime.NumCPU()))
 	flags.Lookup("cores").DefValue = "all" // so that the help is the same on every machine
 	cli.DurationVar(flags, &f.config.Lease, "lease", time.Minute, "how long the worker may be unreachable before its jobs are requeued, 15s to 7d")
 	cli.DurationVar(flags, &f.config.Grace, "grace", 0, "how long jobs may continue after the worker is interrupted")
@@ -113,15 +115,15 @@ func (f *workerFlags) complete(cmd *cobra.Command, args []string) (err error) {
 	if len(f.config.Queues) == 0 {
 		return cli.Usage("name at least one queue before --")
 	}
-	if f.config.Size, err = f.size.size(); err != nil {
+	if f.config.Size, err = f.size.Parse(); err != nil {
 		return err
 	}
 	if f.scratchSize != "" {
-		mebibytes, err := parseMebibytes("scratch-size", f.scratchSize)
+		mebibytes, err := job.ParseMebibytes("scratch-size", f.scratchSize)
 		if err != nil {
 			return err
 		}
-		f.config.ScratchSize = mebibytes * mebibyte
+		f.config.ScratchSize = mebibytes << 20
 		if f.config.ScratchSize == 0 {
 			return cli.Usage("--scratch-size %q is not a positive size, such as 10G", f.scratchSize)
 		}
