@@ -15,6 +15,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/cluster"
 	"acquired/cmd/acquired/command/account"
+	"acquired/cmd/acquired/command/audit"
 	"acquired/cmd/acquired/command/budget"
 	"acquired/cmd/acquired/command/claim"
 	"acquired/cmd/acquired/command/invoice"
@@ -51,7 +52,7 @@ func nounBuilders() map[string]builder {
 		"acl":        acl.Command,
 		"agent":      agentNoun,
 		"allocation": allocation.Command,
-		"audit":      auditNoun,
+		"audit":      audit.Command,
 		"bench":      bench.Command,
 		"budget":     budget.Command,
 		"claim":      claim.Command,
@@ -85,12 +86,6 @@ func nounBuilders() map[string]builder {
 }
 
 func agentNoun(*cli.Globals) *cobra.Command { return cluster.AgentCommand() }
-
-func auditNoun(g *cli.Globals) *cobra.Command {
-	noun := ledger.AuditCommand(g)
-	noun.AddCommand(job.AuditCommands(g)...)
-	return noun
-}
 
 func driveNoun(g *cli.Globals) *cobra.Command { return drive.Command(g, bucket.Commands(g)...) }
 

@@ -16,6 +16,7 @@ import (
 	"acquired/cmd/acquired/clitest"
 	"acquired/cmd/acquired/cluster"
 	"acquired/cmd/acquired/command/account"
+	"acquired/cmd/acquired/command/audit"
 	"acquired/cmd/acquired/ledger"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/visittest"
@@ -31,7 +32,7 @@ var visitVerbs = []cli.Verb{
 func nouns(g *cli.Globals) []*cobra.Command {
 	return []*cobra.Command{
 		cli.Noun("visit", "Guests of a house", cli.Commands(g, visitVerbs)...),
-		account.Command(g), cluster.AgentCommand(), cluster.Command(g), ledger.Command(g), ledger.AuditCommand(g),
+		account.Command(g), cluster.AgentCommand(), cluster.Command(g), ledger.Command(g), audit.Command(g),
 	}
 }
 

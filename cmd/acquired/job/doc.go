@@ -6,5 +6,4 @@
 //   - Submitting: submit.go, resubmit.go, script.go, sbatch.go, sbatch_variables.go, size.go.
 //   - Warnings and notes: warnings.go, too_large.go, notes.go.
 //   - Selecting and following jobs: names.go, select.go, cancel_filter.go, wait.go, logs.go, follow.go.
-//   - Audit questions that run as jobs: audit.go.
 package job

@@ -23,10 +23,10 @@ const (
 	followInterval = 30 * time.Second
 )
 
-// readParts calls onPart for each part of a job's output whose number is greater than after. With wait, it polls
+// ReadParts calls onPart for each part of a job's output whose number is greater than after. With wait, it polls
 // until the job has ended, even while the cluster is unavailable. Otherwise it polls only once. It calls read only
 // when the job has new parts. If beforePoll is not nil, it is called before each poll.
-func readParts(ctx context.Context, c *client.Client, id string, after uint64, wait bool,
+func ReadParts(ctx context.Context, c *client.Client, id string, after uint64, wait bool,
 	beforePoll func() error, read func(after uint64) ([]*pb.JobOutputPart, error), onPart func(*pb.JobOutputPart),
 ) (*pb.JobDescription, error) {
 	poll := func() (j *pb.JobDescription, err error) {
@@ -77,7 +77,7 @@ func followLogs(ctx context.Context, c *client.Client, id string, out, notes io.
 	// run is the run of the last part printed, or 0 before any output. end is the byte offset just past that part.
 	var run uint32
 	var end uint64
-	j, err := readParts(ctx, c, id, 0, true, func() (err error) {
+	j, err := ReadParts(ctx, c, id, 0, true, func() (err error) {
 		if run == 0 { // later, a note could land in the middle of a line
 			explainer.explain(ctx, c, id, notes)
 		}
@@ -118,7 +118,7 @@ func followLogs(ctx context.Context, c *client.Client, id string, out, notes io.
 	default:
 		printWorkerNotes(notes, j)
 	}
-	if err := statusOf(j); err != nil {
+	if err := StatusOf(j); err != nil {
 		return err
 	}
 	fmt.Fprintf(notes, "job %s succeeded\n", j.Id)

@@ -51,7 +51,7 @@ func TestAJobThatIsKilledAtItsMemoryLimitIsToldHowToGetMore(t *testing.T) {
 			Id: "7.3", Outcome: test.outcome, Reason: test.reason, Exit: test.exit,
 			Size: &pb.JobSize{MemoryMib: test.requestMiB}, Report: &pb.RunReport{PeakMemoryBytes: test.peakMiB * mebibyte},
 		}
-		hint := cli.HintOf(statusOf(j))
+		hint := cli.HintOf(StatusOf(j))
 		if strings.Contains(hint, "job retry 7.3 --memory") != test.wantHint {
 			t.Errorf("%+v: the hint is %q", test, hint)
 		}

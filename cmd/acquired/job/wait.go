@@ -40,7 +40,7 @@ func waitCommand(g *cli.Globals) *cobra.Command {
 				return cli.Answer{Message: (&pb.JobsResponse{Jobs: all}).ProtoReflect(), Shows: jobColumns}, err
 			})
 			for i := 0; i < len(all) && err == nil; i++ {
-				err = statusOf(all[i])
+				err = StatusOf(all[i])
 			}
 			return err
 		},
@@ -112,9 +112,9 @@ func waitFor(ctx context.Context, c *client.Client, id string, notes io.Writer) 
 	}
 }
 
-// statusOf returns nil for a job that succeeded. For any other job, it returns an error with a hint and with the
+// StatusOf returns nil for a job that succeeded. For any other job, it returns an error with a hint and with the
 // job's exit status, or with cli.StatusRefused if that status is not between 1 and 255.
-func statusOf(j *pb.JobDescription) error {
+func StatusOf(j *pb.JobDescription) error {
 	if j.Outcome == "succeeded" {
 		return nil
 	}

@@ -14,5 +14,5 @@
 //   - Flags and output that steps share: step.go, time.go, sentences.go.
 //   - Documents: document*.go, cheque.go.
 //   - Reading and verifying the books: lookup.go, statement*.go, verify.go.
-//   - The audit log: audit*.go.
+//   - The audit log: audit.go.
 package ledger

@@ -238,11 +238,11 @@ func TestVerifierKeys(t *testing.T) {
 
 func TestVerifiedLedger(t *testing.T) {
 	t.Parallel()
-	good := verifiedLedger{Node: "node1", Findings: []string{}}
+	good := Verified{Node: "node1", Findings: []string{}}
 	if err := good.verify(); err != nil {
 		t.Errorf("without findings: got %v, want none", err)
 	}
-	bad := verifiedLedger{Node: "node1", Findings: []string{"account /account/a: \x1b[2J", "hold h"}}
+	bad := Verified{Node: "node1", Findings: []string{"account /account/a: \x1b[2J", "hold h"}}
 	err := bad.verify()
 	if err == nil || err.Error() != "the ledger on node1 failed verification: 2 findings" || cli.FailureOf(err).Status != cli.StatusRefused {
 		t.Errorf("with findings: got %v, want that there are 2, and status %d", err, cli.StatusRefused)

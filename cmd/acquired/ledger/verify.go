@@ -18,8 +18,8 @@ import (
 	"acquired/proto/fault"
 )
 
-// verifiedLedger is the output of "ledger verify": the result of a node recomputing its ledger from the journal.
-type verifiedLedger struct {
+// Verified is the output of "ledger verify": the result of a node recomputing its ledger from the journal.
+type Verified struct {
 	// Node is the id or address of the node that ran the check.
 	Node  string `json:"node"`
 	Index uint64 `json:"index"`
@@ -35,17 +35,18 @@ type verifiedLedger struct {
 	// Head is the last hash of the audit chain. Nodes with the same state have the same head.
 	Head string `json:"head"`
 
-	// archived is the position at which the audit archive ends, or nil if nothing was archived.
-	archived *pb.AuditPosition
+	// Archived is the position at which the audit archive ends, or nil if nothing was archived.
+	Archived *pb.AuditPosition `json:"-"`
 }
 
-func (v verifiedLedger) Table(w io.Writer) {
+// Table implements cli.Shape.
+func (v Verified) Table(w io.Writer) {
 	cli.Row(w, "node", v.Node)
 	cli.Row(w, "index", cli.Number(v.Index))
 	cli.Row(w, "journal entries", cli.Number(v.Entries), "order, times, closed periods, originating steps and running balances")
 	cli.Row(w, "audit lines", cli.Number(v.Lines), "the hash chain, and each command's entries")
-	if v.archived != nil {
-		cli.Row(w, "archived lines", cli.Number(v.archived.Lines), "not checked: run acquired audit verify")
+	if v.Archived != nil {
+		cli.Row(w, "archived lines", cli.Number(v.Archived.Lines), "not checked: run acquired audit verify")
 	}
 	cli.Row(w, "accounts", cli.Number(v.Accounts), "current and past counters, limits and open holds")
 	cli.Row(w, "holds", cli.Number(v.Holds), "amounts, states and expiry times")
@@ -60,7 +61,7 @@ func (v verifiedLedger) Table(w io.Writer) {
 }
 
 // verify returns an error if there are any findings.
-func (v verifiedLedger) verify() error {
+func (v Verified) verify() error {
 	if len(v.Findings) == 0 {
 		return nil
 	}
@@ -81,7 +82,7 @@ This can take a long time. --timeout applies only to connecting.`,
 		Example: "  acquired ledger verify node2",
 		Args:    cli.Arguments(0, 1, "at most NODE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var found verifiedLedger
+			var found Verified
 			err := g.Ask(cmd, func(ctx context.Context, c *client.Client) (cli.Shape, error) {
 				node, address, err := findNode(ctx, c, cli.Optional(args, 0))
 				if err != nil {
@@ -91,7 +92,7 @@ This can take a long time. --timeout applies only to connecting.`,
 				if address != "" {
 					ledger = pb.NewLedgerClient(c.Node(address))
 				}
-				found, err = verifyLedger(ctx, ledger, node, cmd.ErrOrStderr())
+				found, err = Verify(ctx, ledger, node, cmd.ErrOrStderr())
 				return found, err
 			})
 			if err != nil {
@@ -129,23 +130,23 @@ func findNode(ctx context.Context, c *client.Client, name string) (node, address
 	return "", "", cli.WithHint(fault.NotFound.New("node %q not found", name), "acquired cluster members")
 }
 
-// verifyLedger runs the verification and waits for it to finish, showing progress on out. node is the name to
+// Verify runs the verification and waits for it to finish, showing progress on out. node is the name to
 // report, and defaults to the address of the node that answers.
-func verifyLedger(ctx context.Context, ledger pb.LedgerClient, node string, out io.Writer) (verifiedLedger, error) {
+func Verify(ctx context.Context, ledger pb.LedgerClient, node string, out io.Writer) (Verified, error) {
 	var answering peer.Peer // known when the stream has ended
 	stream, err := ledger.Verify(ctx, &pb.VerifyRequest{}, grpc.Peer(&answering))
 	if err != nil {
-		return verifiedLedger{}, err
+		return Verified{}, err
 	}
 	last, err := followVerification(stream, out)
 	if err != nil {
-		return verifiedLedger{}, err
+		return Verified{}, err
 	}
 	if node == "" {
 		node = answering.Addr.String()
 	}
 	if !last.Done {
-		return verifiedLedger{}, fault.Unserved(fault.Definite, "%s closed the stream before verification finished", node)
+		return Verified{}, fault.Unserved(fault.Definite, "%s closed the stream before verification finished", node)
 	}
 	return describeVerification(node, last), nil
 }
@@ -175,8 +176,8 @@ func followVerification(stream grpc.ServerStreamingClient[pb.VerifyResponse], ou
 	}
 }
 
-func describeVerification(node string, v *pb.VerifyResponse) verifiedLedger {
-	return verifiedLedger{
+func describeVerification(node string, v *pb.VerifyResponse) Verified {
+	return Verified{
 		Node:      node,
 		Index:     v.Index,
 		Entries:   v.Entries,
@@ -187,6 +188,6 @@ func describeVerification(node string, v *pb.VerifyResponse) verifiedLedger {
 		Assets:    v.Assets,
 		Findings:  append([]string{}, v.Findings...), // [] in JSON if there are none
 		Head:      v.Head,
-		archived:  v.Archived,
+		Archived:  v.Archived,
 	}
 }

@@ -1,4 +1,4 @@
-package job
+package audit
 
 import (
 	"context"
@@ -13,17 +13,13 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/argtype"
+	"acquired/cmd/acquired/job"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
 // auditQueues has a queue for each resource that can be scanned, under the resource's name.
 const auditQueues = "/queue/audit"
-
-// AuditCommands are the verbs of "audit" that ask a provider to scan a resource.
-func AuditCommands(g *cli.Globals) []*cobra.Command {
-	return []*cobra.Command{askCommand(g), answersCommand(g)}
-}
 
 func askCommand(g *cli.Globals) *cobra.Command {
 	var once cli.RequestFlag
@@ -115,7 +111,7 @@ read it. Every read is recorded in the audit log.`,
 					run = p.Run
 					_, _ = cmd.OutOrStdout().Write(p.Data) // a closed pipe ends the program
 				}
-				// Only the Answers call is recorded in the audit log, and readParts skips that call if there are no
+				// Only the Answers call is recorded in the audit log, and job.ReadParts skips that call if there are no
 				// new parts. Call it once up front, so that even a read that is refused or finds nothing is recorded.
 				first, err := read(after)
 				if err != nil {
@@ -125,7 +121,7 @@ read it. Every read is recorded in the audit log.`,
 					got(p)
 					after = p.Number
 				}
-				j, err = readParts(ctx, c, args[0], after, wait, nil, read, got)
+				j, err = job.ReadParts(ctx, c, args[0], after, wait, nil, read, got)
 				all.State, all.Outcome = j.GetState(), j.GetOutcome()
 				return all, err
 			})
@@ -133,7 +129,7 @@ read it. Every read is recorded in the audit log.`,
 				return err
 			}
 			if j.State == "ended" {
-				return statusOf(j)
+				return job.StatusOf(j)
 			}
 			if g.Output == cli.FormatTable {
 				fmt.Fprintf(cmd.ErrOrStderr(), "The scan is %s. For later answers, add --after %d or --wait.\n", j.State, j.Parts)

@@ -1,4 +1,4 @@
-package ledger
+package audit
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"acquired/cmd/acquired/cluster/backup"
 	"acquired/cmd/acquired/internal/auditcopy"
 	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/ledger"
 	"acquired/proto/fault"
 )
 
@@ -34,7 +35,7 @@ func (v verifiedAudit) Table(w io.Writer) {
 	cli.Row(w, "head", cli.OrDash(v.Head))
 }
 
-func auditVerifyCommand(g *cli.Globals) *cobra.Command {
+func verifyCommand(g *cli.Globals) *cobra.Command {
 	var flags backup.DestinationFlags
 	var firstLine uint64
 	cmd := &cobra.Command{
@@ -84,14 +85,14 @@ the files, back to the first line or a signed checkpoint. That requires Read on 
 
 // verifyWithArchive verifies the cluster's ledger, and then checks that the archive's hash chain leads up to it.
 func verifyWithArchive(ctx context.Context, c *client.Client, location backup.Destination, progress io.Writer) (cli.Shape, error) {
-	live, err := verifyLedger(ctx, c.Ledger, "", progress)
+	live, err := ledger.Verify(ctx, c.Ledger, "", progress)
 	if err != nil {
 		return nil, err
 	}
 	if len(live.Findings) > 0 {
 		return nil, cli.WithHint(fault.Conflict.New("%s: %s", live.Node, live.Findings[0]), "acquired ledger verify %s", live.Node)
 	}
-	archive, err := backup.OpenAudit(ctx, c.Ledger, location, live.archived)
+	archive, err := backup.OpenAudit(ctx, c.Ledger, location, live.Archived)
 	if err != nil {
 		return nil, err
 	}

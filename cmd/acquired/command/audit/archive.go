@@ -1,4 +1,4 @@
-package ledger
+package audit
 
 import (
 	"context"
@@ -23,7 +23,7 @@ func (a archivedAudit) Table(w io.Writer) {
 	cli.Row(w, "Archived "+cli.Count(a.Lines, "audit line")+" in "+cli.Count(a.Files, "file"))
 }
 
-func auditArchiveCommand(g *cli.Globals) *cobra.Command {
+func archiveCommand(g *cli.Globals) *cobra.Command {
 	var flags backup.DestinationFlags
 	var until string
 	var force bool
@@ -89,7 +89,7 @@ func (p prunedAudit) Table(w io.Writer) {
 	}
 }
 
-func auditPruneCommand(g *cli.Globals) *cobra.Command {
+func pruneCommand(g *cli.Globals) *cobra.Command {
 	var flags backup.DestinationFlags
 	var until string
 	cmd := &cobra.Command{
