@@ -12,6 +12,7 @@ import (
 	"acquired/cmd/acquired/command/budget"
 	"acquired/cmd/acquired/command/invoice"
 	"acquired/cmd/acquired/command/price"
+	"acquired/cmd/acquired/command/queue"
 	"acquired/cmd/acquired/command/resource"
 	"acquired/cmd/acquired/command/role"
 	"acquired/cmd/acquired/internal/help"
@@ -68,6 +69,11 @@ var aliases = []alias{
 	{"usage plan put", "price put", price.PutCommand},
 	{"usage plan show", "price show", price.ShowCommand},
 	{"usage plan withdraw", "price withdraw", price.WithdrawCommand},
+
+	{"job create-queue", "queue create", queue.CreateCommand},
+	{"job queues", "queue list", queue.ListCommand},
+	{"job change-queue", "queue change", queue.ChangeCommand},
+	{"job remove-queue", "queue rm", queue.RemoveCommand},
 }
 
 // aliasNoun returns the builder of a noun whose verbs are all aliases.

@@ -20,6 +20,7 @@ import (
 	"acquired/cmd/acquired/command/claim"
 	"acquired/cmd/acquired/command/invoice"
 	"acquired/cmd/acquired/command/price"
+	"acquired/cmd/acquired/command/queue"
 	"acquired/cmd/acquired/command/resource"
 	"acquired/cmd/acquired/command/role"
 	"acquired/cmd/acquired/command/worker"
@@ -61,7 +62,7 @@ func nounBuilders() map[string]builder {
 		"drive":      driveNoun,
 		"identity":   access.IdentityCommand,
 		"invoice":    invoice.Command,
-		"job":        withSynonyms(job.Command, queueMoves),
+		"job":        job.Command,
 		"ledger":     ledgerNoun,
 		"login":      access.LoginCommand,
 		"logout":     access.LogoutCommand,
@@ -69,7 +70,7 @@ func nounBuilders() map[string]builder {
 		"permission": permission.Command,
 		"price":      price.Command,
 		"project":    project.Command,
-		"queue":      queueNoun,
+		"queue":      queue.Command,
 		"quota":      quota.Command,
 		"request":    request.Command,
 		"resource":   resource.Command,

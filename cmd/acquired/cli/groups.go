@@ -26,14 +26,3 @@ func groupByAudience(root *cobra.Command) {
 		}
 	}
 }
-
-// Rename moves a verb to another name, such as "quota set" for "claim limit", and updates its help.
-func Rename(cmd *cobra.Command, from, to string) *cobra.Command {
-	oldName, newName := cmd.Name(), to[strings.LastIndex(to, " ")+1:]
-	cmd.Use = newName + strings.TrimPrefix(cmd.Use, oldName)
-	if rest, ok := strings.CutPrefix(cmd.Long, oldName+" "); ok {
-		cmd.Long = newName + " " + rest
-	}
-	cmd.Example = strings.ReplaceAll(cmd.Example, "acquired "+from, "acquired "+to)
-	return cmd
-}

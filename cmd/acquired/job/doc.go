@@ -2,7 +2,7 @@
 //
 // # Files
 //
-//   - The noun and queues: job.go, queue_*.go.
+//   - The noun: job.go.
 //   - Submitting: submit.go, resubmit.go, script.go, sbatch.go, sbatch_variables.go, size.go.
 //   - Warnings and notes: warnings.go, too_large.go, notes.go.
 //   - Selecting and following jobs: names.go, select.go, cancel_filter.go, wait.go, logs.go, follow.go.

@@ -11,8 +11,8 @@ import (
 	"acquired/server/textfile"
 )
 
-// formatSize returns one word, such as "cores=4,memory=8GiB", or "" for nil.
-func formatSize(size *pb.JobSize) string {
+// FormatSize returns one word, such as "cores=4,memory=8GiB", or "" for nil.
+func FormatSize(size *pb.JobSize) string {
 	if size == nil {
 		return ""
 	}
@@ -26,8 +26,8 @@ func formatSize(size *pb.JobSize) string {
 	return text
 }
 
-// formatSeconds returns a duration that --time accepts, such as "1d2h" or "1m30s".
-func formatSeconds(seconds uint64) string {
+// FormatSeconds returns a duration that --time accepts, such as "1d2h" or "1m30s".
+func FormatSeconds(seconds uint64) string {
 	var text string
 	amounts := []uint64{seconds / 86400, seconds / 3600 % 24, seconds / 60 % 60, seconds % 60}
 	for i, suffix := range []string{"d", "h", "m", "s"} {
@@ -48,5 +48,5 @@ func formatElapsed(j *pb.JobDescription, now time.Time) string {
 	if j.StartedUnixNanos == 0 || end == 0 {
 		return ""
 	}
-	return formatSeconds(uint64(max(end-j.StartedUnixNanos, 0) / int64(time.Second)))
+	return FormatSeconds(uint64(max(end-j.StartedUnixNanos, 0) / int64(time.Second)))
 }

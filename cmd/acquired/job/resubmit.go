@@ -95,7 +95,7 @@ func resubmit(ctx context.Context, c *client.Client, chosen []*pb.JobDescription
 	if again := res.Jobs[0]; again.Existing {
 		return cli.Say(answer, "Nothing new was submitted: job %s already repeats %s with these limits", again.Id, what), nil
 	}
-	return cli.Say(answer, "%sIt runs %s again, for up to %s with %s", answer.line(), what, formatSeconds(spec.TimeLimitSeconds), formatSize(spec.Size)), nil
+	return cli.Say(answer, "%sIt runs %s again, for up to %s with %s", answer.line(), what, FormatSeconds(spec.TimeLimitSeconds), FormatSize(spec.Size)), nil
 }
 
 // originOf returns the one job or array that the chosen jobs belong to, and the numbers of those that are tasks.

@@ -45,7 +45,7 @@ func formatCPUTime(j *pb.JobDescription) string {
 	seconds := float64(micros) / 1e6
 	text := fmt.Sprintf("%.2fs", seconds)
 	if seconds >= 60 {
-		text = formatSeconds(uint64(math.Round(seconds)))
+		text = FormatSeconds(uint64(math.Round(seconds)))
 	}
 	if j.Tasks != nil {
 		return text + " in the busiest task"

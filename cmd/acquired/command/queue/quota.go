@@ -1,4 +1,4 @@
-package job
+package queue
 
 import (
 	"context"
@@ -22,7 +22,7 @@ With --count-cores and the other --count flags, running jobs count against the q
 (quota set). A job then needs a project. It is refused if it exceeds a quota on its own, and otherwise
 waits for room. In queue change, an empty value stops the counting.`
 
-// withCountingFlags adds the flags that create-queue and change-queue have for quotas.
+// withCountingFlags adds the flags that create and change have for quotas.
 func withCountingFlags(flags map[string]string) map[string]string {
 	maps.Copy(flags, map[string]string{
 		"count-cores":  "count the cores of running jobs against the quotas for this resource",

@@ -1,4 +1,4 @@
-package job
+package queue
 
 import (
 	"cmp"
@@ -15,6 +15,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/acl"
+	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/certificate"
 	"acquired/cmd/acquired/internal/permission"
 	pb "acquired/proto/acquired/v1"
@@ -66,7 +67,35 @@ func (q createdQueue) Table(w io.Writer) {
 	}
 }
 
-func createQueueCommand(g *cli.Globals) *cobra.Command {
+var createQueue = cli.Verb{
+	Method:   pb.Job_CreateQueue_FullMethodName,
+	Use:      "create PATH",
+	Short:    "Create a queue",
+	Everyday: true,
+	Long: `create creates a queue. Users submit jobs to it, and workers take them from it. If the path
+already exists, it becomes a queue and keeps its access rules.
+
+--price also creates what charging needs: the currency, a resource with the queue's name, its price plan,
+a pool for allocations and an account for the revenue. Either everything is created, or nothing.
+
+With --resource and --plan, jobs are charged by an existing plan instead. It can have a price per run,
+core-hour, GiB-hour of memory and GPU-hour: see "acquired price set". Jobs pay for
+the size that they request.` + countingHelp,
+	Example: "  acquired queue create batch --price '0.05 EUR per core-hour' --submitters member --worker-context worker.context --files DIR\n" +
+		"  acquired queue create /queue/short --resource /resource/cluster --plan basic --max-time 4h",
+	Flags: withCountingFlags(map[string]string{
+		"resource": "the resource whose plan has the prices (default: jobs are free)", "plan": "the price plan of --resource",
+		"free-failures": "do not charge for runs that exit with an error",
+		"audit":         "its jobs are audit scans, for \"audit ask\"",
+		"brokered":      brokeredHelp,
+	}),
+
+	ArgTypes:  argtype.Args{argtype.Queue},
+	FlagTypes: queueFlagTypes,
+}
+
+// CreateCommand returns "queue create".
+func CreateCommand(g *cli.Globals) *cobra.Command {
 	s := &queueSetup{queue: &pb.CreateQueueRequest{}}
 	var request cli.RequestFlag
 	cmd := createQueue.Fill(s.queue.ProtoReflect(), func(cmd *cobra.Command) error {

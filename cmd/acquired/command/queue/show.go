@@ -1,4 +1,4 @@
-package job
+package queue
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/job"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -25,8 +26,7 @@ type shownQueue struct {
 	workers []*pb.WorkerDescription
 }
 
-// ShowQueueCommand is "queue show".
-func ShowQueueCommand(g *cli.Globals) *cobra.Command {
+func showCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "show PATH",
 		Short:       "Show a queue's settings, its workers and how busy they are",
@@ -83,8 +83,8 @@ func (s shownQueue) Table(w io.Writer) {
 	}
 	cli.Row(w, "prices", prices)
 	cli.Row(w, "free failures", cli.YesNo(q.FreeFailures))
-	cli.Row(w, "max time", formatSeconds(q.MaxTimeSeconds))
-	cli.Row(w, "keeps jobs for", formatSeconds(q.KeepSeconds))
+	cli.Row(w, "max time", job.FormatSeconds(q.MaxTimeSeconds))
+	cli.Row(w, "keeps jobs for", job.FormatSeconds(q.KeepSeconds))
 	cli.Row(w, "quotas", cli.OrDash(describeCounting(q)))
 	if q.CountsHidden {
 		cli.Row(w, "jobs", "hidden, because you may not submit to this queue or read it")
@@ -98,7 +98,7 @@ func (s shownQueue) Table(w io.Writer) {
 	cli.Row(w)
 	cli.Row(w, "HOST", "JOBS", "IN USE", "SIZE", "DRAINED", "FAULT")
 	for _, worker := range s.workers {
-		cli.Row(w, cli.Printable(worker.Host), cli.Number(uint64(worker.Running)), cli.OrDash(formatSize(worker.InUse)), formatSize(worker.Size),
+		cli.Row(w, cli.Printable(worker.Host), cli.Number(uint64(worker.Running)), cli.OrDash(job.FormatSize(worker.InUse)), job.FormatSize(worker.Size),
 			cli.OrDash(cli.FormatTime(worker.DrainUnixNanos)), cli.OrDash(cli.Printable(worker.Fault)))
 	}
 }
