@@ -22,7 +22,7 @@ func listTypes(root *cobra.Command) string {
 			words = append(words, string(t))
 		}
 		cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
-			if t := argtype.OfFlag(cmd, flag); t != argtype.Text {
+			if t := argtype.OfFlag(flag); t != argtype.Text {
 				words = append(words, fmt.Sprintf("--%s=%s", flag.Name, t))
 			}
 		})
@@ -47,26 +47,5 @@ func TestTypesDoNotDependOnHelp(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, listTypes(root)); diff != "" {
 		t.Errorf("rewording the help changed these types:\n%s", diff)
-	}
-}
-
-// Another program can include our nouns, and there a name such as --project implies a type. This test also
-// finds a declaration that was forgotten.
-func TestTypesAreTheSameInOtherPrograms(t *testing.T) {
-	for _, build := range nounBuilders() {
-		ours := commandsFrom(cli.Noun("acquired", "", argtype.DeclaredOnly(buildNoun(cli.DefaultGlobals(), build))))
-		for i, cmd := range commandsFrom(cli.Noun("acquired", "", buildNoun(cli.DefaultGlobals(), build))) {
-			here, there := argtype.OfArgs(ours[i]), argtype.OfArgs(cmd)
-			for at := range there {
-				if here.At(at) != there.At(at) {
-					t.Errorf("%s: declare the type of argument %d, as %s or text", cmd.CommandPath(), at+1, there.At(at))
-				}
-			}
-			cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
-				if there := argtype.OfFlag(cmd, flag); argtype.OfFlag(ours[i], flag) != there {
-					t.Errorf("%s: declare the type of --%s, as %s or text", cmd.CommandPath(), flag.Name, there)
-				}
-			})
-		}
 	}
 }

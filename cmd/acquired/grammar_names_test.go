@@ -51,7 +51,7 @@ func TestGrammarFlagsHaveShortNames(t *testing.T) {
 			if match == nil || flag.Value.Type() == "bool" {
 				return
 			}
-			if got := cli.FlagDirectory(cmd, flag); got != "/" && got != "/"+match[1] {
+			if got := cli.FlagDirectory(flag); got != "/" && got != "/"+match[1] {
 				t.Errorf("%s --%s: names are looked for in %q, want /%s", cmd.CommandPath(), flag.Name, got, match[1])
 			}
 		})
@@ -63,7 +63,7 @@ func TestGrammarOtherFlagsAreLeftAlone(t *testing.T) {
 	described := regexp.MustCompile(`(?i)account|role|resource|project|queue|drive|folder|path|data|principal|member|user`)
 	for _, cmd := range commandsFrom(commandTree()) {
 		cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
-			directory := cli.FlagDirectory(cmd, flag)
+			directory := cli.FlagDirectory(flag)
 			if directory != "" && flag.Value.Type() != "bool" && !described.MatchString(flag.Name+" "+flag.Usage) {
 				t.Errorf("%s --%s is read as a name in %s, but its help is %q", cmd.CommandPath(), flag.Name, directory, flag.Usage)
 			}
@@ -77,7 +77,7 @@ func TestGrammarFlagsWithNamesHoldText(t *testing.T) {
 		cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
 			_, isList := flag.Value.(pflag.SliceValue)
 			isKnown := isList || slices.Contains([]string{"string", "stringToString", "bool"}, flag.Value.Type())
-			if cli.FlagDirectory(cmd, flag) != "" && !isKnown {
+			if cli.FlagDirectory(flag) != "" && !isKnown {
 				t.Errorf("%s --%s: short names are not replaced in a %s", cmd.CommandPath(), flag.Name, flag.Value.Type())
 			}
 		})

@@ -111,15 +111,15 @@ func TestGrammarDates(t *testing.T) {
 		if flag.Name == "month" {
 			checkFlagReads(t, cmd, flag, "January 2027", "2027-01")
 		}
-		if got := argtype.OfFlag(cmd, flag); flag.Name == "end" && got != argtype.InclusiveEnd {
+		if got := argtype.OfFlag(flag); flag.Name == "end" && got != argtype.InclusiveEnd {
 			t.Errorf("%s --end has the type %s: it includes its day in every verb", cmd.CommandPath(), got)
 		}
-		sentences, isTime := dateSentences[argtype.OfFlag(cmd, flag)]
+		sentences, isTime := dateSentences[argtype.OfFlag(flag)]
 		if !isTime && (flag.Value.Type() != "string" || !mentionsDate.MatchString(flag.Usage)) {
 			return
 		}
 		if !slices.ContainsFunc(sentences, func(s string) bool { return strings.Contains(flag.Usage, s) }) {
-			t.Errorf("%s --%s has the type %s: declare a time, and add its sentence of argtype/date_help.go", cmd.CommandPath(), flag.Name, argtype.OfFlag(cmd, flag))
+			t.Errorf("%s --%s has the type %s: declare a time, and add its sentence of argtype/date_help.go", cmd.CommandPath(), flag.Name, argtype.OfFlag(flag))
 		}
 		for typed, want := range map[string]string{
 			"2027-01-31": "2027-01-31", "31 Jan 2027": "2027-01-31", "1 March 2027": "2027-03-01", "+7d": "+7d",

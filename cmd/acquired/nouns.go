@@ -26,7 +26,6 @@ import (
 	"acquired/cmd/acquired/command/worker"
 	"acquired/cmd/acquired/drive"
 	"acquired/cmd/acquired/internal/acl"
-	"acquired/cmd/acquired/internal/argtype"
 	"acquired/cmd/acquired/internal/permission"
 	"acquired/cmd/acquired/internal/service"
 	"acquired/cmd/acquired/internal/user"
@@ -105,7 +104,7 @@ func buildNoun(g *cli.Globals, build builder) *cobra.Command {
 func nouns(g *cli.Globals) (all []*cobra.Command) {
 	builders := nounBuilders()
 	for _, name := range slices.Sorted(maps.Keys(builders)) {
-		all = append(all, argtype.DeclaredOnly(buildNoun(g, builders[name])))
+		all = append(all, buildNoun(g, builders[name]))
 	}
 	return all
 }
@@ -119,7 +118,7 @@ func nounsFor(g *cli.Globals, args []string) []*cobra.Command {
 	if len(words) == 0 || words[0] == "request" || builders[words[0]] == nil {
 		return nouns(g)
 	}
-	noun := argtype.DeclaredOnly(buildNoun(g, builders[words[0]]))
+	noun := buildNoun(g, builders[words[0]])
 	if !namesVerb(noun, words[1:]) {
 		return nouns(g)
 	}

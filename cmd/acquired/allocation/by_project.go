@@ -17,7 +17,7 @@ import (
 // acceptProjectForID lets a project's name stand for its allocation in the verbs that take an ID.
 func acceptProjectForID(g *cli.Globals, noun *cobra.Command) *cobra.Command {
 	for _, cmd := range noun.Commands() {
-		if argtype.DeclaredArgs(cmd).At(0) != argtype.AllocationID {
+		if argtype.OfArgs(cmd).At(0) != argtype.AllocationID {
 			continue
 		}
 		cmd.Long += "\n\nID can also be a project, if only one of its allocations has not ended. A number is always an ID."

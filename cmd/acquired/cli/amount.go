@@ -65,14 +65,14 @@ func rewriteAmounts(cmd *cobra.Command, args []string, rewrite func(string) stri
 		// String flags accept any text.
 		if list, ok := flag.Value.(rewrittenList); ok {
 			_ = list.Replace(Described(list.GetSlice(), inPair(rewrite)))
-		} else if isAmountFlag(cmd, flag) && !isPriceFlag(cmd, flag) {
+		} else if isAmountFlag(flag) && !isPriceFlag(flag) {
 			_ = flag.Value.Set(rewrite(flag.Value.String()))
 		}
 	})
 }
 
-func isPriceFlag(cmd *cobra.Command, flag *pflag.Flag) bool {
-	return argtype.OfFlag(cmd, flag) == argtype.Price
+func isPriceFlag(flag *pflag.Flag) bool {
+	return argtype.OfFlag(flag) == argtype.Price
 }
 
 // amountsOf returns the amounts in a command's arguments and flags, except prices.
@@ -127,7 +127,7 @@ func hintAmount(cmd *cobra.Command, args []string, err error) error {
 		return WithHint(err, "a point is read as a decimal point: write thousands without a separator, such as 250000")
 	}
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
-		if isPriceFlag(cmd, flag) && !strings.Contains(flag.Value.String(), " per ") {
+		if isPriceFlag(flag) && !strings.Contains(flag.Value.String(), " per ") {
 			amounts = append(amounts, flag.Value.String())
 		}
 	})

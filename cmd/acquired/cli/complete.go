@@ -20,7 +20,7 @@ const completeTimeout = 2 * time.Second
 // completeNames adds shell completion of the cluster's paths and assets to cmd and all its subcommands.
 func (g *Globals) completeNames(cmd *cobra.Command) {
 	fallback := cmd.ValidArgsFunction
-	if types := argtype.ArgsToComplete(cmd); len(types) > 0 {
+	if types := argtype.OfArgs(cmd); len(types) > 0 {
 		cmd.ValidArgsFunction = func(cmd *cobra.Command, given []string, prefix string) ([]string, cobra.ShellCompDirective) {
 			t := types.At(len(given))
 			isOmitted := t == argtype.Queue && omitsQueue(cmd)
@@ -34,7 +34,7 @@ func (g *Globals) completeNames(cmd *cobra.Command) {
 		}
 	}
 	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
-		if complete := g.completerOf(argtype.FlagToComplete(cmd, flag)); complete != nil {
+		if complete := g.completerOf(argtype.OfFlag(flag)); complete != nil {
 			_ = cmd.RegisterFlagCompletionFunc(flag.Name, complete) // an existing completion function is kept
 		}
 	})

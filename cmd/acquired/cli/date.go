@@ -32,7 +32,7 @@ func ParseTimeFlag(cmd *cobra.Command, name string, now time.Time) (int64, error
 	text := flag.Value.String()
 	nanos, err := ParseInstant(name, text, now)
 	if day, notDate := time.Parse(time.DateOnly, text); err == nil && notDate == nil {
-		nanos = instantOfDay(argtype.OfFlag(cmd, flag), day).UnixNano()
+		nanos = instantOfDay(argtype.OfFlag(flag), day).UnixNano()
 	}
 	return nanos, err
 }
@@ -42,7 +42,7 @@ func ParseTimeFlag(cmd *cobra.Command, name string, now time.Time) (int64, error
 func checkCutoffs(cmd *cobra.Command) (err error) {
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
 		day, notDate := time.Parse(time.DateOnly, flag.Value.String())
-		if notDate != nil || day.Day() == 1 || argtype.OfFlag(cmd, flag) != argtype.Cutoff {
+		if notDate != nil || day.Day() == 1 || argtype.OfFlag(flag) != argtype.Cutoff {
 			return
 		}
 		err = WithHint(Usage("--%s %s could mean the start or the end of that day", flag.Name, flag.Value),
@@ -53,8 +53,8 @@ func checkCutoffs(cmd *cobra.Command) (err error) {
 }
 
 // dateMeaning describes the instant that a day stands for in a flag. It returns "" if the flag takes no date.
-func dateMeaning(cmd *cobra.Command, flag *pflag.Flag, day time.Time) string {
-	t := argtype.OfFlag(cmd, flag)
+func dateMeaning(flag *pflag.Flag, day time.Time) string {
+	t := argtype.OfFlag(flag)
 	instant := instantOfDay(t, day).Format(time.RFC3339)
 	switch t {
 	case argtype.Time:
@@ -69,8 +69,8 @@ func dateMeaning(cmd *cobra.Command, flag *pflag.Flag, day time.Time) string {
 	return ""
 }
 
-func takesDate(cmd *cobra.Command, flag *pflag.Flag) bool {
-	return dateMeaning(cmd, flag, time.Time{}) != ""
+func takesDate(flag *pflag.Flag) bool {
+	return dateMeaning(flag, time.Time{}) != ""
 }
 
 const notedAnnotation = "acquired-date-noted"
@@ -83,9 +83,9 @@ func noteDates(cmd *cobra.Command) {
 	for _, flag := range flags {
 		day, err := time.Parse(time.DateOnly, flag.Value.String())
 		_, isNoted := flag.Annotations[notedAnnotation]
-		if err == nil && !isNoted && takesDate(cmd, flag) {
+		if err == nil && !isNoted && takesDate(flag) {
 			_ = cmd.Flags().SetAnnotation(flag.Name, notedAnnotation, nil) // the flag exists
-			fmt.Fprintf(cmd.ErrOrStderr(), "note: --%s %s means %s\n", flag.Name, flag.Value, dateMeaning(cmd, flag, day))
+			fmt.Fprintf(cmd.ErrOrStderr(), "note: --%s %s means %s\n", flag.Name, flag.Value, dateMeaning(flag, day))
 		}
 	}
 }

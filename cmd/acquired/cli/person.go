@@ -88,7 +88,7 @@ func (g *Globals) acceptPersonNames(cmd *cobra.Command) {
 
 func (g *Globals) findPeopleInFlags(cmd *cobra.Command) (err error) {
 	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
-		if err != nil || argtype.OfFlag(cmd, flag) != argtype.Principal || flag.Value.Type() != "string" {
+		if err != nil || argtype.OfFlag(flag) != argtype.Principal || flag.Value.Type() != "string" {
 			return
 		}
 		var found string

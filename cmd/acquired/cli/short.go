@@ -35,7 +35,7 @@ func replaceNames(cmd *cobra.Command, args []string, replace nameReplacer) {
 		args[i] = nameKinds[argumentType(cmd, args, i)].replaceIn(arg, replace)
 	}
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
-		kind := nameKinds[argtype.OfFlag(cmd, flag)]
+		kind := nameKinds[argtype.OfFlag(flag)]
 		if kind.directory == "" {
 			return
 		}

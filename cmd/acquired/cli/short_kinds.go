@@ -134,6 +134,6 @@ func ArgumentDirectory(cmd *cobra.Command, args []string, i int) string {
 }
 
 // FlagDirectory is ArgumentDirectory for a flag.
-func FlagDirectory(cmd *cobra.Command, flag *pflag.Flag) string {
-	return nameKinds[argtype.OfFlag(cmd, flag)].directory
+func FlagDirectory(flag *pflag.Flag) string {
+	return nameKinds[argtype.OfFlag(flag)].directory
 }

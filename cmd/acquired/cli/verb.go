@@ -55,8 +55,6 @@ type Verb struct {
 	Print       func(w io.Writer, answer proto.Message)
 	// JSONWith replaces JSON if the request has the named field. At most one may be set.
 	JSONWith map[string]string
-	// WholeSeconds has no effect: all tables and sentences show times to the second.
-	WholeSeconds bool
 	// Warning, if set, is called after a successful call, and returns a warning or "".
 	Warning func(ctx context.Context, c *client.Client, request, answer proto.Message) string
 	// MoreWarnings is like Warning, for any number of further warnings.

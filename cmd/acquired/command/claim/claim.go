@@ -73,7 +73,7 @@ func releaseCommand(g *cli.Globals) *cobra.Command {
 
 // withItems makes a command take resources after its other arguments.
 func withItems(cmd *cobra.Command, u *resource.Units, items *[]*pb.ClaimItem) *cobra.Command {
-	types := append(argtype.DeclaredArgs(cmd), argtype.Repeated(argtype.Resource))
+	types := append(argtype.OfArgs(cmd), argtype.Repeated(argtype.Resource))
 	argtype.Declare(cmd, types...)
 	return withMore(cmd, "RESOURCE[=AMOUNT]", maxItems, func(args []string) (err error) {
 		*items, err = u.ParseItems(args)

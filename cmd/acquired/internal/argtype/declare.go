@@ -8,10 +8,9 @@ import (
 )
 
 const (
-	annotation             = "acquired-type"
-	declaredOnlyAnnotation = "acquired-declared-only"
-	mayBeEmptyAnnotation   = "acquired-may-be-empty"
-	repeatedMark           = "..."
+	annotation           = "acquired-type"
+	mayBeEmptyAnnotation = "acquired-may-be-empty"
+	repeatedMark         = "..."
 )
 
 // Args has the types of a verb's arguments, in order.
@@ -73,15 +72,4 @@ func AllowEmpty(cmd *cobra.Command, names ...string) *cobra.Command {
 func MayBeEmpty(flag *pflag.Flag) bool {
 	_, ok := flag.Annotations[mayBeEmptyAnnotation]
 	return ok
-}
-
-// DeclaredOnly turns off the rules of implied.go for a command and those below it, so that all undeclared
-// arguments and flags are Text. It returns the command.
-func DeclaredOnly(cmd *cobra.Command) *cobra.Command {
-	annotate(cmd, declaredOnlyAnnotation, "true")
-	return cmd
-}
-
-func isDeclaredOnly(cmd *cobra.Command) bool {
-	return cmd != nil && (cmd.Annotations[declaredOnlyAnnotation] != "" || isDeclaredOnly(cmd.Parent()))
 }

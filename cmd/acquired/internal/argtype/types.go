@@ -7,7 +7,7 @@ package argtype
 type Type string
 
 // Text reaches the verb as it was typed. It needs no declaration, except before another argument, or
-// under one of the names in implied_names.go.
+// under a name that suggests another type, such as --role.
 const Text Type = "text"
 
 // Short names that expand within a fixed directory, without asking the cluster: physics becomes /project/physics.
