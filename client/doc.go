@@ -102,8 +102,8 @@
 //
 // # Compatibility
 //
-// Programs that use this package continue to build and work with later versions of it, and with
-// every version of the cluster that speaks acquired.v1. Config and the messages may gain
+// Programs that work with one release continue to build and work with the next, except as
+// CHANGELOG.md lists. Config and the messages may gain
 // fields, whose zero value means the old behaviour. So use field names in Config
 // literals. Client may gain fields and methods, and faults may gain kinds and details. The text
 // of messages may change, but not their kinds.
