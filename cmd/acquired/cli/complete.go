@@ -49,7 +49,7 @@ func (g *Globals) completerOf(t argtype.Type) cobra.CompletionFunc {
 	switch {
 	case t == argtype.Asset:
 		return g.completeAsset
-	case t == argtype.Path, t == argtype.Principal, t == argtype.UnresolvedPrincipal, isName && kind.syntax != afterKey:
+	case t == argtype.Path, t == argtype.Principal, isName && kind.syntax != afterKey:
 		return g.completePath
 	}
 	return nil

@@ -37,7 +37,7 @@ func ownKind(cmd *cobra.Command) (kind nameKind, flag string) {
 	switch kind = nameKinds[first]; {
 	case first == argtype.Text && cmd.Name() == "records":
 		return projectName, "--project="
-	case first == argtype.Principal, first == argtype.UnresolvedPrincipal:
+	case first == argtype.Principal:
 		return personName, ""
 	case kind.lookup == byLevels:
 		return projectName, ""

@@ -31,7 +31,7 @@ func TestTermsOf(t *testing.T) {
 func TestDocumentAbout(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
-		Document Document
+		document Document
 		want     string
 	}{
 		{Document{Type: "cheque", Cashed: "9.00", Terms: documentTerms{
@@ -53,8 +53,8 @@ func TestDocumentAbout(t *testing.T) {
 		}}, "10.01 USD for 9.10 EUR at 91/100, remainder 91/100"},
 	}
 	for _, test := range tests {
-		if got := test.Document.summary(); got != test.want {
-			t.Errorf("%s: got %q, want %q", test.Document.Type, got, test.want)
+		if got := test.document.summary(); got != test.want {
+			t.Errorf("%s: got %q, want %q", test.document.Type, got, test.want)
 		}
 	}
 }

@@ -189,9 +189,9 @@ func parseYAMLSteps(content []byte, name string) ([]*pb.Step, error) {
 // parseSingleDocument returns the root node of a YAML file, or nil if the file is empty. It rejects a second
 // document, which would otherwise be silently ignored.
 func parseSingleDocument(content []byte) (*yaml.Node, error) {
-	var Document, second yaml.Node
+	var document, second yaml.Node
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
-	switch err := decoder.Decode(&Document); {
+	switch err := decoder.Decode(&document); {
 	case errors.Is(err, io.EOF):
 		return nil, nil
 	case err != nil:
@@ -203,7 +203,7 @@ func parseSingleDocument(content []byte) (*yaml.Node, error) {
 	case !errors.Is(err, io.EOF):
 		return nil, cli.DescribeYAML(err)
 	}
-	return Document.Content[0], nil
+	return document.Content[0], nil
 }
 
 // decodeYAML decodes a YAML node into a message, by converting it to JSON.

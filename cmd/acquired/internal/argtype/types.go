@@ -56,8 +56,6 @@ const (
 	Path Type = "path"
 	// UnresolvedNode is completed like a Node.
 	UnresolvedNode Type = "unresolved-node"
-	// UnresolvedPrincipal is completed like a Principal.
-	UnresolvedPrincipal Type = "unresolved-principal"
 	// Pool is an account that funds allocations.
 	Pool Type = "pool"
 	// Asset is a code such as EUR.
