@@ -3,6 +3,7 @@ package main
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -26,6 +27,7 @@ import (
 	"acquired/cmd/acquired/command/worker"
 	"acquired/cmd/acquired/drive"
 	"acquired/cmd/acquired/internal/acl"
+	"acquired/cmd/acquired/internal/help"
 	"acquired/cmd/acquired/internal/permission"
 	"acquired/cmd/acquired/internal/service"
 	"acquired/cmd/acquired/internal/user"
@@ -125,7 +127,8 @@ func nounsFor(g *cli.Globals, args []string) []*cobra.Command {
 	return []*cobra.Command{noun}
 }
 
-// namesVerb reports whether the words after a command lead to one that has no subcommands.
+// namesVerb reports whether the words after a command lead to one that has no subcommands, or to the arguments of
+// a verb that also has subcommands, such as "ledger hold".
 func namesVerb(cmd *cobra.Command, words []string) bool {
 	if !cmd.HasSubCommands() {
 		return true
@@ -133,6 +136,9 @@ func namesVerb(cmd *cobra.Command, words []string) bool {
 	words = cli.SkipGlobalFlags(words)
 	if len(words) == 0 {
 		return false
+	}
+	if !help.IsNoun(cmd) && strings.HasPrefix(words[0], "/") { // a path is no mistyped command
+		return true
 	}
 	child := childNamed(cmd, words[0])
 	return child != nil && namesVerb(child, words[1:])

@@ -43,6 +43,7 @@ func TestOnlyTheNeededNounsAreBuilt(t *testing.T) {
 		"-v -- version":                       all,
 		"ledger -- balance":                   all,
 		"ledger hold account":                 all, // it suggests the noun account
+		"ledger hold /account/a /account/b 1": 1,
 		"help ledger":                         all,
 		"project balance":                     all, // it suggests allocation list
 		"project member invent":               all,
