@@ -49,3 +49,15 @@ func TestFingerprintsKeepTheirNames(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpOfAnAliasedNounListsItsVerbs(t *testing.T) {
+	for noun, verb := range map[string]string{"usage plan": "withdraw", "ledger invoice": "void"} {
+		var text strings.Builder
+		root := commandTree()
+		root.SetOut(&text)
+		root.SetArgs(strings.Fields(noun + " --help"))
+		if err := root.Execute(); err != nil || !strings.Contains(text.String(), "\n  "+verb+" ") {
+			t.Errorf("%s --help: got %v and this text, want it to list %s:\n%s", noun, err, verb, text.String())
+		}
+	}
+}

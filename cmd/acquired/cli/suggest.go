@@ -85,8 +85,9 @@ func hintAfterHelp(root *cobra.Command) {
 
 func describeVerbs(noun *cobra.Command) string {
 	var names []string
+	isAlias := help.PreferredName(noun) != "" // its verbs are aliases too
 	for _, verb := range noun.Commands() {
-		if verb.IsAvailableCommand() && help.PreferredName(verb) == "" {
+		if verb.IsAvailableCommand() && (isAlias || help.PreferredName(verb) == "") {
 			names = append(names, verb.Name())
 		}
 	}

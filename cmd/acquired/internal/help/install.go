@@ -66,6 +66,7 @@ func hideSynonyms(parent *cobra.Command) {
 	for _, cmd := range parent.Commands() {
 		if PreferredName(cmd) != "" {
 			cmd.Hidden = true
+			continue // the help of such a noun still lists its verbs
 		}
 		hideSynonyms(cmd)
 	}
