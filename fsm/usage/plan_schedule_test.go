@@ -73,6 +73,24 @@ func TestAReplacedPriceIsGone(t *testing.T) {
 	}
 }
 
+func TestAPriceThatTheNextVersionRepeatsIsNotWithdrawn(t *testing.T) {
+	t.Parallel()
+	e := funded(t)
+	withdraw := func(version uint32) error {
+		_, err := fsmtest.Do(e.Operator, usage.WithdrawPlan, &pb.WithdrawPlanRequest{Resource: store, Name: "basic", Version: version})
+		return err
+	}
+	dearCalls := e.schedule(storePlan("5", "1.20"), "04-01")
+	dearSpace := e.schedule(storePlan("5", "2"), "05-01")
+	wantFault(t, withdraw(dearCalls), fault.Conflict, "the price of calls would still apply from 2026-05-01T00:00:00Z: withdraw version 3 first")
+	for _, version := range []uint32{dearSpace, dearCalls} {
+		if err := withdraw(version); err != nil {
+			t.Errorf("withdraw version %d: %v", version, err)
+		}
+	}
+	e.verify()
+}
+
 func TestAVersionThatHasStartedIsNotReplaced(t *testing.T) {
 	t.Parallel()
 	e := withCluster(funded(t))

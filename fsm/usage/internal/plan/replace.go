@@ -42,6 +42,31 @@ func (versions Versions) Withdraw(tx *command.Tx, i int) error {
 	return versions.without(tx, first, i+1).storeFrom(tx, first)
 }
 
+// RepeatedByNext returns a metric whose price the version at an index changes, and the next version keeps. Every
+// version has all prices, so that change would take effect in spite of a withdrawal. It returns "" if there is none.
+func (versions Versions) RepeatedByNext(tx *command.Tx, i int) (metric string) {
+	if i+1 == len(versions) {
+		return ""
+	}
+	first := versions.firstSuperseded(tx, i, versions[i].From)
+	for _, m := range versions[i].Metrics {
+		for _, price := range m.Prices {
+			isChanged := first == 0 || !versions[first-1].hasPrice(&m, price)
+			if isChanged && versions[i+1].hasPrice(&m, price) {
+				return m.Name
+			}
+		}
+	}
+	return ""
+}
+
+// hasPrice reports whether the version has the price, for a metric of the same name and unit.
+func (v *Version) hasPrice(metric *Metric, price Price) bool {
+	return slices.ContainsFunc(v.Metrics, func(m Metric) bool {
+		return m.Name == metric.Name && m.Unit == metric.Unit && slices.Contains(m.Prices, price)
+	})
+}
+
 // without removes versions[first:end], which must not have started. The caller must store the result from first on.
 func (versions Versions) without(tx *command.Tx, first, end int) Versions {
 	if first == end {
