@@ -91,6 +91,24 @@ func TestAPriceThatTheNextVersionRepeatsIsNotWithdrawn(t *testing.T) {
 	e.verify()
 }
 
+// Format 9 kept a version that another with the same start had replaced.
+func TestAReplacedVersionDoesNotDecideAWithdrawal(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ replaced, inForce, refusal string }{{"5", "6", ""}, {"6", "5", "withdraw version 4 first"}} {
+		e := withCluster(estateAt(t, 9))
+		april := e.schedule(hpcPlan("5"), "04-01")
+		e.schedule(hpcPlan(test.replaced), "05-01")
+		e.schedule(hpcPlan(test.inForce), "05-01")
+		e.Upgrade()
+		_, err := fsmtest.Do(e.Operator, usage.WithdrawPlan, &pb.WithdrawPlanRequest{Resource: hpc, Name: "basic", Version: april})
+		if test.refusal != "" {
+			wantFault(t, err, fault.Conflict, test.refusal)
+		} else if err != nil {
+			t.Errorf("with %s from May: got %v, want no refusal", test.inForce, err)
+		}
+	}
+}
+
 func TestAVersionThatHasStartedIsNotReplaced(t *testing.T) {
 	t.Parallel()
 	e := withCluster(funded(t))

@@ -42,22 +42,27 @@ func (versions Versions) Withdraw(tx *command.Tx, i int) error {
 	return versions.without(tx, first, i+1).storeFrom(tx, first)
 }
 
-// RepeatedByNext returns a metric whose price the version at an index changes, and the next version keeps. Every
-// version has all prices, so that change would take effect in spite of a withdrawal. It returns "" if there is none.
-func (versions Versions) RepeatedByNext(tx *command.Tx, i int) (metric string) {
-	if i+1 == len(versions) {
-		return ""
+// RepeatedByNext looks for a metric whose price the version at an index changes, and the next version that applies
+// keeps. Every version has all prices, so that change would take effect in spite of a withdrawal. It returns a nil
+// version if there is no such metric.
+func (versions Versions) RepeatedByNext(tx *command.Tx, i int) (metric string, by *Version) {
+	next := i + 1
+	if next == len(versions) || versions.IsSuperseded(i) {
+		return "", nil
+	}
+	for versions.IsSuperseded(next) {
+		next++
 	}
 	first := versions.firstSuperseded(tx, i, versions[i].From)
 	for _, m := range versions[i].Metrics {
 		for _, price := range m.Prices {
 			isChanged := first == 0 || !versions[first-1].hasPrice(&m, price)
-			if isChanged && versions[i+1].hasPrice(&m, price) {
-				return m.Name
+			if isChanged && versions[next].hasPrice(&m, price) {
+				return m.Name, &versions[next]
 			}
 		}
 	}
-	return ""
+	return "", nil
 }
 
 // hasPrice reports whether the version has the price, for a metric of the same name and unit.
