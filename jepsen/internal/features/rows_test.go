@@ -43,7 +43,7 @@ func (r *row) count(s *site) (int, error) {
 var rows = []*row{
 	{name: "version", commands: "version", want: "platform"},
 	{name: "help", commands: "--help", want: "ledger"},
-	{name: "home page", page: "/", want: "lab"},
+	{name: "home page", page: "/", want: "/projects/lab"},
 
 	{name: "whoami", want: "mia", commands: "whoami", page: "/me",
 		api: call(pb.Identity_Whoami_FullMethodName, &pb.WhoamiRequest{})},
@@ -89,7 +89,7 @@ var rows = []*row{
 		api: call(pb.Project_Projects_FullMethodName, &pb.ProjectsRequest{Member: member})},
 	{name: "list members", want: "u000019", commands: "project member list lab",
 		api: call(pb.Project_Members_FullMethodName, &pb.ProjectMembersRequest{Project: lab})},
-	{name: "list allocations", want: "lab", commands: "allocation list lab", page: "/allocations/",
+	{name: "list allocations", want: "/lab", commands: "allocation list lab", page: "/allocations/",
 		api: call(pb.Allocation_List_FullMethodName, &pb.ListAllocationsRequest{Project: lab})},
 	{name: "list quotas", want: "vm", commands: "quota list lab",
 		api: call(pb.Claim_Limits_FullMethodName, &pb.LimitsRequest{Project: lab})},
@@ -163,6 +163,9 @@ func tokensUsed(s *site) (int, error) {
 	report, err := s.operator.Usage.Report(s.ctx, &pb.UsageReportRequest{Project: lab, Resource: service, By: []string{"resource"}})
 	if err != nil {
 		return 0, err
+	}
+	if len(report.Rows) == 0 { // a new month has begun
+		return 0, nil
 	}
 	return strconv.Atoi(report.Rows[0].Amount)
 }
