@@ -85,6 +85,11 @@ func TestNewClusterWaitsForItsFormat(t *testing.T) {
 		if err != nil || status.Format != system.Format {
 			t.Fatalf("got format %d and %v, want %d", status.GetFormat(), err, system.Format)
 		}
+		// The leader has reached the lost node, but the node that reports the status may still be reconnecting.
+		waitFor(t, c, func(s *pb.StatusResponse) bool {
+			status = s
+			return !slices.ContainsFunc(s.Nodes, func(node *pb.NodeStatus) bool { return node.Version == "" })
+		})
 		for _, node := range status.Nodes {
 			if node.Supports != system.Format {
 				t.Errorf("%s supports format %d, want %d", node.Id, node.Supports, system.Format)
