@@ -86,7 +86,8 @@ func withItems(cmd *cobra.Command, u *resource.Units, items *[]*pb.ClaimItem) *c
 func withMore(cmd *cobra.Command, name string, most int, fill func(args []string) error) *cobra.Command {
 	verb, flags, _ := strings.Cut(cmd.Use, " --")
 	verb += " " + name + "..."
-	if cmd.Use = verb; flags != "" {
+	cmd.Use = verb
+	if flags != "" {
 		cmd.Use += " --" + flags
 	}
 	_, names, _ := strings.Cut(verb, " ")
