@@ -24,7 +24,7 @@ import (
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/pki"
+	"acquired/server/transport/pki"
 )
 
 // A network holds servers that speak the API, and know nothing of what it means:

@@ -11,7 +11,7 @@ import (
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/pki"
+	"acquired/server/transport/pki"
 )
 
 // An operator's Config, complete and right.

@@ -11,18 +11,18 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/audit"
-	"acquired/fsm/calendar"
+	"acquired/fsm/billing"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
 	"acquired/fsm/notify"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/request"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -98,7 +98,7 @@ func TestAuditLinesHaveValuesBeforeAndAfter(t *testing.T) {
 		if days > 0 {
 			plan.FromUnixNanos = calendar.NextDay(c.Position().Time) + days*calendar.Day
 		}
-		fsmtest.Must(c.Operator, usage.PutPlan, &pb.PutPlanRequest{Plan: plan})
+		fsmtest.Must(c.Operator, billing.PutPlan, &pb.PutPlanRequest{Plan: plan})
 	}
 	putPlan("0.5", 0)
 	want("add plan basic*price of calls in USD 0.5")
@@ -106,7 +106,7 @@ func TestAuditLinesHaveValuesBeforeAndAfter(t *testing.T) {
 	want("change plan basic from * of /resource/api: price of calls in USD 0.5 -> 7.77")
 	putPlan("2", 20) // it renumbers the later version
 	want("USD 0.5 -> 2")
-	fsmtest.Must(c.Operator, usage.CorrectPrice, &pb.CorrectPriceRequest{Resource: "/resource/api", Name: "basic", Metric: "calls", Price: "0.4", Reason: "typo"})
+	fsmtest.Must(c.Operator, billing.CorrectPrice, &pb.CorrectPriceRequest{Resource: "/resource/api", Name: "basic", Metric: "calls", Price: "0.4", Reason: "typo"})
 	want("USD 0.5 -> 0.4")
 	for _, total := range []string{"10", "20"} {
 		fsmtest.Must(c.Operator, claim.SetLimit, &pb.SetLimitRequest{Project: "/project/p", Resource: "/resource/api", Total: total})
@@ -117,7 +117,7 @@ func TestAuditLinesHaveValuesBeforeAndAfter(t *testing.T) {
 	}
 	want("accounts /account/a -> /account/b")
 	for _, amount := range []string{"5", "6"} {
-		fsmtest.Must(c.Operator, usage.SetMemberCap, &pb.SetMemberCapRequest{Project: "/project/p", Member: "/user/rosa", Amount: amount, Asset: "USD"})
+		fsmtest.Must(c.Operator, billing.SetMemberCap, &pb.SetMemberCapRequest{Project: "/project/p", Member: "/user/rosa", Amount: amount, Asset: "USD"})
 	}
 	want("change member cap /user/rosa of /project/p: cap 5.00 -> 6.00")
 	fsmtest.Must(c.Operator, ledger.ChangeAccount, &pb.ChangeAccountRequest{Path: "/account/a", Overdraft: new("30")})
@@ -298,8 +298,8 @@ func TestAReaderOfARelatedNodeGetsNoSummary(t *testing.T) {
 	c := newAuditedCentre(t)
 	clerk := c.Principal("/user/clerk", "/role/clerk")
 	c.Clause("/user/rosa", command.Read, "/role/clerk")
-	fsmtest.Must(c.Operator, usage.SetMemberCap, &pb.SetMemberCapRequest{Project: "/project/p", Member: "/user/rosa", Amount: "5", Asset: "USD"})
-	isCap := func(l *pb.AuditLine) bool { return l.Command == usage.SetMemberCap.Name }
+	fsmtest.Must(c.Operator, billing.SetMemberCap, &pb.SetMemberCapRequest{Project: "/project/p", Member: "/user/rosa", Amount: "5", Asset: "USD"})
+	isCap := func(l *pb.AuditLine) bool { return l.Command == billing.SetMemberCap.Name }
 	for by, want := range map[*fsmtest.Client]bool{c.auditor: true, clerk: false} {
 		if got := slices.ContainsFunc(auditOf(t, by, &pb.AuditRequest{Account: "/user/rosa"}), isCap); got != want {
 			t.Errorf("a search for the member finds her cap: got %v, want %v", got, want)

@@ -10,16 +10,16 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/audit"
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
+	"acquired/fsm/history"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/history"
-	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -236,7 +236,7 @@ func TestWhatEndsByItselfHasValuesBeforeAndAfter(t *testing.T) {
 	now := c.Position().Time
 	c.Principal("/user/guest")
 	fsmtest.Must(c.Operator, project.AddMember, &pb.AddMemberRequest{Project: "/project/p", Principal: "/user/guest", EndUnixNanos: now + calendar.Day})
-	fsmtest.Must(c.Operator, usage.GrantAllocation, &pb.GrantAllocationRequest{
+	fsmtest.Must(c.Operator, billing.GrantAllocation, &pb.GrantAllocationRequest{
 		Project: "/project/p", Amount: "10", Source: "/account/a", Renew: "month", EndUnixNanos: now + 365*calendar.Day,
 	})
 	c.Wait(32 * calendar.Day)

@@ -9,11 +9,11 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/budget"
-	"acquired/fsm/internal/userlimit"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/userlimit"
+	"acquired/fsm/core/worklimit"
 	"acquired/fsm/tree"
 	"acquired/proto/fault"
 )
@@ -56,15 +56,15 @@ func decideWithinBudget(tx *command.Tx, d *command.Definition, req proto.Message
 	limit := ordinaryBudget(tx.Format, req)
 	switch {
 	case tx.Caller.Principal == command.System:
-		limit = budget.Unlimited
+		limit = worklimit.Unlimited
 	case tx.Caller.Operator:
-		limit = budget.AdminCommand
+		limit = worklimit.AdminCommand
 	}
 	finished := runWithLimit(limit)
 	// Higher limits are looked up only after an interruption, so that ordinary commands do not pay for
 	// the lookup.
-	if !finished && limit < budget.AdminCommand && administersRoot(tx, &tx.Caller, tx.Time) {
-		limit = budget.AdminCommand
+	if !finished && limit < worklimit.AdminCommand && administersRoot(tx, &tx.Caller, tx.Time) {
+		limit = worklimit.AdminCommand
 		finished = runWithLimit(limit)
 	}
 	if !finished && tx.Format >= userlimit.WorkFormat {
@@ -184,16 +184,16 @@ func runQueryWithinBudget(v *command.Reading, d *command.Definition, req proto.M
 	runWithLimit := func(limit int64) bool {
 		return kv.MeterOf(v.View).Within(limit, func() { res, err = runQuery(v, d, req) })
 	}
-	limit := int64(budget.Query)
+	limit := int64(worklimit.Query)
 	switch {
 	case d.Exhaustive:
-		limit = budget.Verification
+		limit = worklimit.Verification
 	case isOperator:
-		limit = budget.AdminQuery
+		limit = worklimit.AdminQuery
 	}
 	finished := runWithLimit(limit)
-	if !finished && limit == budget.Query && administersRoot(v, &v.Caller, v.Time) {
-		limit = budget.AdminQuery
+	if !finished && limit == worklimit.Query && administersRoot(v, &v.Caller, v.Time) {
+		limit = worklimit.AdminQuery
 		finished = runWithLimit(limit)
 	}
 	if !finished && d.Exhaustive {

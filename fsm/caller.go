@@ -1,13 +1,12 @@
 package fsm
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/logged"
+	"acquired/fsm/core/command"
 	statev1 "acquired/proto/acquired/state/v1"
 )
 
 // CallerOf decodes the caller of a command in the log.
-func CallerOf(c *statev1.Caller) command.Caller { return logged.Caller(c) }
+func CallerOf(c *statev1.Caller) command.Caller { return command.LoggedCaller(c) }
 
 // EncodeCaller is the inverse of CallerOf.
 func EncodeCaller(caller *command.Caller) *statev1.Caller {

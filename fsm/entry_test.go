@@ -10,9 +10,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"

@@ -7,10 +7,10 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"acquired/fsm"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	"acquired/proto/fault"
 )
 

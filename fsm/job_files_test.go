@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"acquired/fsm/bucket"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"acquired/fsm/bucket"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	"acquired/fsm/notify"

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/identity"
-	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"
 )

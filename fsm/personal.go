@@ -1,10 +1,10 @@
 package fsm
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/erasure"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/personal"
+	"acquired/fsm/erasure"
 )
 
 func init() {

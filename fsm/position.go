@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // schema lists the machine's own tables, which hold its position and the stored answers. The state hash

@@ -7,17 +7,17 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"acquired/fsm/billing"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/request"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -119,7 +119,7 @@ func (s *site) checkProjects() {
 		s.same("resources that "+p.path+" pays for", got, want)
 		s.View(func(v *command.Reading) {
 			budget := &project.Payer{Most: money.Amount{Lo: 1}}
-			if p.paysFor == nil && usage.Left(v, path.Path(p.path), budget, v.Time).IsZero() {
+			if p.paysFor == nil && billing.Left(v, path.Path(p.path), budget, v.Time).IsZero() {
 				s.violated("%s never had a payer, and has spent some of its budget", p.path)
 			}
 		})
@@ -221,7 +221,7 @@ func (s *site) checkClaims() {
 func (s *site) listBills() map[string]*pb.UsageBill {
 	shown := make(map[string]*pb.UsageBill)
 	for req := (&pb.UsageBillsRequest{Limit: 7}); ; {
-		res := siteAsk(s, s.Operator, usage.Bills, req)
+		res := siteAsk(s, s.Operator, billing.Bills, req)
 		for _, b := range res.GetBills() {
 			if shown[b.Plan] != nil {
 				s.violated("bill %s is listed twice", b.Plan)
@@ -250,7 +250,7 @@ func (s *site) checkBills() {
 	for _, user := range s.users() {
 		var seen []string
 		for _, p := range []string{"/project/a", "/project/b"} {
-			res, _ := fsmtest.Ask(s.as(user), usage.Bills, &pb.UsageBillsRequest{Project: p}) // refused if there are none to see
+			res, _ := fsmtest.Ask(s.as(user), billing.Bills, &pb.UsageBillsRequest{Project: p}) // refused if there are none to see
 			seen = append(seen, mapped(res.GetBills(), (*pb.UsageBill).GetPlan)...)
 		}
 		reads := func(b *siteRecord) bool {
@@ -258,7 +258,7 @@ func (s *site) checkBills() {
 		}
 		s.same("bills that "+user.path+" sees", seen, idsWhere(s.bills, reads))
 		for _, r := range s.below("/resource") {
-			res, _ := fsmtest.Ask(s.as(user), usage.Report, &pb.UsageReportRequest{Resource: r.path, By: []string{"plan"}})
+			res, _ := fsmtest.Ask(s.as(user), billing.Report, &pb.UsageReportRequest{Resource: r.path, By: []string{"plan"}})
 			s.same("usage that "+user.path+" sees", mapped(res.GetRows(), (*pb.UsageRow).GetPlan),
 				idsWhere(s.bills, func(b *siteRecord) bool { return b.resource == r && reads(b) }))
 		}

@@ -11,17 +11,17 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/acl"
+	"acquired/fsm/billing"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/request"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 )
@@ -313,7 +313,7 @@ func (s *site) removeProject() {
 // putPlan adds a plan in which a call costs 1.00, and so does each run of a job.
 func (s *site) putPlan(resource, name string) {
 	prices := []*pb.UsagePrice{{Asset: "USD", Amount: "1"}}
-	fsmtest.Must(s.Operator, usage.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+	fsmtest.Must(s.Operator, billing.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
 		Resource: resource, Name: name, WithoutPrice: "free", Revenue: []string{"/account/revenue"}, Metrics: []*pb.UsageMetric{
 			{Name: "calls", Function: "sum", Prices: prices}, {Name: "start", Function: "sum", Prices: prices}, {Name: "machines", Function: "gauge"},
 		},
@@ -489,7 +489,7 @@ func (s *site) setQuota() {
 
 func (s *site) record(b *siteRecord, calls, machines string) {
 	now := s.Position().Time / 1e6 * 1e6
-	res := fsmtest.Must(s.Operator, usage.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{{
+	res := fsmtest.Must(s.Operator, billing.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{{
 		Id: s.newID(), Project: b.project.path, Resource: b.resource.path, Plan: b.id, Instance: "i", StartUnixNanos: now, EndUnixNanos: now,
 		Measures: []*pb.UsageMeasure{{Name: "calls", Quantity: calls}, {Name: "machines", Quantity: machines}},
 	}}})
@@ -519,7 +519,7 @@ func (s *site) stopUsage() {
 			fsmtest.Must(s.Operator, ledger.ChangeAccount, &pb.ChangeAccountRequest{Path: "/account/empty", Overdraft: &amount})
 		}
 		overdraft(ledger.Unlimited)
-		fsmtest.Must(s.Operator, usage.Settle, &pb.SettleUsageRequest{Project: p.path})
+		fsmtest.Must(s.Operator, billing.Settle, &pb.SettleUsageRequest{Project: p.path})
 		if res, _ := fsmtest.Ask(s.Operator, ledger.Balance, &pb.BalanceRequest{Path: "/account/empty"}); strings.HasPrefix(res.Balance, "-") {
 			fsmtest.Must(s.Operator, ledger.Transfer, &pb.TransferRequest{Transfers: []*pb.Transfer{
 				{Id: s.newID(), Debit: "/account/bank", Credit: "/account/empty", Amount: res.Balance[1:]},

@@ -8,7 +8,7 @@ import (
 	"acquired/fsm"
 	"acquired/fsm/acl"
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
 	"acquired/fsm/system"

@@ -6,16 +6,16 @@ import (
 	"testing"
 
 	"acquired/fsm/acl"
+	"acquired/fsm/billing"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	"acquired/fsm/job"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -134,11 +134,11 @@ func TestResourceWithFailedRecordsStays(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, system.Format)
 	fsmtest.Must(l.Operator, claim.PutResource, &pb.PutResourceRequest{Path: "/resource/cores"})
-	fsmtest.Must(l.Operator, usage.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{used("a", "none", 1e6, "calls", "1")}})
+	fsmtest.Must(l.Operator, billing.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{used("a", "none", 1e6, "calls", "1")}})
 	remove := &pb.RemoveResourceRequest{Path: "/resource/cores"}
 	_, err := fsmtest.Do(l.Operator, claim.RemoveResource, remove)
 	l.want(err, fault.Conflict, "has 1 failed usage records")
-	fsmtest.Must(l.Operator, usage.Discard, &pb.DiscardUsageRequest{Resource: "/resource/cores", Source: "provider", Ids: []string{"a"}, Reason: "test"})
+	fsmtest.Must(l.Operator, billing.Discard, &pb.DiscardUsageRequest{Resource: "/resource/cores", Source: "provider", Ids: []string{"a"}, Reason: "test"})
 	fsmtest.Must(l.Operator, claim.RemoveResource, remove)
 }
 

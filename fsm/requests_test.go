@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"acquired/fsm"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
 	"acquired/fsm/system"

@@ -1,8 +1,8 @@
 package fsm
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/migration"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/migration"
 	"acquired/fsm/source"
 	"acquired/fsm/system"
 )

@@ -14,24 +14,24 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/acl"
+	"acquired/fsm/billing"
 	"acquired/fsm/bucket"
-	"acquired/fsm/calendar"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/drive"
+	"acquired/fsm/erasure"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/erasure"
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
 	"acquired/fsm/notify"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/request"
 	"acquired/fsm/source"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 )
@@ -542,12 +542,12 @@ func (c *centre) upload() {
 }
 
 func (c *centre) grantAllocation() {
-	res := fsmtest.Must(c.Operator, usage.GrantAllocation, &pb.GrantAllocationRequest{
+	res := fsmtest.Must(c.Operator, billing.GrantAllocation, &pb.GrantAllocationRequest{
 		Project: centreProject, Amount: "1", Source: "/account/bank", EndUnixNanos: c.Position().Time + 300*calendar.Day,
 	})
 	c.usedNumber("allocation", res.Allocation.Id)
 	c.View(func(v *command.Reading) {
-		all := query(v, usage.Allocations, &pb.ListAllocationsRequest{}).GetAllocations()
+		all := query(v, billing.Allocations, &pb.ListAllocationsRequest{}).GetAllocations()
 		if len(all) == 0 || all[len(all)-1].Id != res.Allocation.Id {
 			c.violated("the list of allocations does not end with %s", res.Allocation.Id)
 		}
@@ -560,7 +560,7 @@ func (c *centre) announcePrice() {
 		Resource: "/resource/cores", Name: "basic", WithoutPrice: "free", Revenue: []string{"/account/revenue"},
 		Metrics: []*pb.UsageMetric{{Name: "core", Function: "sum", Prices: []*pb.UsagePrice{{Asset: "USD", Amount: strconv.Itoa(c.ids)}}}},
 	}
-	if res, ok := attempt(c, c.Operator, usage.PutPlan, &pb.PutPlanRequest{Plan: plan}); ok {
+	if res, ok := attempt(c, c.Operator, billing.PutPlan, &pb.PutPlanRequest{Plan: plan}); ok {
 		c.used("plan version", command.ID{Index: uint64(res.Version)})
 	}
 }

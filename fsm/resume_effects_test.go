@@ -3,13 +3,13 @@ package fsm_test
 import (
 	"slices"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
 	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
 	"acquired/fsm/notify"
-	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 )
@@ -103,7 +103,7 @@ func (c *centre) deletesObject() (deletes bool) {
 const slurmResource, slurmConnector = "/resource/cores", "login/1"
 
 func (c *centre) connectSlurm() {
-	fsmtest.Must(c.Operator, usage.Allow, &pb.AllowRequest{Resource: slurmResource, Plan: "basic", Measure: "billing", Connector: slurmConnector, Cluster: "hpc"})
+	fsmtest.Must(c.Operator, billing.Allow, &pb.AllowRequest{Resource: slurmResource, Plan: "basic", Measure: "billing", Connector: slurmConnector, Cluster: "hpc"})
 }
 
 // cancelsSlurmJobs blocks a user as a connector of format 4 does, which cancels the jobs unless it reads a hold.
@@ -112,12 +112,12 @@ func (c *centre) cancelsSlurmJobs() (cancels bool) {
 	req := &pb.SaveAssociationsRequest{Resource: slurmResource, Connector: slurmConnector, Associations: []*pb.SavedAssociation{
 		{Account: "physics", User: "ada", Settings: []*pb.SavedSetting{{Name: "MaxSubmitJobs", Value: "-1"}}},
 	}}
-	c.View(func(v *command.Reading) { req = usage.HoldNewBlocks(v, req) })
+	c.View(func(v *command.Reading) { req = billing.HoldNewBlocks(v, req) })
 	if req != nil {
-		fsmtest.Must(c.Operator, usage.SaveAssociations, req)
+		fsmtest.Must(c.Operator, billing.SaveAssociations, req)
 	}
 	c.View(func(v *command.Reading) {
-		saved := query(v, usage.SavedAssociations, &pb.SavedAssociationsRequest{Resource: slurmResource}).Associations
+		saved := query(v, billing.SavedAssociations, &pb.SavedAssociationsRequest{Resource: slurmResource}).Associations
 		cancels = len(saved) == 0 || saved[0].Held == ""
 	})
 	return cancels

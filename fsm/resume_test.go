@@ -7,14 +7,14 @@ import (
 	"slices"
 	"testing"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/pause"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/internal/pause"
 	"acquired/fsm/job"
 	"acquired/fsm/notify/notifytest"
 	"acquired/fsm/system"
-	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -240,7 +240,7 @@ func TestRestoreDoesNotListClusterChangesAsDropped(t *testing.T) {
 func TestRestoreHoldsRepeatedWarning(t *testing.T) {
 	t.Parallel()
 	c := newResumeCentre(t, system.Format)
-	fsmtest.Must(c.Operator, usage.GrantAllocation, &pb.GrantAllocationRequest{
+	fsmtest.Must(c.Operator, billing.GrantAllocation, &pb.GrantAllocationRequest{
 		Project: centreProject, Amount: "1", Source: "/account/bank", EndUnixNanos: c.Position().Time + 300*calendar.Day,
 	})
 	backup := c.Save()

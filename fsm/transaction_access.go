@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
 )
 
 // A caller could use a transaction to grant itself a permission, use it, and roll everything back without leaving a

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/proto/fault"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/audit"
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
 	"acquired/fsm/tree"

@@ -8,9 +8,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm"
+	"acquired/fsm/billing"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/request"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -20,14 +20,14 @@ func TestTransactionAllowsAnUnfinishedStepOnlyAtItsEnd(t *testing.T) {
 	c := newTxCentre(t)
 	now := c.Position().Time
 	var records []*pb.UsageRecord
-	for i := range usage.MaxRecords + 1 {
+	for i := range billing.MaxRecords + 1 {
 		records = append(records, &pb.UsageRecord{
 			Source: "meter", Id: strconv.Itoa(i), Project: "/project/p0", Resource: "/resource/hpc", Plan: "missing", Instance: "one",
 			StartUnixNanos: now, EndUnixNanos: now, Measures: []*pb.UsageMeasure{{Name: "start", Quantity: "1"}},
 		})
 	}
-	fsmtest.Must(c.Operator, usage.Submit, &pb.SubmitUsageRequest{Records: records[:1]})
-	fsmtest.Must(c.Operator, usage.Submit, &pb.SubmitUsageRequest{Records: records[1:]})
+	fsmtest.Must(c.Operator, billing.Submit, &pb.SubmitUsageRequest{Records: records[:1]})
+	fsmtest.Must(c.Operator, billing.Submit, &pb.SubmitUsageRequest{Records: records[1:]})
 	retry := &pb.RetryUsageRequest{Resource: "/resource/hpc"}
 
 	_, err := fsmtest.Do(c.Operator, fsm.Transact, c.transaction(retry, createStep("/user/ada")))

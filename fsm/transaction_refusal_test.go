@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/anypb"
 
-	"acquired/fsm/internal/partial"
+	"acquired/fsm/core/command"
 	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 )
@@ -18,7 +18,7 @@ var (
 	continuationName = regexp.MustCompile(`cursor|next|more|contin|resum|remain|page|unfinished|incomplete|truncated`)
 )
 
-// TestTransactionsKnowEveryPartialResponse fails for a new field of a response that package partial ignores.
+// TestTransactionsKnowEveryPartialResponse fails for a new field of a response that command.OutcomeOf ignores.
 func TestTransactionsKnowEveryPartialResponse(t *testing.T) {
 	t.Parallel()
 	const continuedByCluster = "acquired.v1.CorrectPriceResponse.continues"
@@ -37,7 +37,7 @@ func TestTransactionsKnowEveryPartialResponse(t *testing.T) {
 			setToRefused(response, field)
 			answer, _ := anypb.New(response.Interface())
 			for _, res := range []proto.Message{response.Interface(), &pb.ApproveRequestResponse{Answer: answer}} {
-				got := partial.Of(system.Format, res)
+				got := command.OutcomeOf(system.Format, res)
 				if (got.Refusal != nil) != refuses || got.Unfinished != continues {
 					t.Errorf("%s in %T: got %+v, want a refusal: %t, unfinished: %t", field.FullName(), res, got, refuses, continues)
 				}

@@ -10,13 +10,13 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm"
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
 	"acquired/fsm/system"
-	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -154,7 +154,7 @@ func (c *txCentre) completionStep() proto.Message {
 
 func (c *txCentre) finishStep() *pb.FinishRequest {
 	measures := []*pb.SaleMeasure{{Name: "start", Quantity: "1"}}
-	reserved := fsmtest.Must(c.Operator, usage.Reserve, &statev1.ReserveSale{
+	reserved := fsmtest.Must(c.Operator, billing.Reserve, &statev1.ReserveSale{
 		Project: "/project/p0", Resource: "/resource/hpc", Plan: "basic", AtMost: measures, LifetimeSeconds: 60,
 		User: &statev1.Caller{Principal: "/user/clerk", Method: command.ByCertificate, IssuedUnixNanos: c.Position().Time},
 	})

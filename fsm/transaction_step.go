@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/anypb"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/proto/api"
 	"acquired/proto/fault"
 )

@@ -15,17 +15,17 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/acl"
-	"acquired/fsm/calendar"
+	"acquired/fsm/billing"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
-	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/notify"
 	"acquired/fsm/notify/notifytest"
 	"acquired/fsm/project"
-	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -55,7 +55,7 @@ func newTxCentre(t *testing.T) *txCentre {
 	fsmtest.Must(op, ledger.OpenAccount, &pb.OpenAccountRequest{Path: "/account/revenue", Asset: "USD"})
 	fsmtest.Must(op, project.Create, &pb.CreateProjectRequest{Path: "/project/p0", Manager: "/user/clerk"})
 	fsmtest.Must(op, claim.PutResource, &pb.PutResourceRequest{Path: "/resource/hpc"})
-	fsmtest.Must(op, usage.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+	fsmtest.Must(op, billing.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
 		Resource: "/resource/hpc", Name: "basic", WithoutPrice: "free", Revenue: []string{"/account/revenue"},
 		Metrics: []*pb.UsageMetric{{Name: "start", Function: "sum", Prices: []*pb.UsagePrice{{Asset: "USD", Amount: "1"}}}},
 	}})

@@ -3,7 +3,7 @@ package fsm
 import (
 	"fmt"
 
-	"acquired/fsm/kv"
+	"acquired/fsm/core/kv"
 )
 
 // VerifyIndexes checks that all indexes match their tables: see kv.Schema.VerifyIndexes. It also checks the number

@@ -6,8 +6,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"

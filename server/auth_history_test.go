@@ -8,7 +8,7 @@ import (
 )
 
 // historyAccess: no caller here has Audit, so only the operator is served. The tests of
-// fsm/internal/history say what Audit allows.
+// fsm/history say what Audit allows.
 func historyAccess() map[string]access {
 	const none = "/project/none"
 	ofNone := func(request proto.Message) access {

@@ -25,8 +25,8 @@ import (
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/pki"
 	"acquired/server/servertest"
+	"acquired/server/transport/pki"
 )
 
 // answer is a kind of fault, or none, and what its message says.
@@ -290,7 +290,7 @@ func claimAccess() map[string]access {
 	}
 }
 
-// usageAccess: as claimAccess. The tests of fsm/usage say who may do what.
+// usageAccess: as claimAccess. The tests of fsm/billing say who may do what.
 func usageAccess() map[string]access {
 	nothing := func(request proto.Message) access {
 		return access{request: fixed(request), granted: answer{fault.NotFound, "nothing at /"}}

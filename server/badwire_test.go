@@ -23,9 +23,9 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
-	"acquired/server/pki"
+	"acquired/server/auth/token"
 	"acquired/server/servertest"
-	"acquired/server/token"
+	"acquired/server/transport/pki"
 )
 
 // wire is a cluster as seen by somebody who does not use the Go client.

@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"acquired/proto/fault"
-	"acquired/server/gossip"
-	"acquired/server/internal/datadir"
-	"acquired/server/internal/store"
+	"acquired/server/store"
+	"acquired/server/store/datadir"
+	"acquired/server/store/gossip"
 )
 
 // Check returns an error if Start would refuse the configuration on this machine. It resolves host

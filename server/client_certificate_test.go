@@ -13,8 +13,8 @@ import (
 	"acquired/client"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/pki"
 	"acquired/server/servertest"
+	"acquired/server/transport/pki"
 )
 
 // withCertificate returns the configuration of a service whose certificate is valid for so long.

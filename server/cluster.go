@@ -4,14 +4,14 @@ import (
 	"context"
 	"sync"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/internal/call"
-	"acquired/server/internal/rpc"
-	"acquired/server/pki"
+	"acquired/server/rpc"
+	"acquired/server/transport/call"
+	"acquired/server/transport/pki"
 )
 
 // clusterService implements the Cluster gRPC service, through which operators inspect and administer the nodes.

@@ -13,8 +13,8 @@ import (
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/internal/call"
-	"acquired/server/internal/rpc"
+	"acquired/server/rpc"
+	"acquired/server/transport/call"
 )
 
 // snapshotChunk is the maximum number of snapshot bytes in one gRPC message.

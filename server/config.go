@@ -11,11 +11,11 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"acquired/proto/fault"
-	"acquired/server/internal/call"
-	"acquired/server/internal/store"
-	"acquired/server/password"
-	"acquired/server/pki"
-	"acquired/server/seal"
+	"acquired/server/auth/password"
+	"acquired/server/auth/seal"
+	"acquired/server/store"
+	"acquired/server/transport/call"
+	"acquired/server/transport/pki"
 )
 
 // Config configures a node. It is passed to Start.

@@ -9,8 +9,8 @@ import (
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/server"
-	"acquired/server/pki"
 	"acquired/server/servertest"
+	"acquired/server/transport/pki"
 )
 
 func TestAnAccessKeyIsNoConsoleSession(t *testing.T) {

@@ -30,8 +30,8 @@ import (
 	"acquired/proto/api"
 	"acquired/proto/fault"
 	"acquired/server"
-	"acquired/server/pki"
 	"acquired/server/servertest"
+	"acquired/server/transport/pki"
 )
 
 // volatile calls have another answer each time.

@@ -15,7 +15,7 @@ import (
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/internal/call"
+	"acquired/server/transport/call"
 )
 
 const (

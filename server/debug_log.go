@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"sync"
 
-	"acquired/server/internal/call"
+	"acquired/server/transport/call"
 )
 
 // maxRecentLog is the number of bytes of log output that a node keeps in memory.

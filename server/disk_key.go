@@ -1,8 +1,8 @@
 package server
 
 import (
-	"acquired/server/internal/atrest"
-	"acquired/server/internal/store"
+	"acquired/server/store"
+	"acquired/server/store/atrest"
 )
 
 // DiskKey encrypts the state and the log of one node. Create it with ParseDiskKey. A nil *DiskKey means

@@ -18,8 +18,8 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
-	"acquired/server/internal/atrest/atresttest"
 	"acquired/server/servertest"
+	"acquired/server/store/atrest/atresttest"
 )
 
 // TestStatesMoveBetweenDiskKeys lets each voter send its state to all other nodes, by restoring a backup.

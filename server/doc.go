@@ -1,4 +1,4 @@
-// Package server runs a node of a cluster. It assembles the packages under internal/, opens the
+// Package server runs a node of a cluster. It assembles the packages below it, opens the
 // listeners, and serves health, metrics and the calls that administer the cluster.
 //
 // [Start] builds a node from a [Config]. The node's store holds the Raft log and the replicated state, and its RPC

@@ -5,7 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

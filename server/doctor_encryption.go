@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"acquired/fsm/bucket"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	pb "acquired/proto/acquired/v1"
 )
 

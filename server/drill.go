@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"acquired/fsm"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/internal/rpc"
+	"acquired/server/rpc"
 )
 
 // This file implements drills. A drill is a rehearsal of a restore, on a cluster that must not affect the outside

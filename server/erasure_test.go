@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"acquired/client"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server"
 	"acquired/server/servertest"

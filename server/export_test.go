@@ -11,12 +11,12 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/source"
 	statev1 "acquired/proto/acquired/state/v1"
-	"acquired/server/internal/store"
-	"acquired/server/pki"
-	"acquired/server/token"
+	"acquired/server/auth/token"
+	"acquired/server/store"
+	"acquired/server/transport/pki"
 )
 
 // WhileBehind runs do while the node applies nothing that is committed.

@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"strconv"
 
-	"acquired/server/internal/call"
 	"acquired/server/rest"
+	"acquired/server/transport/call"
 )
 
 // requireCurrent is middleware that keeps clients from using a cluster that has been replaced. When a cluster that was

@@ -23,8 +23,8 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
-	"acquired/server/internal/store"
 	"acquired/server/servertest"
+	"acquired/server/store"
 )
 
 // slowSyncTime keeps writes in flight for some virtual time, so that a change of leader meets them.

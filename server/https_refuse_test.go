@@ -18,8 +18,8 @@ import (
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server"
-	"acquired/server/pki"
 	"acquired/server/servertest"
+	"acquired/server/transport/pki"
 )
 
 const payBody = `{"transfers":[{"id":"w1","debit":"/account/bank","credit":"/account/a","amount":"1.00"}]}`

@@ -14,8 +14,8 @@ import (
 
 	"acquired/proto/fault"
 	"acquired/server"
-	"acquired/server/pki"
 	"acquired/server/servertest"
+	"acquired/server/transport/pki"
 )
 
 // withHTTPS is an Options.Configure.

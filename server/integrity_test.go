@@ -16,13 +16,13 @@ import (
 
 	"acquired/client"
 	"acquired/fsm"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/kv"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
-	"acquired/server/engine"
 	"acquired/server/servertest"
+	"acquired/server/store/engine"
 )
 
 // ending is a node that ended itself.

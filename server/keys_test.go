@@ -16,7 +16,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
-	"acquired/server/seal"
+	"acquired/server/auth/seal"
 	"acquired/server/servertest"
 )
 

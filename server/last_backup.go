@@ -8,11 +8,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/internal/call"
+	"acquired/server/transport/call"
 )
 
 // This file tracks the cluster's newest complete backup, for metrics and `cluster doctor`. A point-in-time restore

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"acquired/fsm/kv"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/system"
-	"acquired/server/engine"
 	"acquired/server/servertest"
+	"acquired/server/store/engine"
 )
 
 // laterFormat is the record of the table system/format.

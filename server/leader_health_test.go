@@ -14,8 +14,8 @@ import (
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/internal/call"
 	"acquired/server/servertest"
+	"acquired/server/transport/call"
 )
 
 const (

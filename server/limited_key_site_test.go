@@ -12,9 +12,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
-	"acquired/cmd/acquired/access/universe"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server/servertest"
+	"acquired/server/shared/accessfile"
 )
 
 // keyOwner may do everything in a keySite.
@@ -44,7 +44,7 @@ func testKeySite(t *testing.T, test func(*testing.T, *keySite)) {
 		ok, ctx := succeeds(t), t.Context()
 		cluster := servertest.Start(t, servertest.Options{Nodes: 1, Configure: withHTTPS})
 		s := &keySite{t: t, cluster: cluster, operator: cluster.Operator(), rest: overHTTPS(t, cluster, "node1", nil)}
-		starter, err := universe.Starter().Changes()
+		starter, err := accessfile.Starter().Changes()
 		ok(starter, err)
 		cluster.Change(starter.Changes...)
 		cluster.Change(servertest.Apply(keyOwner, "/role/auditor"))

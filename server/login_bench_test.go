@@ -18,9 +18,9 @@ import (
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/server"
-	"acquired/server/password"
-	"acquired/server/pki"
+	"acquired/server/auth/password"
 	"acquired/server/servertest"
+	"acquired/server/transport/pki"
 )
 
 // fromAfar gives each connection another address to come from.

@@ -10,9 +10,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/usage"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server"
 )
@@ -37,7 +37,7 @@ func slowDown(t *testing.T, query *command.Definition, by time.Duration) <-chan 
 func TestQueryRunsAsLongAsItsCallerWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const whole, patience = server.DefaultTimeout + 10*time.Second, 4500 * time.Millisecond
-		runs := slowDown(t, usage.Report.Definition, whole)
+		runs := slowDown(t, billing.Report.Definition, whole)
 		wantRun := func(caller string, want time.Duration) {
 			t.Helper()
 			select {

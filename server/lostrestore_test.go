@@ -20,8 +20,8 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
-	"acquired/server/logstore"
 	"acquired/server/servertest"
+	"acquired/server/store/logstore"
 )
 
 // snapshotFilter loses the snapshots that pass rejects.

@@ -20,13 +20,13 @@ import (
 
 	"acquired/client"
 	"acquired/fsm"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
-	"acquired/server/pki"
 	"acquired/server/servertest"
+	"acquired/server/transport/pki"
 )
 
 // speakAs gives a connection to a node with a new certificate of another.

@@ -26,8 +26,8 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
+	elements "acquired/server/rpc"
 	"acquired/server/servertest"
-	elements "acquired/server/wire"
 )
 
 // many gives an encoded message with as many empty elements in a field as fit into a

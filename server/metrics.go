@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/procfs"
 
-	"acquired/server/internal/call"
+	"acquired/server/transport/call"
 )
 
 // newRegistry returns the metrics of the process, of its certificates and of all services.

@@ -7,15 +7,15 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	pb "acquired/proto/acquired/v1"
+	"acquired/proto/api"
 	"acquired/proto/fault"
 	"acquired/server/rest"
-	"acquired/server/wellknown"
 )
 
 // MonitoringRole lets its holders read the metrics of a node with Config.AuthenticateMonitoring.
-const MonitoringRole = wellknown.MonitoringRole
+const MonitoringRole = api.MonitoringRole
 
 // guardHealth wraps a health check so that it requires a valid credential, if AuthenticateMonitoring is set.
 func (n *Node) guardHealth(next http.HandlerFunc) http.HandlerFunc {

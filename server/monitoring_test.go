@@ -20,8 +20,8 @@ import (
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/server"
-	"acquired/server/pki"
 	"acquired/server/servertest"
+	"acquired/server/transport/pki"
 )
 
 func TestAuthenticateMonitoring(t *testing.T) {

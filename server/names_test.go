@@ -10,8 +10,8 @@ import (
 	"acquired/client"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/pki"
 	"acquired/server/servertest"
+	"acquired/server/transport/pki"
 )
 
 // TestBareNames: a name alone is a proof only in a demonstration, and only of

@@ -14,8 +14,8 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
+	"acquired/server/auth/token"
 	"acquired/server/servertest"
-	"acquired/server/token"
 )
 
 // TestNewProofsWhileCutOff: a node that is cut off says that it does not know who

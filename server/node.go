@@ -13,19 +13,19 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"acquired/server/internal/authn"
-	"acquired/server/internal/driveapi"
-	"acquired/server/internal/filestore"
-	"acquired/server/internal/ledgerapi"
-	"acquired/server/internal/mux"
-	"acquired/server/internal/oauthapi"
-	"acquired/server/internal/rpc"
-	"acquired/server/internal/secrets"
-	"acquired/server/internal/sourceapi"
-	"acquired/server/internal/store"
-	"acquired/server/internal/upkeep"
-	"acquired/server/release"
-	"acquired/server/sshlogin"
+	"acquired/server/api/driveapi"
+	"acquired/server/api/ledgerapi"
+	"acquired/server/api/oauthapi"
+	"acquired/server/api/sourceapi"
+	"acquired/server/auth/authn"
+	"acquired/server/auth/secrets"
+	"acquired/server/auth/sshlogin"
+	"acquired/server/files/filestore"
+	"acquired/server/files/upkeep"
+	"acquired/server/rpc"
+	"acquired/server/shared/release"
+	"acquired/server/store"
+	"acquired/server/transport/mux"
 )
 
 // Node is a running node.

@@ -5,8 +5,8 @@ import (
 	"io"
 
 	"acquired/proto/fault"
-	"acquired/server/internal/store"
-	"acquired/server/release"
+	"acquired/server/shared/release"
+	"acquired/server/store"
 )
 
 // DataDirReport describes the data directory that SnapshotDataDir has saved.

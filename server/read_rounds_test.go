@@ -13,8 +13,8 @@ import (
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/internal/call"
 	"acquired/server/servertest"
+	"acquired/server/transport/call"
 )
 
 // While the leader's responses are delayed, later reads ask again without waiting for them, up to a limit.

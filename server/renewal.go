@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"acquired/proto/fault"
-	"acquired/server/pki"
+	"acquired/server/transport/pki"
 )
 
 // This file replaces the certificates and gossip keys of a running node, and warns before a certificate expires.

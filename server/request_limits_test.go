@@ -22,8 +22,8 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
-	"acquired/server/pki"
 	"acquired/server/servertest"
+	"acquired/server/transport/pki"
 )
 
 // sendHTTP1 opens a connection to node1's HTTPS port and sends the start of a request.

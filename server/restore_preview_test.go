@@ -26,9 +26,9 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
-	"acquired/server/internal/atrest/atresttest"
-	"acquired/server/internal/datadir"
 	"acquired/server/servertest"
+	"acquired/server/store/atrest/atresttest"
+	"acquired/server/store/datadir"
 )
 
 func previewRestore(ctx context.Context, c *client.Client, node string, snapshot []byte, first *pb.SnapshotChunk) (*pb.RestoreSnapshotResponse, error) {

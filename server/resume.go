@@ -3,13 +3,13 @@ package server
 import (
 	"context"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/internal/call"
-	"acquired/server/internal/rpc"
-	"acquired/server/internal/store"
+	"acquired/server/rpc"
+	"acquired/server/store"
+	"acquired/server/transport/call"
 )
 
 // This file implements Resume, which an operator calls after a restore. It releases the work that the restore held

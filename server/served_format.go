@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/http"
 
-	"acquired/server/internal/call"
 	"acquired/server/rest"
+	"acquired/server/transport/call"
 )
 
 // anyFormatRoutes are the patterns of the HTTPS routes that work below system.OldestServedFormat. The REST API is

@@ -15,10 +15,10 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"acquired/fsm"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/drive"
 	"acquired/fsm/identity"
-	"acquired/fsm/kv"
 	"acquired/proto/api"
 )
 
@@ -108,12 +108,16 @@ func TestMethodsOfServices(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	internal, err := filepath.Glob("internal/*/*.go")
+	deeper, err := filepath.Glob("*/*/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	folders, err := filepath.Glob("*/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
 	written := make(map[string]bool) // "ledger.Document"
-	for _, name := range append(files, internal...) {
+	for _, name := range slices.Concat(files, deeper, folders) {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}

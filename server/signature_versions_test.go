@@ -12,8 +12,8 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
+	"acquired/server/auth/signature"
 	"acquired/server/servertest"
-	"acquired/server/signature"
 )
 
 // signedWithVersion returns a request as a service passes it on. A POST has its parameters in a form.

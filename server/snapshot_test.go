@@ -18,8 +18,8 @@ import (
 	"acquired/client"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/archive"
 	"acquired/server/servertest"
+	"acquired/server/store/archive"
 )
 
 // save takes a snapshot from the node.

@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"acquired/server/internal/identityapi"
-	"acquired/server/sshlogin"
+	"acquired/server/api/identityapi"
+	"acquired/server/auth/sshlogin"
 )
 
 func (c *Config) sshHostKey() (ssh.Signer, error) {

@@ -17,7 +17,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server/servertest"
-	"acquired/server/statement"
+	"acquired/server/shared/frontend/statement"
 )
 
 // withoutRanges refuses every range of months, as a node does if a project has too many lines for one.

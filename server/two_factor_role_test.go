@@ -23,7 +23,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
-	"acquired/server/password"
+	"acquired/server/auth/password"
 	"acquired/server/servertest"
 )
 

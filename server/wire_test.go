@@ -19,8 +19,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"acquired/server/pki"
 	"acquired/server/servertest"
+	"acquired/server/transport/pki"
 )
 
 // wireTo connects to a node as somebody who does not use the Go client: no

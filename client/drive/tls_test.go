@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"acquired/server/pki"
+	"acquired/server/transport/pki"
 )
 
 func TestEachConnectionGetsTheCA(t *testing.T) {

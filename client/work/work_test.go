@@ -16,8 +16,8 @@ import (
 	"acquired/client"
 	"acquired/client/work"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/joblosses"
 	"acquired/server/servertest"
+	"acquired/server/shared/frontend/advice"
 )
 
 const queue = "/queue/free"
@@ -232,7 +232,7 @@ func TestAnOversizedReportIsCut(t *testing.T) {
 			return nil
 		})()
 		j := s.await(s.submit(&pb.JobSpec{}), "ended")
-		losses := joblosses.Of(j)
+		losses := advice.JobLosses(j)
 		if j.Outcome != "succeeded" || j.Report.GetPeakMemoryBytes() != 5 || len(losses) != 16 || losses[15] != "[...]" {
 			t.Errorf("got %v, want a success with 15 notes and a mark", j)
 		}

@@ -5,19 +5,19 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"acquired/cmd/acquired/access"
-	quota "acquired/cmd/acquired/claim"
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/cli/help"
 	"acquired/cmd/acquired/command/account"
 	"acquired/cmd/acquired/command/budget"
+	"acquired/cmd/acquired/command/identity"
 	"acquired/cmd/acquired/command/invoice"
+	"acquired/cmd/acquired/command/ledger"
 	"acquired/cmd/acquired/command/price"
 	"acquired/cmd/acquired/command/queue"
+	"acquired/cmd/acquired/command/quota"
 	"acquired/cmd/acquired/command/resource"
 	"acquired/cmd/acquired/command/role"
-	"acquired/cmd/acquired/internal/help"
-	"acquired/cmd/acquired/ledger"
-	"acquired/cmd/acquired/usage"
+	"acquired/cmd/acquired/command/usage"
 )
 
 // An alias is another name of a command, such as "ledger open-account" for "account create". It runs like the
@@ -54,7 +54,7 @@ var aliases = []alias{
 	{"acl revoke", "role revoke", role.RevokeCommand},
 	{"identity apply-role", "role grant", role.GrantCommand},
 	{"identity drop-role", "role revoke", role.RevokeCommand},
-	{"identity whoami", "whoami", access.WhoamiCommand},
+	{"identity whoami", "whoami", identity.WhoamiCommand},
 
 	{"claim limit", "quota set", quota.SetCommand},
 	{"claim limits", "quota list", quota.ListCommand},

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/cli/help"
 )
 
 func TestAliasesAreTheirPreferredCommands(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/argtype"
+	"acquired/cmd/acquired/cli/argtype"
 )
 
 // A name such as --project suggests a type, so an argument or flag that has the name and no type was probably forgotten.

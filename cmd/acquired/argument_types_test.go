@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/argtype"
+	"acquired/cmd/acquired/cli/argtype"
 )
 
 // listTypes returns a line for each command that takes more than text.

@@ -10,7 +10,7 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/proto/api"
-	"acquired/server/correction"
+	"acquired/server/shared/frontend/correction"
 )
 
 // correctionsScript compares previews with results. Each of its checks names the command that the verb must send.

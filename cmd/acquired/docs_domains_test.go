@@ -13,7 +13,7 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/tree"
 	"acquired/jepsen/estate"
 )

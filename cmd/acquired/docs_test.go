@@ -21,7 +21,7 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/clitest"
-	"acquired/cmd/acquired/cluster"
+	"acquired/cmd/acquired/command/cluster"
 )
 
 const (
@@ -32,7 +32,7 @@ const (
 )
 
 // samples are the files that the documents name by their paths in the repository.
-var samples = []string{"cmd/acquired/books/swf/testdata/small.swf", "docs/examples/*", "client/python/*/*.py", "cmd/acquired/demo.sh"}
+var samples = []string{"cmd/acquired/command/ledger/swf/testdata/small.swf", "docs/examples/*", "client/python/*/*.py", "cmd/acquired/demo.sh"}
 
 // TestDocumentScripts runs the commands of the documents, with real agents.
 func TestDocumentScripts(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/cluster"
-	"acquired/server/pki"
+	"acquired/cmd/acquired/command/cluster"
 	"acquired/server/servertest"
+	"acquired/server/transport/pki"
 )
 
 // expiringCertificates is "expiring FOLDER DURATION": the certificates of all nodes of

@@ -13,7 +13,7 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/clitest"
-	"acquired/server/release"
+	"acquired/server/shared/release"
 )
 
 // wantGolden compares a text with a file, which -update writes.

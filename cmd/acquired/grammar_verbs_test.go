@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/cli/help"
 	"acquired/cmd/acquired/clitest"
-	"acquired/cmd/acquired/internal/help"
 )
 
 var usualSynonyms = [][]string{

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/job/supervisor"
-	"acquired/server/password"
+	"acquired/cmd/acquired/worker/supervisor"
+	"acquired/server/auth/password"
 )
 
 func main() {

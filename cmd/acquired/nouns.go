@@ -7,38 +7,38 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"acquired/cmd/acquired/access"
-	"acquired/cmd/acquired/allocation"
-	"acquired/cmd/acquired/bench"
-	"acquired/cmd/acquired/books"
-	"acquired/cmd/acquired/bucket"
-	quota "acquired/cmd/acquired/claim"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/cluster"
+	"acquired/cmd/acquired/cli/help"
 	"acquired/cmd/acquired/command/account"
+	"acquired/cmd/acquired/command/acl"
+	"acquired/cmd/acquired/command/allocation"
 	"acquired/cmd/acquired/command/audit"
+	"acquired/cmd/acquired/command/bench"
 	"acquired/cmd/acquired/command/budget"
 	"acquired/cmd/acquired/command/claim"
+	"acquired/cmd/acquired/command/cluster"
+	"acquired/cmd/acquired/command/drive"
+	"acquired/cmd/acquired/command/drive/store"
+	"acquired/cmd/acquired/command/identity"
 	"acquired/cmd/acquired/command/invoice"
+	"acquired/cmd/acquired/command/job"
+	"acquired/cmd/acquired/command/ledger"
+	"acquired/cmd/acquired/command/ledger/books"
+	"acquired/cmd/acquired/command/notify"
+	"acquired/cmd/acquired/command/permission"
 	"acquired/cmd/acquired/command/price"
+	"acquired/cmd/acquired/command/project"
 	"acquired/cmd/acquired/command/queue"
+	"acquired/cmd/acquired/command/quota"
+	"acquired/cmd/acquired/command/request"
 	"acquired/cmd/acquired/command/resource"
 	"acquired/cmd/acquired/command/role"
+	"acquired/cmd/acquired/command/service"
+	"acquired/cmd/acquired/command/slurm"
+	"acquired/cmd/acquired/command/usage"
+	"acquired/cmd/acquired/command/user"
+	"acquired/cmd/acquired/command/userlimit"
 	"acquired/cmd/acquired/command/worker"
-	"acquired/cmd/acquired/drive"
-	"acquired/cmd/acquired/internal/acl"
-	"acquired/cmd/acquired/internal/help"
-	"acquired/cmd/acquired/internal/permission"
-	"acquired/cmd/acquired/internal/service"
-	"acquired/cmd/acquired/internal/user"
-	"acquired/cmd/acquired/internal/userlimit"
-	"acquired/cmd/acquired/job"
-	"acquired/cmd/acquired/ledger"
-	"acquired/cmd/acquired/notify"
-	"acquired/cmd/acquired/project"
-	"acquired/cmd/acquired/request"
-	"acquired/cmd/acquired/slurm"
-	"acquired/cmd/acquired/usage"
 )
 
 // A command line has the form "acquired NOUN VERB". A noun is a top-level command, such as "job", and a verb is one
@@ -61,12 +61,12 @@ func nounBuilders() map[string]builder {
 		"cluster":    cluster.Command,
 		"context":    cli.ContextCommand,
 		"drive":      driveNoun,
-		"identity":   access.IdentityCommand,
+		"identity":   identity.IdentityCommand,
 		"invoice":    invoice.Command,
 		"job":        job.Command,
 		"ledger":     ledgerNoun,
-		"login":      access.LoginCommand,
-		"logout":     access.LogoutCommand,
+		"login":      identity.LoginCommand,
+		"logout":     identity.LogoutCommand,
 		"notify":     notify.Command,
 		"permission": permission.Command,
 		"price":      price.Command,
@@ -82,14 +82,14 @@ func nounBuilders() map[string]builder {
 		"user":       user.Command,
 		"user-limit": userlimit.Command,
 		"version":    cli.VersionCommand,
-		"whoami":     access.WhoamiCommand,
+		"whoami":     identity.WhoamiCommand,
 		"worker":     worker.Command,
 	}
 }
 
 func agentNoun(*cli.Globals) *cobra.Command { return cluster.AgentCommand() }
 
-func driveNoun(g *cli.Globals) *cobra.Command { return drive.Command(g, bucket.Commands(g)...) }
+func driveNoun(g *cli.Globals) *cobra.Command { return drive.Command(g, store.Commands(g)...) }
 
 func ledgerNoun(g *cli.Globals) *cobra.Command {
 	return ledger.Command(g, books.ExportCommand(g), books.ImportCommand(g), books.ImportLogCommand(g))

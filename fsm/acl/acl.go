@@ -1,14 +1,14 @@
 package acl
 
 import (
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/keylimit"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
-	"acquired/fsm/policy"
+	"acquired/fsm/identity/keylimit"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/policy"
 	"acquired/proto/fault"
 )
 

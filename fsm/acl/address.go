@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
 )
 

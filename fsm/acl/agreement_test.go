@@ -11,8 +11,8 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

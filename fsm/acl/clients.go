@@ -1,10 +1,10 @@
 package acl
 
 import (
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -3,14 +3,14 @@ package acl
 import (
 	"slices"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/worklimit"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/budget"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
-	"acquired/fsm/policy"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/policy"
 	"acquired/proto/fault"
 )
 
@@ -35,7 +35,7 @@ type comparison struct {
 	differenceCache map[heldRoles][]groupDifference
 	// meter, if not nil, is charged for the computation. That reads few records, and would otherwise
 	// escape the budget.
-	meter *budget.Meter
+	meter *worklimit.Meter
 }
 
 // costOfComparing is the work charged for comparing one principal's operations in one part.

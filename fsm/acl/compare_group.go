@@ -1,10 +1,10 @@
 package acl
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/path"
-	"acquired/fsm/policy"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
+	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/policy"
 )
 
 // Comparing every principal's access on every path would be too slow, so this file combines paths with the

@@ -3,12 +3,12 @@ package acl
 import (
 	"math"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
-	"acquired/fsm/policy"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/policy"
 )
 
 // side evaluates access rules in one of the two states of a comparison: before or after the changes.

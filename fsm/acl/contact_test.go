@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/notify"
 	"acquired/fsm/system"

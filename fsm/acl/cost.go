@@ -1,9 +1,9 @@
 package acl
 
 import (
-	"acquired/fsm/internal/budget"
-	"acquired/fsm/policy"
+	"acquired/fsm/core/worklimit"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/policy"
 )
 
 // A command has a budget of work, and must be charged the same amount on every server. The cache of compiled
@@ -48,9 +48,9 @@ func sourceOf(n *tree.Node, clauses []tree.Clause, above *policy.Source) *policy
 
 // chargeSources charges for a source and its ancestors, but only once for each node id (Born) and version of the
 // clauses (stamp).
-func chargeSources(meter *budget.Meter, stamp uint64, s *policy.Source) {
+func chargeSources(meter *worklimit.Meter, stamp uint64, s *policy.Source) {
 	// If a source has already been charged, so have its ancestors.
-	for s != nil && meter.ChargeOnce(budget.Key{Stamp: stamp, ID: s.Born}, s.Cost) {
+	for s != nil && meter.ChargeOnce(worklimit.Key{Stamp: stamp, ID: s.Born}, s.Cost) {
 		s = s.Above
 	}
 }

@@ -1,9 +1,9 @@
 package acl
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
+	"acquired/fsm/tree/permission"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"sort"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
-	"acquired/fsm/policy"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/policy"
 	"acquired/proto/fault"
 )
 

@@ -3,12 +3,12 @@ package acl
 import (
 	"math"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/budget"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
-	"acquired/fsm/policy"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/worklimit"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/policy"
 	"acquired/proto/fault"
 )
 
@@ -140,7 +140,7 @@ func rightsOf(r kv.Reader, n *tree.Node, now int64) *policy.Rights {
 // findRights returns a node's cached policies, or derives them from its parent's policies and caches them. stamp is
 // a value that changes whenever any clause does. The cached policies stay valid until the stamp changes, or until
 // one of their clauses starts or expires.
-func findRights(r kv.Reader, meter *budget.Meter, n *tree.Node, stamp uint64, now int64) *policy.Rights {
+func findRights(r kv.Reader, meter *worklimit.Meter, n *tree.Node, stamp uint64, now int64) *policy.Rights {
 	if rights := n.Memo.Rights.Load(); rights.Valid(stamp, now) {
 		chargeSources(meter, stamp, rights.Source)
 		return rights

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strconv"
 
-	"acquired/fsm/command"
-	"acquired/fsm/path"
-	"acquired/fsm/policy"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/policy"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/userlimit"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/internal/userlimit"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

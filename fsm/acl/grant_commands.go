@@ -2,9 +2,9 @@ package acl
 
 import (
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/permission"
+	"acquired/fsm/core/command"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
 	pb "acquired/proto/acquired/v1"
 )
 

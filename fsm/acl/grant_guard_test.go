@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"

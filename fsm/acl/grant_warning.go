@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"slices"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/path"
-	"acquired/fsm/policy"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/policy"
 )
 
 // This file warns when a grant, revocation or denial might not do what the caller expects: for example, when

@@ -7,8 +7,8 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	pb "acquired/proto/acquired/v1"
 )
 

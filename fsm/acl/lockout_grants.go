@@ -3,10 +3,10 @@ package acl
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
 )
 
 // This file lets the lockout guard avoid visiting every grant. A principal can have a million grants, and

@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -1,11 +1,11 @@
 package acl
 
 import (
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
 	pb "acquired/proto/acquired/v1"
 )
 

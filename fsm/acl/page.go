@@ -1,9 +1,9 @@
 package acl
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/input"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/input"
+	"acquired/fsm/core/path"
 )
 
 // The default and maximum number of items in one page of a list.

@@ -1,12 +1,12 @@
 package acl
 
 import (
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
-	"acquired/fsm/policy"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/policy"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -3,7 +3,7 @@ package acl
 import (
 	"google.golang.org/protobuf/proto"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/identity"
 	"acquired/proto/fault"
 )

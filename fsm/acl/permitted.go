@@ -3,11 +3,11 @@ package acl
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/path"
-	"acquired/fsm/policy"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/policy"
 )
 
 // This file combines clauses (access rules), grants and denials into a decision. An operation is allowed if no

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/budget"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/worklimit"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -37,7 +37,7 @@ func mayPreview(r kv.Reader, req *pb.PreviewPermissionsRequest) ([]command.Need,
 }
 
 // quickPreviewWork limits the metered work of a request that sets Quick.
-const quickPreviewWork = 2 * budget.Command
+const quickPreviewWork = 2 * worklimit.Command
 
 func answerPreview(v *command.Reading, req *pb.PreviewPermissionsRequest) (res *pb.PreviewPermissionsResponse, err error) {
 	if !req.Quick {

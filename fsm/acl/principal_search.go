@@ -5,13 +5,13 @@ import (
 	"iter"
 	"slices"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
-	"acquired/fsm/policy"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/policy"
 )
 
 // principalSearch finds the principals that may perform a set of operations on a path. Instead of testing

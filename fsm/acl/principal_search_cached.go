@@ -3,9 +3,8 @@ package acl
 import (
 	"iter"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/rolecache"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 )
 
@@ -14,7 +13,7 @@ import (
 func cachedHolders(v *command.Reading, set []path.Path) iter.Seq[*tree.Node] {
 	return func(yield func(*tree.Node) bool) {
 		for _, role := range set {
-			for n := range rolecache.AppliedTo(v, role) {
+			for n := range AppliedTo(v, role) {
 				if !yieldWithDescendants(v, n, yield) {
 					return
 				}

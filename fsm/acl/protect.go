@@ -3,11 +3,11 @@ package acl
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
 	"acquired/proto/fault"
 )
 

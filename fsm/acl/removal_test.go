@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"

@@ -3,10 +3,10 @@ package acl
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
 )
 
 // This file compares the grants and denials of a backup (r.Backup, "saved") with those of the running cluster

@@ -3,7 +3,7 @@ package acl
 import (
 	"slices"
 
-	"acquired/fsm/path"
+	"acquired/fsm/core/path"
 )
 
 // roleSets describes a group of principals as a clause does: the principals that hold at least one role from each

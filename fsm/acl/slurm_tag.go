@@ -1,9 +1,8 @@
 package acl
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/slurmtag"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 	"acquired/proto/fault"
 )
@@ -15,7 +14,7 @@ const slurmTagFormat = 7
 // Admin on /project. Admin on the project itself is not enough, because the project's managers and the managers of
 // its parent projects have that permission. A number (unique) of 0 adds a new annotation, which needs no check.
 func (c *changer) mayLiftSlurmTag(p path.Path, tag string, unique uint64) error {
-	if c.tx.Format < slurmTagFormat || unique == 0 || !slurmtag.Restricts(tag) || !tree.IsProject(p) {
+	if c.tx.Format < slurmTagFormat || unique == 0 || !RestrictsSlurm(tag) || !tree.IsProject(p) {
 		return nil
 	}
 	if c.caller().wouldAllow(command.Admin, tree.Projects) {

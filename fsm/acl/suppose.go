@@ -1,9 +1,9 @@
 package acl
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/path"
-	"acquired/fsm/policy"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
+	"acquired/fsm/tree/policy"
 )
 
 // suppose reports whether the check is part of a dry run that assumes every permission on visible paths (see

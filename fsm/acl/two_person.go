@@ -1,8 +1,8 @@
 package acl
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/proto/fault"

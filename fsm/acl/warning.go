@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
 )
 
 // This file warns of the surprising effects of a changed clause or annotation. For example, a principal must

@@ -3,12 +3,12 @@ package acl
 import (
 	"slices"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -3,10 +3,10 @@ package acl
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
 )
 
 // grantedSearch is the second step of WhatCan. It merges the paths that are allowed through grants into the

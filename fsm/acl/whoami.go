@@ -3,9 +3,9 @@ package acl
 import (
 	"slices"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
 )
 

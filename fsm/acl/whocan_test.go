@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

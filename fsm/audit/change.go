@@ -4,8 +4,8 @@ import (
 	"math"
 	"strings"
 
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 )
 

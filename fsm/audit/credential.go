@@ -3,8 +3,8 @@ package audit
 import (
 	"strings"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
 )
 
 // credentialOf names a caller's credential, without a secret. It is empty for the cluster itself.

@@ -3,9 +3,9 @@ package audit
 import (
 	"fmt"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/salt"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/salt"
 	pb "acquired/proto/acquired/v1"
 )
 

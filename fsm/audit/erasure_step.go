@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strconv"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/personal"
 )
 
 // pendingErasure holds the words that the current step of an erasure has removed from one line or entry.

@@ -1,6 +1,6 @@
 package audit
 
-import "acquired/fsm/internal/facts"
+import "acquired/fsm/core/facts"
 
 // The package's own tables are not audited: see package facts.
 

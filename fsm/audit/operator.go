@@ -1,7 +1,7 @@
 package audit
 
 import (
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/tree"
 )
 

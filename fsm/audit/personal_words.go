@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/internal/input"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/input"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/personal"
 	"acquired/fsm/tree"
 )
 

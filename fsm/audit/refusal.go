@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"strings"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/proto/fault"
 )
 

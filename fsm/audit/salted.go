@@ -4,12 +4,12 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/salt"
-	"acquired/fsm/internal/tenure"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/salt"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/tenure"
 )
 
 // SaltedFormat is the first format whose lines are numbered, and whose hashes cover words only by their

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"acquired/fsm/internal/input"
+	"acquired/fsm/core/input"
 )
 
 // The rules of this file are part of the hashed format: see docs/reference/audit-format.md.

@@ -3,8 +3,8 @@ package bucket
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/proto/fault"
 )
 

@@ -1,8 +1,8 @@
 package bucket
 
 import (
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/kv"
 )
 
 // These declarations tell the audit log which changes to the package's tables to record. See package facts.

@@ -3,8 +3,8 @@ package bucket
 import (
 	"iter"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/tree"
 )
 

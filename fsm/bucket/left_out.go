@@ -3,7 +3,7 @@ package bucket
 import (
 	"google.golang.org/protobuf/proto"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -1,9 +1,9 @@
 package bucket
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/personal"
 )
 
 // Personal exports and erases the records of the temporary keys and URLs that were issued to a person.

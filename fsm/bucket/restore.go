@@ -1,7 +1,7 @@
 package bucket
 
 import (
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/identity"
 )
 

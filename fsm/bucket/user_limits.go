@@ -1,9 +1,9 @@
 package bucket
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/userlimit"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/userlimit"
 	"acquired/fsm/tree"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"
 	pb "acquired/proto/acquired/v1"

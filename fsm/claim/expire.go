@@ -1,8 +1,8 @@
 package claim
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // Due returns the earliest log time at which a claim expires or a rest period ends. A rest period keeps the

@@ -9,14 +9,14 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	units "acquired/fsm/core/unit"
 	"acquired/fsm/identity"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
-	units "acquired/fsm/unit"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -47,7 +47,7 @@ type exporter struct {
 	// resource limits the export to the quotas of this resource and its descendants.
 	resource path.Path
 	canView  func(path.Path) bool
-	sizeOf   usage.SizeFunc
+	sizeOf   billing.SizeFunc
 	members  map[path.Path]exportedMember
 }
 
@@ -68,7 +68,7 @@ func exportProjects(v *command.Reading, req *pb.ExportProjectsRequest) (*pb.Expo
 		reading:  v,
 		resource: cmp.Or(resource, tree.Resources),
 		canView:  acl.MayOne(v, &v.Caller, v.Time, command.View),
-		sizeOf:   usage.ReportedSizes(v),
+		sizeOf:   billing.ReportedSizes(v),
 		members:  make(map[path.Path]exportedMember),
 	}
 	canRead := acl.MayOne(v, &v.Caller, v.Time, command.Read)

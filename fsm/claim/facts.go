@@ -1,8 +1,8 @@
 package claim
 
 import (
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/kv"
 )
 
 // These declarations describe changes of the package's tables for the audit log. See package facts.

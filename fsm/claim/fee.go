@@ -3,8 +3,8 @@ package claim
 import (
 	"strconv"
 
-	"acquired/fsm/command"
-	"acquired/fsm/usage"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -20,5 +20,5 @@ func (spec *claimSpec) chargeFees(tx *command.Tx, plan string, placed []claim) e
 			})
 		}
 	}
-	return usage.Charge(tx, fees)
+	return billing.Charge(tx, fees)
 }

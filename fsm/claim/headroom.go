@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"acquired/fsm/kv"
+	"acquired/fsm/core/kv"
 	"acquired/proto/fault"
 )
 

@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	units "acquired/fsm/core/unit"
 	"acquired/fsm/tree"
-	units "acquired/fsm/unit"
 	"acquired/proto/fault"
 )
 

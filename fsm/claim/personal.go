@@ -1,10 +1,10 @@
 package claim
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/past"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
+	"acquired/fsm/acl/past"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/personal"
 )
 
 // Personal exports a person's claims and quotas. The claims remain after the person is erased or removed,

@@ -1,8 +1,8 @@
 package claim
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/proto/fault"
 )
 

@@ -3,8 +3,8 @@ package claim
 import (
 	"fmt"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
 	"acquired/fsm/ledger"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"

@@ -7,15 +7,15 @@ import (
 	"strings"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/acl/past"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/past"
-	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -154,7 +154,7 @@ func listLimits(v *command.Reading, req *pb.LimitsRequest) (*pb.LimitsResponse, 
 	after, _ := parseLimitsCursor(req.Cursor)
 	res := &pb.LimitsResponse{}
 	names := acl.NamesFor(v, &v.Caller, v.Time)
-	sizeOf := usage.ReportedSizes(v)
+	sizeOf := billing.ReportedSizes(v)
 	for set := range limitsAt(v, key, after) {
 		if len(res.Limits) == pageSize {
 			res.Cursor = strconv.FormatUint(after, 10)

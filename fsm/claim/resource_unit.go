@@ -1,10 +1,10 @@
 package claim
 
 import (
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	units "acquired/fsm/core/unit"
 	"acquired/fsm/tree"
-	units "acquired/fsm/unit"
 	"acquired/proto/fault"
 )
 

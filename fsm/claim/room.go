@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 	"acquired/proto/fault"
 )

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"acquired/fsm/kv"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/tree"
 )
 

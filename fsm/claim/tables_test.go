@@ -7,8 +7,8 @@ import (
 	"reflect"
 	"testing"
 
-	"acquired/fsm/kv"
-	"acquired/fsm/kv/kvtest"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/kv/kvtest"
 	"acquired/fsm/project"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"acquired/fsm/kv"
+	"acquired/fsm/core/kv"
 	"acquired/proto/fault"
 )
 

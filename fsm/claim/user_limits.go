@@ -1,8 +1,8 @@
 package claim
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/userlimit"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/userlimit"
 	"acquired/fsm/tree"
 )
 

@@ -4,13 +4,13 @@ import (
 	"math/big"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/admission"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
+	usage "acquired/fsm/billing"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
 	"acquired/fsm/project"
+	"acquired/fsm/project/admission"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage"
 	"acquired/proto/fault"
 )
 

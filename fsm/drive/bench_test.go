@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"acquired/fsm"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/engine"
+	"acquired/server/store/engine"
 )
 
 // BenchmarkFolder lists and moves a folder on disk, with a thousand files in it and with a million.

@@ -6,15 +6,15 @@ import (
 	"slices"
 	"strconv"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/admission"
-	"acquired/fsm/kv"
+	usage "acquired/fsm/billing"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
 	"acquired/fsm/ledger"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
+	"acquired/fsm/project/admission"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage"
 	"acquired/proto/fault"
 )
 

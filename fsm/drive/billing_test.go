@@ -4,14 +4,14 @@ import (
 	"math/big"
 	"testing"
 
-	"acquired/fsm/calendar"
+	"acquired/fsm/billing"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
 	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -82,7 +82,7 @@ func (w *world) fund(amount string) {
 }
 
 func (w *world) price(amount string) {
-	fsmtest.Must(w.Operator, usage.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+	fsmtest.Must(w.Operator, billing.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
 		Resource: "/resource/storage/hot", Name: "storage", WithoutPrice: "fail", Revenue: []string{"/account/centre"},
 		Metrics: []*pb.UsageMetric{{Name: "storage", Unit: "GiB-month", Function: "sum", Per: gibibyte * 30 * 86_400_000, Prices: []*pb.UsagePrice{{Asset: "EUR", Amount: amount}}}},
 	}})
@@ -111,7 +111,7 @@ func TestBillIsSpaceTimesTime(t *testing.T) {
 	fsmtest.Must(w.mia, drive.Remove, &pb.RemoveDriveRequest{Path: run7, Purge: true})
 	w.days(10)
 	// 100 GiB for 10.5 days and 10 GiB for 15, at one cent a day.
-	b := must(fsmtest.Ask(w.mia, usage.Bills, &pb.UsageBillsRequest{Project: "/project/physics", MonthUnixNanos: month})).Bills[0]
+	b := must(fsmtest.Ask(w.mia, billing.Bills, &pb.UsageBillsRequest{Project: "/project/physics", MonthUnixNanos: month})).Bills[0]
 	equal(t, "bill", []string{b.Amount, b.Paid}, []string{"12.00", "12.00"})
 }
 
@@ -140,7 +140,7 @@ func TestPrepaidTerm(t *testing.T) {
 	_, end := calendar.Month(w.Position().Time)
 	years := &pb.UsageByDepartmentRequest{FromUnixNanos: first, UntilUnixNanos: end}
 	reported := new(big.Rat)
-	for _, row := range must(fsmtest.Ask(w.mia, usage.ByDepartment, years)).Rows {
+	for _, row := range must(fsmtest.Ask(w.mia, billing.ByDepartment, years)).Rows {
 		if amount, _ := new(big.Rat).SetString(row.Amount); row.Department == "Physics" && row.Resource == "/resource/storage/hot" {
 			reported.Add(reported, amount)
 		}
@@ -180,6 +180,6 @@ func TestOverdueBillMakesDrivesReadOnly(t *testing.T) {
 	w.want("get", errOf(stat(w.rosa, run7+"/f")), "")
 	w.want("remove", do(w.rosa, rm(run7+"/g")), "")
 	w.fund("100.00")
-	fsmtest.Must(w.mia, usage.Settle, &pb.SettleUsageRequest{Project: "/project/physics"})
+	fsmtest.Must(w.mia, billing.Settle, &pb.SettleUsageRequest{Project: "/project/physics"})
 	w.put(w.rosa, run7+"/h", "x")
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 )
 

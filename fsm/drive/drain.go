@@ -8,8 +8,8 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/bucket"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

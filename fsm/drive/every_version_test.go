@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"acquired/fsm/bucket"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
 	statev1 "acquired/proto/acquired/state/v1"

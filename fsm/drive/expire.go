@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"iter"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // maxExpiredPerEntry limits the timers that fire, and the rows that are purged, in one log entry. Commands do not

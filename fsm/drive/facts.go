@@ -3,8 +3,8 @@ package drive
 import (
 	"strconv"
 
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/kv"
 )
 
 // These declarations tell the audit log which changes to the package's tables to record. See package facts.

@@ -8,7 +8,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/bucket"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/project"

@@ -4,8 +4,8 @@ import (
 	"crypto/sha256"
 
 	"acquired/fsm/bucket"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
 )

@@ -3,9 +3,9 @@ package drive
 import (
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 	"acquired/proto/fault"
 )

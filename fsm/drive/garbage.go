@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"acquired/fsm/bucket"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	pb "acquired/proto/acquired/v1"
 )
 

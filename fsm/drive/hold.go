@@ -5,10 +5,10 @@ import (
 	"iter"
 
 	"acquired/fsm/bucket"
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/pause"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/pause"
 )
 
 // After a restore, some objects that look like garbage may have been in use: since the backup, an upload may have

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/tree"
 )
 
@@ -124,7 +124,7 @@ func children(r kv.Reader, folder command.ID, after string) iter.Seq[item] {
 // ancestorChain is an item together with its ancestors. The root comes first, and the item last.
 type ancestorChain []item
 
-// costOfLevel is the work charged for copying one item of a chain, in the units of package budget.
+// costOfLevel is the work charged for copying one item of a chain, in the units of package worklimit.
 const costOfLevel = 8
 
 // costOfNewFolder is charged in addition to a folder's rows. One step can create dozens of folders, and each new

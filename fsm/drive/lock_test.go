@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
 	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
 	pb "acquired/proto/acquired/v1"

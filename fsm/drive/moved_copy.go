@@ -3,8 +3,8 @@ package drive
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // maxSharedObjects limits the former objects that are recorded for a version. The oldest are kept.

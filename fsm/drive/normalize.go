@@ -9,7 +9,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 	"golang.org/x/text/unicode/rangetable"
 
-	"acquired/fsm/kv"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/system"
 )
 
@@ -18,7 +18,7 @@ import (
 // TestNormalFormsNeverChange checks that. Moving to another Unicode version requires a new format.
 var stableRunes = rangetable.Assigned("15.0.0")
 
-// costOfNormalizing is the work charged per byte of a non-ASCII name, in the units of package budget.
+// costOfNormalizing is the work charged per byte of a non-ASCII name, in the units of package worklimit.
 const costOfNormalizing = 2
 
 // normalize converts a name to a normal form of Unicode 15.0. Newer characters are left unchanged.

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"acquired/fsm/bucket"
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	statev1 "acquired/proto/acquired/state/v1"
 )
 

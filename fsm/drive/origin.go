@@ -1,8 +1,8 @@
 package drive
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )

@@ -1,9 +1,9 @@
 package drive
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/personal"
 )
 
 // Personal exports and erases the records of who stored, shared and locked files. The files themselves belong to

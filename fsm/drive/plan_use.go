@@ -1,8 +1,8 @@
 package drive
 
 import (
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 )
 
 // planInUse implements command.Hooks.PlanInUse. It reports whether a prepaid term uses the plan.

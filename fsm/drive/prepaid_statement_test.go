@@ -3,10 +3,10 @@ package drive_test
 import (
 	"testing"
 
+	"acquired/fsm/billing"
 	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/system"
-	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 )
@@ -22,17 +22,17 @@ func TestPrepaidStorageIsChargedAndPaidOnTheSameStatement(t *testing.T) {
 	}
 	for _, month := range []int64{start, start + 31*day} {
 		req := &pb.UsageStatementRequest{Project: "/project/physics", MonthUnixNanos: month, FromPostings: true}
-		s := must(fsmtest.Ask(w.mia, usage.Statement, req)).Assets[0]
+		s := must(fsmtest.Ask(w.mia, billing.Statement, req)).Assets[0]
 		equal(t, "payments", s.Payments, s.Charges)
 	}
 
 	whole := &pb.UsageStatementRequest{Project: "/project/physics", MonthUnixNanos: start, LastMonthUnixNanos: w.Position().Time, FromPostings: true}
-	before := must(fsmtest.Ask(w.Operator, usage.Statement, whole)).Assets[0]
+	before := must(fsmtest.Ask(w.Operator, billing.Statement, whole)).Assets[0]
 	for _, credit := range []*pb.CreditRequest{{Amount: "0.05", Reason: "outage"}, {Amount: "0.02", Reason: "typo", Undo: true}} {
 		credit.Project, credit.Resource, credit.MonthUnixNanos = whole.Project, before.Lines[0].Resource, start
-		fsmtest.Must(w.Operator, usage.Credit, credit)
+		fsmtest.Must(w.Operator, billing.Credit, credit)
 	}
-	after := must(fsmtest.Ask(w.Operator, usage.Statement, whole)).Assets[0]
+	after := must(fsmtest.Ask(w.Operator, billing.Statement, whole)).Assets[0]
 	equal(t, "charges after a credit was taken back", after.Charges, before.Charges)
 	equal(t, "corrections", after.Corrections, "-0.03")
 }

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"testing"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
 	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -23,12 +23,12 @@ func (w *world) prepaid(days int64, payer string) *pb.DriveSettings {
 }
 
 func (w *world) verifyFunds() {
-	equal(w.t, "findings", must(fsmtest.Ask(w.Operator, usage.Verify, &pb.VerifyUsageRequest{})).Findings, []string(nil))
+	equal(w.t, "findings", must(fsmtest.Ask(w.Operator, billing.Verify, &pb.VerifyUsageRequest{})).Findings, []string(nil))
 }
 
 // expectStorage checks this month's statement, and the last entry of the provider's account.
 func (w *world) expectStorage(amount string) {
-	s := must(fsmtest.Ask(w.mia, usage.Statement, &pb.UsageStatementRequest{Project: "/project/physics"})).Assets[0]
+	s := must(fsmtest.Ask(w.mia, billing.Statement, &pb.UsageStatementRequest{Project: "/project/physics"})).Assets[0]
 	equal(w.t, "statement", []string{s.Lines[0].Kind, s.Lines[0].Amount, s.Payments, s.ClosingBalance}, []string{"storage", amount, amount, "0.00"})
 	lines := must(fsmtest.Ask(w.Operator, ledger.Statement, &pb.StatementRequest{Path: "/account/centre"})).Lines
 	equal(w.t, "description", lines[len(lines)-1].Description, "Prepaid storage for /project/physics in "+archive)
@@ -41,7 +41,7 @@ func TestAProjectPrepaysFromItsFunds(t *testing.T) {
 	fsmtest.Must(w.Operator, project.SetPayer, &pb.SetPayerRequest{
 		Project: "/project/physics", Accounts: []string{"/account/physics", "/account/dean"}, Shares: []string{"60", "40"}, Most: "100", Resources: []string{"/resource/storage"},
 	})
-	fsmtest.Must(w.Operator, usage.GrantAllocation, &pb.GrantAllocationRequest{
+	fsmtest.Must(w.Operator, billing.GrantAllocation, &pb.GrantAllocationRequest{
 		Project: "/project/physics", Amount: "11", Source: "/account/physics", EndUnixNanos: w.Position().Time + 113*day,
 	})
 	w.want("beyond the allocation", errOf(fsmtest.Do(w.mia, drive.Create, &pb.CreateDriveRequest{Path: archive, Settings: w.prepaid(114, "")})),
@@ -92,7 +92,7 @@ func TestPrepaidStorageIsInTheFileOfItsMonth(t *testing.T) {
 	w.pass(70 * day)
 	w.days(1)
 	for range 3 {
-		file := must(fsmtest.Ask(w.Operator, usage.Recharges, &pb.RechargesRequest{Final: true, MonthUnixNanos: month}))
+		file := must(fsmtest.Ask(w.Operator, billing.Recharges, &pb.RechargesRequest{Final: true, MonthUnixNanos: month}))
 		want := fmt.Sprintf("%d.00", (end-month)/day)
 		if file.Provisional || len(file.Rows) != 1 || file.Rows[0].Amount != want || file.Rows[0].UsageMonth != file.Month {
 			t.Errorf("the file is %v, want a final one with %s", file, want)
@@ -110,7 +110,7 @@ func TestPrepaidStorageIsSpendingOfItsMonthWithoutDays(t *testing.T) {
 	w.create(archive, w.prepaid(100, "/account/physics"))
 	w.days(35)
 	rows := func(by string, month int64) (all []string) {
-		for _, r := range must(fsmtest.Ask(w.Operator, usage.Recharges, &pb.RechargesRequest{By: by, MonthUnixNanos: month})).Rows {
+		for _, r := range must(fsmtest.Ask(w.Operator, billing.Recharges, &pb.RechargesRequest{By: by, MonthUnixNanos: month})).Rows {
 			all = append(all, fmt.Sprintf("%s %s %q %v %s", r.Account, r.Amount, r.LastDay, r.Jobs, r.Reason))
 		}
 		return all

@@ -4,8 +4,8 @@ import (
 	"crypto/sha256"
 	"math"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // damagedObject indexes damaged objects by their expected hash, so that an upload of that content can repair them.

@@ -3,7 +3,7 @@ package drive
 import (
 	"strings"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"acquired/fsm/calendar"
+	"acquired/fsm/core/calendar"
 	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
 	pb "acquired/proto/acquired/v1"

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/proto/fault"
 )
 

@@ -6,10 +6,10 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/request"
 	pb "acquired/proto/acquired/v1"

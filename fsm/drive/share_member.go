@@ -3,9 +3,9 @@ package drive
 import (
 	"slices"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/identity"
-	"acquired/fsm/kv"
 	"acquired/fsm/tree"
 )
 

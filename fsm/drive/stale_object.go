@@ -6,8 +6,8 @@ import (
 	"math"
 
 	"acquired/fsm/bucket"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // staleObject links a file to an object that holds its data, although none of its versions may use that object: the

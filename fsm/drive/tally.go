@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/kv"
+	"acquired/fsm/core/kv"
 )
 
 // tally holds the space totals of a file, or of everything below a folder. Its methods return new values, because

@@ -3,10 +3,10 @@ package drive
 import (
 	"cmp"
 
-	"acquired/fsm/calendar"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -1,6 +1,6 @@
 package drive
 
-import "acquired/fsm/internal/userlimit"
+import "acquired/fsm/core/userlimit"
 
 var driveLimit = userlimit.Define(userlimit.Limit{
 	Name: "drives", What: "drives", Default: maxDrives / 4,

@@ -4,9 +4,9 @@ import (
 	"crypto/sha256"
 	"iter"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/tree"
 	"acquired/proto/fault"
 )

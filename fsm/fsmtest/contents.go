@@ -6,8 +6,8 @@ import (
 	"iter"
 
 	"acquired/fsm"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 type pair struct {

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"acquired/fsm"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"

@@ -2,8 +2,8 @@ package fsmtest
 
 import (
 	"acquired/fsm"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // Backup is a saved state.

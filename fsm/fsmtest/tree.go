@@ -2,8 +2,8 @@ package fsmtest
 
 import (
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/path"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

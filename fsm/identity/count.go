@@ -1,6 +1,6 @@
 package identity
 
-import "acquired/fsm/command"
+import "acquired/fsm/core/command"
 
 // CountAccessKeys returns the number of valid access keys.
 func CountAccessKeys(v *command.Reading) (n uint64) {

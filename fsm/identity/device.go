@@ -3,7 +3,7 @@ package identity
 import (
 	"slices"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 )
 
 // Device is a remembered browser. A login from it needs no two-factor code, but still needs the password.

@@ -1,11 +1,11 @@
 package identity
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/personal"
 	"acquired/fsm/tree"
 )
 

@@ -1,8 +1,8 @@
 package identity
 
 import (
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/tree"
 )
 

@@ -1,11 +1,11 @@
 package identity
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/tenure"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/tenure"
 )
 
 // revokePredecessorFormat5 keeps the certificates of a renamed user from logging in as the next holder of her path.

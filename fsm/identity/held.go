@@ -3,12 +3,12 @@ package identity
 import (
 	"math"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/budget"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
-	"acquired/fsm/policy"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/worklimit"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/policy"
 )
 
 // This file computes the roles that a principal holds: those applied to it and to the directories above it, except
@@ -42,11 +42,11 @@ func cachedHeld(r kv.Reader, n *tree.Node, now int64) *policy.Held {
 		meter.Uncounted(func() { held = findHeld(r, n, stamp, now) })
 		n.Memo.Held.Store(held)
 	}
-	meter.ChargeOnce(budget.Key{Stamp: stamp, ID: n.Born}, held.Cost)
+	meter.ChargeOnce(worklimit.Key{Stamp: stamp, ID: n.Born}, held.Cost)
 	return held
 }
 
-// The cost of computing a closure, in the units of package budget.
+// The cost of computing a closure, in the units of package worklimit.
 const (
 	costOfClosure = 10
 	costOfRole    = 2

@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	pb "acquired/proto/acquired/v1"
 )
 

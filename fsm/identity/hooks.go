@@ -1,8 +1,8 @@
 package identity
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 )
 
 // Hooks delete the roles and credentials of a removed node, and move those of a renamed one.

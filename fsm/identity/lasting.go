@@ -3,8 +3,8 @@ package identity
 import (
 	"math"
 
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 )
 

@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
 )

@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"slices"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/tree"
 	"acquired/proto/fault"
 )

@@ -4,10 +4,10 @@ import (
 	"strconv"
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/personal"
 	"acquired/fsm/tree"
 )
 

@@ -1,11 +1,11 @@
 package identity
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/permission"
 )
 
 // This file implements demo mode, in which some principals need no credential, and looks up the SSH keys with which

@@ -3,10 +3,10 @@ package identity
 import (
 	"fmt"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"

@@ -3,11 +3,11 @@ package identity
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/tenure"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/tenure"
 )
 
 // Restoring a backup must not revive credentials that were revoked after the backup was taken. This file compares

@@ -3,8 +3,8 @@ package identity
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
 )

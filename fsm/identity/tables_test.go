@@ -8,9 +8,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"acquired/fsm/kv"
-	"acquired/fsm/kv/kvtest"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/kv/kvtest"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 )
 

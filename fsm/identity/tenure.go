@@ -1,11 +1,11 @@
 package identity
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/tenure"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/tenure"
 )
 
 // A tenure is a period during which one principal holds a name: a path, or a Unix login. Names can be reused, so

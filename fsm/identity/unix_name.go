@@ -4,11 +4,11 @@ import (
 	"regexp"
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/tenure"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/tenure"
 	"acquired/proto/fault"
 )
 

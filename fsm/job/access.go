@@ -2,9 +2,9 @@ package job
 
 import (
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/identity"
-	"acquired/fsm/kv"
 	"acquired/proto/fault"
 )
 

@@ -3,11 +3,11 @@ package job_test
 import (
 	"testing"
 
-	"acquired/fsm/command"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -18,7 +18,7 @@ func TestAllocationsPayForJobs(t *testing.T) {
 	c := newCentre(t)
 	c.project("/project/lab", "/user/physics/paul")
 	for _, lasts := range []int64{2 * minute, minute} {
-		fsmtest.Must(c.Operator, usage.GrantAllocation, &pb.GrantAllocationRequest{
+		fsmtest.Must(c.Operator, billing.GrantAllocation, &pb.GrantAllocationRequest{
 			Project: "/project/lab", Amount: "3", Source: physics, EndUnixNanos: c.Position().Time + lasts,
 		})
 	}

@@ -5,9 +5,9 @@ import (
 	"math/big"
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
 	pb "acquired/proto/acquired/v1"
 )
 

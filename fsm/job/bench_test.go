@@ -12,15 +12,15 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm"
+	"acquired/fsm/billing"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
 	"acquired/fsm/system"
-	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/engine"
+	"acquired/server/store/engine"
 )
 
 // bench is a machine to be measured, over the storage engine of a node.
@@ -52,7 +52,7 @@ func newBench(b *testing.B) *bench {
 	m.do(ledger.OpenAccount.Name, &pb.OpenAccountRequest{Path: physics, Asset: "USD", Overdraft: ledger.Unlimited, HoldOverdraft: true})
 	m.do(ledger.OpenAccount.Name, &pb.OpenAccountRequest{Path: income, Asset: "USD"})
 	m.do(claim.PutResource.Name, &pb.PutResourceRequest{Path: "/resource/cluster"})
-	m.do(usage.PutPlan.Name, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+	m.do(billing.PutPlan.Name, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
 		Resource: "/resource/cluster", Name: "basic", WithoutPrice: "fail", Revenue: []string{income},
 		Metrics: []*pb.UsageMetric{{Name: "core", Function: "sum", Per: 3_600_000_000, Prices: []*pb.UsagePrice{{Asset: "USD", Amount: "0.05"}}}},
 	}})

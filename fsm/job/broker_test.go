@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	"acquired/fsm/billing"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -22,7 +22,7 @@ func (c *centre) provider(name, levels, price string) *worker {
 	resource, account, workload := "/resource/outside/"+name, "/account/"+name, "/workload/"+name
 	fsmtest.Must(c.Operator, claim.PutResource, &pb.PutResourceRequest{Path: resource})
 	fsmtest.Must(c.Operator, ledger.OpenAccount, &pb.OpenAccountRequest{Path: account, Asset: "USD"})
-	fsmtest.Must(c.Operator, usage.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+	fsmtest.Must(c.Operator, billing.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
 		Resource: resource, Name: "basic", WithoutPrice: "fail", Revenue: []string{account},
 		Metrics: []*pb.UsageMetric{{Name: "core", Function: "sum", Per: 3_600_000_000, Prices: []*pb.UsagePrice{{Asset: "USD", Amount: price}}}},
 	}})

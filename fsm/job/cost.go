@@ -3,10 +3,10 @@ package job
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
-	"acquired/fsm/usage"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
 )
 
 // A job gets a new reservation when it is retried or moves to another provider, and so do the retried
@@ -118,8 +118,8 @@ func forgetCosts(tx *command.Tx, job command.ID) bool {
 }
 
 // itemOn returns the job as a refundable item of a reservation's purchase.
-func (j *record) itemOn(reservationID command.ID) usage.Item {
-	item := usage.Item{Purchase: holdName(reservationID), ID: j.id}
+func (j *record) itemOn(reservationID command.ID) billing.Item {
+	item := billing.Item{Purchase: holdName(reservationID), ID: j.id}
 	if j.isTask() {
 		item.Group = j.array
 	}

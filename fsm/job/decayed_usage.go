@@ -3,8 +3,8 @@ package job
 import (
 	"math/bits"
 
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
 )
 
 // decayedUsage is a total of fair-share usage, in which the weight of past usage halves every halfLife.

@@ -1,7 +1,7 @@
 package job
 
 import (
-	"acquired/fsm/kv"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

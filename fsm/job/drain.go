@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/money"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/money"
 )
 
 // Next returns the id of the job that a worker would take from the queue, or "".

@@ -1,8 +1,8 @@
 package job
 
 import (
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/kv"
 )
 
 // This file declares which table changes appear in the audit log: queue settings, drained hosts and

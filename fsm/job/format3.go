@@ -3,14 +3,14 @@ package job
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
 	"acquired/fsm/ledger"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage"
 	"acquired/proto/fault"
 )
 
@@ -26,27 +26,27 @@ func (rsv *reservation) fundFormat3(tx *command.Tx, amount money.Amount, descrip
 	if payer, ok := project.OwnPayer(tx, rsv.project, tx.Time); ok && payer.Asset == rsv.asset && tx.Format >= 3 {
 		rsv.limit = payer.Most
 	}
-	if left := usage.Left(tx, rsv.project, &project.Payer{Most: rsv.limit}, rsv.opened); amount.Cmp(left) > 0 {
+	if left := billing.Left(tx, rsv.project, &project.Payer{Most: rsv.limit}, rsv.opened); amount.Cmp(left) > 0 {
 		return fault.Insufficient.New("the payer of %s pays %s %s more in this month, of %s, and %s is asked for",
 			rsv.project, left.Format(rsv.scale), rsv.asset, rsv.limit.Format(rsv.scale), amount.Format(rsv.scale)).With("path", string(rsv.project))
 	}
 	if err := rsv.reserveDirectly(tx, amount, description); err != nil {
 		return err
 	}
-	usage.Spend(tx, rsv.project, rsv.opened, amount)
+	billing.Spend(tx, rsv.project, rsv.opened, amount)
 	return nil
 }
 
 // unspendFormat3 takes an amount that was not paid out of the budget, if the reservation counts one.
 func (rsv *reservation) unspendFormat3(tx *command.Tx, amount money.Amount) {
 	if rsv.countsOwnBudget() {
-		usage.Unspend(tx, rsv.project, rsv.opened, amount)
+		billing.Unspend(tx, rsv.project, rsv.opened, amount)
 	}
 }
 
 // projectBillFormat3 returns an empty bill for the project of an order.
 func projectBillFormat3(r kv.Reader, now int64, q *queue, o *order) (*bill, error) {
-	if f, ok := usage.FundsOf(r, o.project, q.resource, q.plan, now); ok && !f.PayerOnly() {
+	if f, ok := billing.FundsOf(r, o.project, q.resource, q.plan, now); ok && !f.PayerOnly() {
 		accounts := f.Accounts(r)
 		if len(accounts) == 0 {
 			return nil, fault.Insufficient.New("%s has no active allocation for %s: see acquired allocation list", f.Of, q.resource).With("path", string(f.Of))
@@ -73,7 +73,7 @@ func projectBillFormat3(r kv.Reader, now int64, q *queue, o *order) (*bill, erro
 
 func (rsv *reservation) reserveFundsFormat3(tx *command.Tx, amount money.Amount, description string) error {
 	var available money.Amount
-	f, ok := usage.FundsOf(tx, rsv.project, rsv.resource, rsv.plan, tx.Time)
+	f, ok := billing.FundsOf(tx, rsv.project, rsv.resource, rsv.plan, tx.Time)
 	if ok && f.Of == rsv.project && f.Asset == rsv.asset {
 		available = f.Available(tx, tx.Time)
 	}
@@ -112,8 +112,8 @@ func (rsv *reservation) recordExpenseFormat3(tx *command.Tx, account path.Path, 
 
 // purchaseFormat3 returns what a reservation without a stored purchase pays for: that of its first job with a
 // project or, failing that, of any of its jobs.
-func (rsv *reservation) purchaseFormat3(r kv.Reader) usage.Purchase {
-	p := usage.Purchase{Purpose: ledger.Purpose{Kind: "jobs", Resource: rsv.resource}}
+func (rsv *reservation) purchaseFormat3(r kv.Reader) billing.Purchase {
+	p := billing.Purchase{Purpose: ledger.Purpose{Kind: "jobs", Resource: rsv.resource}}
 	for j := range jobsByReservation.Scan(r, rsv.id, nil, false) {
 		o := mustOrder(r, j.id)
 		if p = purchaseOf(r, &o, &j); p.Purpose.Project.Path != "" {

@@ -7,7 +7,7 @@ import (
 	"math"
 	"testing"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/drive"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"

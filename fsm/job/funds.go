@@ -3,11 +3,11 @@ package job
 import (
 	"errors"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
-	"acquired/fsm/usage"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
 	"acquired/proto/fault"
 )
 
@@ -18,7 +18,7 @@ func (rsv *reservation) usesFunds() bool { return rsv.plan != "" }
 
 // fundedBill returns an empty bill for the funds of an order's project.
 func fundedBill(r kv.Reader, now int64, q *queue, o *order) (*bill, error) {
-	f, ok := usage.FundsOf(r, o.project, q.resource, q.plan, now)
+	f, ok := billing.FundsOf(r, o.project, q.resource, q.plan, now)
 	if !ok {
 		refusal, _ := errors.AsType[*fault.Fault](f.Refusal(r, o.project, q.resource, noMoney, now))
 		conflict := *refusal
@@ -38,7 +38,7 @@ func (rsv *reservation) reserveFunds(tx *command.Tx, amount money.Amount, descri
 	if rsv.hasPurchase() {
 		project = rsv.purchase.Purpose.Project.Path
 	}
-	f, _ := usage.FundsOf(tx, project, rsv.resource, rsv.plan, tx.Time)
+	f, _ := billing.FundsOf(tx, project, rsv.resource, rsv.plan, tx.Time)
 	if f.Asset != rsv.asset {
 		return fault.Conflict.New("the jobs are paid in %s, but %s no longer has funds in that asset", rsv.asset, project).With("path", string(project))
 	}
@@ -80,7 +80,7 @@ type accountAmount struct {
 // accounts returns the accounts that hold or paid the reservation's money, in the order in which they reserved it.
 func (rsv *reservation) accounts(r kv.Reader) (all []accountAmount) {
 	positions := make(map[path.Path]int)
-	for _, h := range usage.HoldsOf(r, rsv.holdName()) {
+	for _, h := range billing.HoldsOf(r, rsv.holdName()) {
 		amount, _ := h.Remaining.Add(h.Captured)
 		if i, ok := positions[h.Debit]; ok {
 			all[i].amount, _ = all[i].amount.Add(amount)

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"acquired/fsm/command"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -44,7 +44,7 @@ func (c *centre) setPayer(budget string, shares []string, accounts ...string) {
 
 func (c *centre) allocate(amount string) {
 	c.t.Helper()
-	fsmtest.Must(c.Operator, usage.GrantAllocation, &pb.GrantAllocationRequest{Project: lab, Amount: amount, Source: physics, EndUnixNanos: c.Position().Time + 100*day})
+	fsmtest.Must(c.Operator, billing.GrantAllocation, &pb.GrantAllocationRequest{Project: lab, Amount: amount, Source: physics, EndUnixNanos: c.Position().Time + 100*day})
 }
 
 // labJob is a job that the project pays, and that reserves 4.00 for each core.
@@ -82,7 +82,7 @@ func (c *centre) expectDocument(reader *fsmtest.Client, id string, lines ...stri
 func (c *centre) verifyFunds() {
 	c.t.Helper()
 	c.check()
-	res, err := fsmtest.Ask(c.Operator, usage.Verify, &pb.VerifyUsageRequest{})
+	res, err := fsmtest.Ask(c.Operator, billing.Verify, &pb.VerifyUsageRequest{})
 	if err != nil || len(res.Findings) > 0 {
 		c.t.Fatalf("usage verify: %v, %v", res.GetFindings(), err)
 	}
@@ -224,7 +224,7 @@ func TestAJobKeepsTheClassOfItsSubmission(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t).withLab("100.00")
 	c.setPayer("", nil, grantA)
-	fsmtest.Must(c.Operator, usage.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+	fsmtest.Must(c.Operator, billing.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
 		Resource: cluster, Name: "classes", WithoutPrice: "fail", Revenue: []string{income},
 		Metrics: []*pb.UsageMetric{{
 			Name: "core", Function: "sum", Per: 3_600_000_000, Prices: []*pb.UsagePrice{{Asset: "USD", Amount: "4"}},
@@ -232,14 +232,14 @@ func TestAJobKeepsTheClassOfItsSubmission(t *testing.T) {
 		}},
 	}})
 	fsmtest.Must(c.Operator, job.ChangeQueue, &pb.ChangeQueueRequest{Path: short, Resource: new(cluster), Plan: new("classes")})
-	fsmtest.Must(c.Operator, usage.SetClass, &pb.SetClassRequest{Project: lab, Class: "external"})
+	fsmtest.Must(c.Operator, billing.SetClass, &pb.SetClassRequest{Project: lab, Class: "external"})
 	quoted, err := fsmtest.Ask(c.paul, job.Quote, &pb.QuoteJobsRequest{Jobs: []*pb.JobSpec{labJob(1)}})
 	if err != nil || quoted.Held[0].Amount != "6.00" {
 		t.Errorf("the quote is %v, %v", quoted, err)
 	}
 	c.submit(c.paul, labJob(1, func(s *pb.JobSpec) { s.Array = "1-2" }))
 	c.submit(c.paul, spec(short, forProject(lab))) // naming an account does not choose the price
-	fsmtest.Must(c.Operator, usage.SetClass, &pb.SetClassRequest{Project: lab, Class: "standard"})
+	fsmtest.Must(c.Operator, billing.SetClass, &pb.SetClassRequest{Project: lab, Class: "standard"})
 	c.runAll(1_800_000, 0)
 	c.expectMoney(grantA, "94.00 available, 0.00 held")
 	c.expectMoney(physics, "7.00 available, 0.00 held")

@@ -8,14 +8,14 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"acquired/fsm/billing"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
-	"acquired/fsm/path"
 	"acquired/fsm/system"
-	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -89,7 +89,7 @@ func newCentreAt(t fsmtest.T, format uint32) *centre {
 // price sets what an hour of a core costs.
 func (c *centre) price(amount string) {
 	c.t.Helper()
-	fsmtest.Must(c.Operator, usage.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+	fsmtest.Must(c.Operator, billing.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
 		Resource: "/resource/cluster", Name: "basic", WithoutPrice: "fail", Revenue: []string{income},
 		Metrics: []*pb.UsageMetric{{Name: "core", Function: "sum", Per: 3_600_000_000, Prices: []*pb.UsagePrice{{Asset: "USD", Amount: amount}}}},
 	}})

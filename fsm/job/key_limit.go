@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 
-	"acquired/fsm/internal/keylimit"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/identity/keylimit"
 	"acquired/fsm/tree"
 	"acquired/proto/fault"
 )

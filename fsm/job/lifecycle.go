@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"math/bits"
 
+	"acquired/fsm/billing"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
-	"acquired/fsm/usage"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
 )
 
 // This file has the state transitions of a job. They update the job counts of the queue q in memory,
@@ -224,7 +224,7 @@ func (j *record) settleReservation(tx *command.Tx) {
 // run with a price also appears in its project's usage. The money moves later, when the reservation is
 // paid.
 func (j *record) chargeRun(tx *command.Tx, o *order, milliseconds uint64) {
-	cost, err := j.price.cost(tx, o.size, milliseconds, usage.Down)
+	cost, err := j.price.cost(tx, o.size, milliseconds, billing.Down)
 	if err != nil {
 		panic("job: a run costs more than its limit: " + err.Error())
 	}
@@ -251,11 +251,11 @@ func (j *record) chargeRun(tx *command.Tx, o *order, milliseconds uint64) {
 
 // recordProjectUsage adds a run to the usage reports of the job's project.
 func (j *record) recordProjectUsage(tx *command.Tx, o *order, cost money.Amount, milliseconds uint64) {
-	charge := &usage.PaidCharge{Cost: cost, NamedAccount: o.payer != ""}
+	charge := &billing.PaidCharge{Cost: cost, NamedAccount: o.payer != ""}
 	if j.reservation != (command.ID{}) {
 		charge.Item = j.itemOn(j.reservation)
 	}
-	paid := usage.Paid{
+	paid := billing.Paid{
 		Project: o.project, Resource: j.price.resource, Plan: j.price.plan,
 		Source: "job", ID: fmt.Sprintf("%s/%d", j.id.String(), j.runs),
 		Instance: string(o.queue), Consumer: string(o.submitter.currentPath(tx)),

@@ -10,11 +10,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 )

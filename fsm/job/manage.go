@@ -3,8 +3,8 @@ package job
 import (
 	"google.golang.org/protobuf/proto"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -3,9 +3,9 @@ package job
 import (
 	"math/big"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/admission"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/project/admission"
 )
 
 // A project can cap how much each member spends. Unfinished jobs count against the submitter's cap with

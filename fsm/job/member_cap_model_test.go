@@ -10,11 +10,11 @@ import (
 	"pgregory.net/rapid"
 
 	"acquired/fsm/acl"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -199,7 +199,7 @@ func (m *capModel) voidCharge(*student) {
 	}
 	c := m.charges[m.draw("charge", 0, len(m.charges)-1)]
 	resource := map[string]string{"job": cluster, "slurm/hpc": hpc}[c.source]
-	fsmtest.Must(m.Operator, usage.Void, &pb.VoidUsageRequest{Resource: resource, Source: c.source, Ids: []string{c.id}, Reason: "wrong"})
+	fsmtest.Must(m.Operator, billing.Void, &pb.VoidUsageRequest{Resource: resource, Source: c.source, Ids: []string{c.id}, Reason: "wrong"})
 	c.voided = true
 }
 
@@ -227,7 +227,7 @@ func (m *capModel) setCap(s *student) {
 	} else {
 		m.standard = amount
 	}
-	fsmtest.Must(m.Operator, usage.SetMemberCap, req)
+	fsmtest.Must(m.Operator, billing.SetMemberCap, req)
 	if m.start != before {
 		m.recount()
 	}
@@ -236,10 +236,10 @@ func (m *capModel) setCap(s *student) {
 func (m *capModel) removeCap(s *student) {
 	switch {
 	case s.exception != nil:
-		fsmtest.Must(m.Operator, usage.RemoveMemberCap, &pb.RemoveMemberCapRequest{Project: lab, Member: s.path})
+		fsmtest.Must(m.Operator, billing.RemoveMemberCap, &pb.RemoveMemberCapRequest{Project: lab, Member: s.path})
 		s.exception = nil
 	case m.capped && m.draw("all", 0, 1) == 1:
-		fsmtest.Must(m.Operator, usage.RemoveMemberCap, &pb.RemoveMemberCapRequest{Project: lab})
+		fsmtest.Must(m.Operator, billing.RemoveMemberCap, &pb.RemoveMemberCapRequest{Project: lab})
 		m.capped = false
 		for _, s := range m.students {
 			s.exception, s.running = nil, 0

@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"acquired/fsm/acl"
+	"acquired/fsm/billing"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
 	"acquired/fsm/project"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -32,12 +32,12 @@ func newCourse(t fsmtest.T) *centre {
 	fsmtest.Must(c.Operator, project.AddMember, &pb.AddMemberRequest{Project: lab, Principal: nils})
 	fsmtest.Must(c.Operator, project.Change, &pb.ChangeProjectRequest{Path: lab, Manager: paul})
 	fsmtest.Must(c.Operator, claim.PutResource, &pb.PutResourceRequest{Path: hpc})
-	fsmtest.Must(c.Operator, usage.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+	fsmtest.Must(c.Operator, billing.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
 		Resource: hpc, Name: "basic", WithoutPrice: "fail", Revenue: []string{income},
 		Metrics: []*pb.UsageMetric{{Name: "billing", Function: "sum", Prices: []*pb.UsagePrice{{Asset: "USD", Amount: "0.01"}}}},
 	}})
 	fsmtest.Must(c.Operator, project.SetPayer, &pb.SetPayerRequest{Project: lab, Accounts: []string{grantA}, Resources: []string{"/resource"}})
-	fsmtest.Must(c.Operator, usage.PinUnixNames, &pb.PinUnixNamesRequest{Resource: hpc, Principals: []string{paul, marie, nils}})
+	fsmtest.Must(c.Operator, billing.PinUnixNames, &pb.PinUnixNamesRequest{Resource: hpc, Principals: []string{paul, marie, nils}})
 	return c
 }
 
@@ -51,7 +51,7 @@ func slurmRecord(id, consumer string, end int64, units int) *pb.UsageRecord {
 func (c *centre) allow(req *pb.AllowRequest) {
 	c.t.Helper()
 	req.Resource, req.Plan, req.Measure, req.Connector = hpc, "basic", "billing", "a"
-	for _, result := range fsmtest.Must(c.Operator, usage.Allow, req).Results {
+	for _, result := range fsmtest.Must(c.Operator, billing.Allow, req).Results {
 		if result.State != "counted" && result.State != "duplicate" {
 			c.t.Fatalf("a record is %s: %s", result.State, result.Reason)
 		}
@@ -60,7 +60,7 @@ func (c *centre) allow(req *pb.AllowRequest) {
 
 func (c *centre) setCap(member, amount string) {
 	c.t.Helper()
-	fsmtest.Must(c.Operator, usage.SetMemberCap, &pb.SetMemberCapRequest{Project: lab, Member: member, Amount: amount})
+	fsmtest.Must(c.Operator, billing.SetMemberCap, &pb.SetMemberCapRequest{Project: lab, Member: member, Amount: amount})
 }
 
 // expectCaps compares lines of the form "MEMBER CAP USED RESERVED LEFT".
@@ -68,7 +68,7 @@ func (c *centre) expectCaps(reader *fsmtest.Client, want ...string) {
 	c.t.Helper()
 	var got []string
 	for req := (&pb.MemberCapsRequest{Project: lab, Limit: 2}); ; {
-		res, err := fsmtest.Ask(reader, usage.MemberCaps, req)
+		res, err := fsmtest.Ask(reader, billing.MemberCaps, req)
 		if err != nil {
 			c.t.Fatalf("list the caps: %v", err)
 		}
@@ -87,7 +87,7 @@ func (c *centre) expectCaps(reader *fsmtest.Client, want ...string) {
 // expectRoster compares lines of the form "MEMBER UNIX-NAME CAP-LEFT RUNNING".
 func (c *centre) expectRoster(want ...string) {
 	c.t.Helper()
-	res, err := fsmtest.Ask(c.Operator, usage.Roster, &pb.RosterRequest{Resource: hpc, Plan: "basic", Measure: "billing"})
+	res, err := fsmtest.Ask(c.Operator, billing.Roster, &pb.RosterRequest{Resource: hpc, Plan: "basic", Measure: "billing"})
 	if err != nil {
 		c.t.Fatalf("read the roster: %v", err)
 	}
@@ -153,7 +153,7 @@ func TestAnotherRunWaitsForTheCap(t *testing.T) {
 func TestCapsApplyFromTheirStart(t *testing.T) {
 	t.Parallel()
 	c := newCourse(t)
-	fsmtest.Must(c.paul, usage.SetMemberCap, &pb.SetMemberCapRequest{Project: lab, Amount: "1", StartUnixNanos: c.Position().Time + day})
+	fsmtest.Must(c.paul, billing.SetMemberCap, &pb.SetMemberCapRequest{Project: lab, Amount: "1", StartUnixNanos: c.Position().Time + day})
 	c.submit(c.marie, labJob(1))
 	c.runAll(1_800_000, 0)
 	c.expectRoster(marie+" marie none 0", nils+" nils none 0", paul+" paul none 0")
@@ -167,7 +167,7 @@ func TestReleaseForgetsRunningSlurmJobs(t *testing.T) {
 	c.setCap("", "5")
 	c.allow(&pb.AllowRequest{Members: []*pb.MemberRunning{{Project: lab, Principal: marie, Quantity: 300}}})
 	c.expectCaps(c.marie, marie+" 5.00 0.00 3.00 2.00")
-	fsmtest.Must(c.Operator, usage.DropAllowances, &pb.DropAllowancesRequest{Resource: hpc})
+	fsmtest.Must(c.Operator, billing.DropAllowances, &pb.DropAllowancesRequest{Resource: hpc})
 	c.expectCaps(c.marie, marie+" 5.00 0.00 0.00 5.00")
 }
 
@@ -181,8 +181,8 @@ func TestANamesakeInheritsNoCap(t *testing.T) {
 	c.Remove(nils)
 	namesake := c.Principal(nils)
 	fsmtest.Must(c.Operator, project.AddMember, &pb.AddMemberRequest{Project: lab, Principal: nils})
-	fsmtest.Must(c.Operator, usage.PinUnixNames, &pb.PinUnixNamesRequest{Resource: hpc, Principals: []string{nils}})
-	fsmtest.Must(c.paul, usage.SetMemberCap, &pb.SetMemberCapRequest{Project: lab, Amount: "9", StartUnixNanos: began - hour})
+	fsmtest.Must(c.Operator, billing.PinUnixNames, &pb.PinUnixNamesRequest{Resource: hpc, Principals: []string{nils}})
+	fsmtest.Must(c.paul, billing.SetMemberCap, &pb.SetMemberCapRequest{Project: lab, Amount: "9", StartUnixNanos: began - hour})
 	c.expectCaps(namesake, nils+" 9.00 0.00 0.00 9.00")
 }
 
@@ -206,7 +206,7 @@ func TestCapsLeaveOutJobsOfANamedAccount(t *testing.T) {
 	c.tick(hour)
 	c.one.mustComplete(c.one.run(id), 0, 0)
 	c.expectCaps(c.marie, marie+" 1.00 0.00 0.00 1.00")
-	fsmtest.Must(c.paul, usage.SetMemberCap, &pb.SetMemberCapRequest{Project: lab, Amount: "1", StartUnixNanos: began - hour})
+	fsmtest.Must(c.paul, billing.SetMemberCap, &pb.SetMemberCapRequest{Project: lab, Amount: "1", StartUnixNanos: began - hour})
 	c.expectCaps(c.marie, marie+" 1.00 0.00 0.00 1.00")
 }
 
@@ -220,7 +220,7 @@ func TestCapsFollowThePersonAcrossMovesAndUndoneImports(t *testing.T) {
 	c.tick(second)
 	now := c.Position().Time / millisecond * millisecond
 	records := []*pb.UsageRecord{slurmRecord("1", "marie", now, 300), slurmRecord("2", "marie", now, 100)}
-	fsmtest.Must(c.Operator, usage.Submit, &pb.SubmitUsageRequest{Records: records, Label: &pb.ImportLabel{Name: "a"}})
+	fsmtest.Must(c.Operator, billing.Submit, &pb.SubmitUsageRequest{Records: records, Label: &pb.ImportLabel{Name: "a"}})
 	expect := func(usedToLeft string) {
 		t.Helper()
 		c.expectCaps(c.paul, marie+" 5.00 "+usedToLeft, nils+" 5.00 0.00 0.00 5.00", paul+" unlimited 0.00 0.00 unlimited")
@@ -228,11 +228,11 @@ func TestCapsFollowThePersonAcrossMovesAndUndoneImports(t *testing.T) {
 	expect("4.00 0.00 1.00")
 	fsmtest.Must(c.Operator, acl.SetUnixName, &pb.SetUnixNameRequest{Principal: marie, Name: "curie"})
 	fsmtest.Must(c.Operator, acl.SetUnixName, &pb.SetUnixNameRequest{Principal: nils, Name: "marie"})
-	fsmtest.Must(c.Operator, usage.MoveSlurmJobs, &pb.MoveSlurmJobsRequest{Jobs: []string{"1"}, To: other})
+	fsmtest.Must(c.Operator, billing.MoveSlurmJobs, &pb.MoveSlurmJobsRequest{Jobs: []string{"1"}, To: other})
 	expect("1.00 0.00 4.00")
-	fsmtest.Must(c.Operator, usage.MoveSlurmJobs, &pb.MoveSlurmJobsRequest{Jobs: []string{"1"}, To: lab})
+	fsmtest.Must(c.Operator, billing.MoveSlurmJobs, &pb.MoveSlurmJobsRequest{Jobs: []string{"1"}, To: lab})
 	expect("4.00 0.00 1.00")
-	fsmtest.Must(c.Operator, usage.UndoImport, &pb.UndoImportRequest{Resource: hpc, Name: "a", Reason: "a wrong file"})
+	fsmtest.Must(c.Operator, billing.UndoImport, &pb.UndoImportRequest{Resource: hpc, Name: "a", Reason: "a wrong file"})
 	expect("3.00 0.00 2.00")
 }
 
@@ -247,17 +247,17 @@ func TestBadCapsAreRefused(t *testing.T) {
 		"no longer kept":  {Amount: "1", StartUnixNanos: day},
 	} {
 		req.Project = lab
-		if _, err := fsmtest.Do(c.paul, usage.SetMemberCap, req); err == nil || !strings.Contains(err.Error(), says) {
+		if _, err := fsmtest.Do(c.paul, billing.SetMemberCap, req); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v gives %v, want an error with %q", req, err, says)
 		}
 	}
 	c.expectCaps(c.paul)
 	c.setCap("", "5")
-	_, err := fsmtest.Do(c.marie, usage.SetMemberCap, &pb.SetMemberCapRequest{Project: lab, Member: marie, Amount: "unlimited"})
+	_, err := fsmtest.Do(c.marie, billing.SetMemberCap, &pb.SetMemberCapRequest{Project: lab, Member: marie, Amount: "unlimited"})
 	expectRefusal(t, err, fault.Denied, "Admin")
-	_, err = fsmtest.Do(c.marie, usage.RemoveMemberCap, &pb.RemoveMemberCapRequest{Project: lab})
+	_, err = fsmtest.Do(c.marie, billing.RemoveMemberCap, &pb.RemoveMemberCapRequest{Project: lab})
 	expectRefusal(t, err, fault.Denied, "Admin")
-	_, err = fsmtest.Ask(c.marie, usage.MemberCaps, &pb.MemberCapsRequest{Project: lab, Member: nils})
+	_, err = fsmtest.Ask(c.marie, billing.MemberCaps, &pb.MemberCapsRequest{Project: lab, Member: nils})
 	expectRefusal(t, err, fault.Denied, "caps of other members")
 }
 
@@ -282,6 +282,6 @@ func TestABackdatedCapFindsJobsAmongManySlurmJobs(t *testing.T) {
 		c.tick(24 * hour)
 	}
 	fsmtest.Must(c.Operator, job.Refund, &pb.RefundJobRequest{Id: id, Amount: "0.50", Reason: "outage"})
-	fsmtest.Must(c.paul, usage.SetMemberCap, &pb.SetMemberCapRequest{Project: lab, Amount: "100", StartUnixNanos: began - 24*hour})
+	fsmtest.Must(c.paul, billing.SetMemberCap, &pb.SetMemberCapRequest{Project: lab, Amount: "100", StartUnixNanos: began - 24*hour})
 	c.expectCaps(c.paul, marie+" 100.00 11.50 0.00 88.50", nils+" 100.00 54.00 0.00 46.00", paul+" unlimited 0.00 0.00 unlimited")
 }

@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/budget"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/worklimit"
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
@@ -24,7 +24,7 @@ const (
 	// reasonMembership is stored: never change it.
 	reasonMembership = "membership"
 	// maxCountingWork limits the work that a command spends on counting affected jobs for its response.
-	maxCountingWork = budget.Command / 8
+	maxCountingWork = worklimit.Command / 8
 	// maxSweptProjects limits the projects that a sweep lists. Beyond it, the sweep covers all projects.
 	maxSweptProjects = 1024
 )

@@ -10,12 +10,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"acquired/fsm/command"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/source"
-	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 )
@@ -80,7 +80,7 @@ func newDeparture(t *testing.T, throughDirectory bool) *departure {
 	d.people = map[string]*fsmtest.Client{director: d.Principal(director, "/role/people"), colleague: d.Principal(colleague, "/role/people")}
 	fsmtest.Must(d.Operator, project.Create, &pb.CreateProjectRequest{Path: institute, Manager: director})
 	d.fund(physics, "100000")
-	fsmtest.Must(d.Operator, usage.GrantAllocation, d.grantTo(institute))
+	fsmtest.Must(d.Operator, billing.GrantAllocation, d.grantTo(institute))
 	config := &pb.SourceConfig{Name: "uni", Kind: source.LDAP, Base: "dc=org", Into: "/user/uni", By: "/workload/uni"}
 	d.sourceVersion = fsmtest.Must(d.Operator, source.Record, &statev1.RecordSourceRequest{Source: config}).Index
 	if throughDirectory {

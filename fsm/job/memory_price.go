@@ -1,9 +1,9 @@
 package job
 
 import (
-	"acquired/fsm/kv"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/system"
-	"acquired/fsm/usage"
 	"acquired/proto/fault"
 )
 
@@ -32,7 +32,7 @@ func (j *record) paysForMemory(r kv.Reader, o *order) (pays bool) {
 		}
 		withMemory := o.size
 		withMemory.memory = sampleMemoryMiB
-		cost, err := j.price.cost(r, withMemory, o.limitMillis, usage.Up)
+		cost, err := j.price.cost(r, withMemory, o.limitMillis, billing.Up)
 		pays = err != nil || cost != j.maxRunCost // only the memory can have made the cost too large
 	})
 	return pays

@@ -3,9 +3,9 @@ package job_test
 import (
 	"testing"
 
+	"acquired/fsm/billing"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -15,7 +15,7 @@ const memoryIsMissing = "charges for memory, so the job must say how much it nee
 // priceMemory sets what a GiB-hour of a resource costs, beside 1.00 for an hour of a core.
 func (c *centre) priceMemory(resource, revenue, amount string) {
 	c.t.Helper()
-	fsmtest.Must(c.Operator, usage.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+	fsmtest.Must(c.Operator, billing.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
 		Resource: resource, Name: "basic", WithoutPrice: "fail", Revenue: []string{revenue},
 		Metrics: []*pb.UsageMetric{
 			{Name: "core", Function: "sum", Per: 3_600_000_000, Prices: []*pb.UsagePrice{{Asset: "USD", Amount: "1.00"}}},

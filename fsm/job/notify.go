@@ -3,9 +3,9 @@ package job
 import (
 	"strconv"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/notify"
-	"acquired/fsm/path"
 )
 
 // notifyEnded tells the submitter that the job has ended, if the submitter asked for that. An

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/drive"
+	"acquired/fsm/erasure/erasuretest"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/internal/erasure/erasuretest"
 	"acquired/fsm/job"
 	"acquired/fsm/project"
 	pb "acquired/proto/acquired/v1"

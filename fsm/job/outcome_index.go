@@ -1,8 +1,8 @@
 package job
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // This file maintains the index with which lists find ended jobs by their outcome. Only queries read it, so keeping

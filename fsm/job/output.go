@@ -6,10 +6,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/personal"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

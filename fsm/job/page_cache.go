@@ -2,8 +2,8 @@ package job
 
 import (
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // A pageCache remembers what the jobs of one page of a list have in common, for one caller and one state. A nil

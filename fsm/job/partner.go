@@ -3,7 +3,7 @@ package job
 import (
 	"cmp"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 )
 
 // A forwarder is a worker that passes its jobs to another cluster, its partner. A forwarded job may keep running at

@@ -2,10 +2,10 @@ package job
 
 import (
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
 )
 
 // Paths of principals can be renamed and reused, so this file compares principals by identity.Subject. Its Born is

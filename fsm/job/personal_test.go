@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"acquired/fsm/erasure/erasuretest"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/internal/erasure/erasuretest"
 	"acquired/fsm/job"
 	pb "acquired/proto/acquired/v1"
 )

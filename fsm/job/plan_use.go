@@ -1,8 +1,8 @@
 package job
 
 import (
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 )
 
 // planInUse implements command.Hooks.PlanInUse: it reports whether a job is priced by a plan of the resource whose

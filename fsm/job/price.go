@@ -4,22 +4,22 @@ import (
 	"math/big"
 	"math/bits"
 
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
-	"acquired/fsm/usage"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
 )
 
 // price determines what a job's runs cost. It refers to an immutable version of a price plan, so later
 // price changes do not affect the job. The zero value means that the job is free.
 type price struct {
-	plan     usage.PlanID
+	plan     billing.PlanID
 	resource path.Path
 	asset    string // the currency in which the job is paid
 	// class is the price class that the job's project had at submission.
 	class string
 	// corrections are the corrections of the plan's prices that applied at submission.
-	corrections usage.Corrections
+	corrections billing.Corrections
 }
 
 // fields defines the stored layout. It omits class and corrections, which later formats added at the
@@ -31,7 +31,7 @@ func (p *price) fields(f kv.Fields) kv.Fields {
 func (p price) isFree() bool { return p.asset == "" }
 
 // cost returns the cost of a run of the given size and duration, in parts: see partsPerMinorUnit.
-func (p price) cost(r kv.Reader, s size, milliseconds uint64, rounding usage.Rounding) (money.Amount, error) {
+func (p price) cost(r kv.Reader, s size, milliseconds uint64, rounding billing.Rounding) (money.Amount, error) {
 	if p.isFree() {
 		return money.Amount{}, nil
 	}
@@ -40,11 +40,11 @@ func (p price) cost(r kv.Reader, s size, milliseconds uint64, rounding usage.Rou
 }
 
 // measuresOf returns the billable quantities of a run, under the names that price plans use.
-func measuresOf(s size, milliseconds uint64) []usage.Measure {
+func measuresOf(s size, milliseconds uint64) []billing.Measure {
 	timesDuration := func(n uint64) *big.Int {
 		return new(big.Int).Mul(new(big.Int).SetUint64(n), new(big.Int).SetUint64(milliseconds))
 	}
-	return []usage.Measure{
+	return []billing.Measure{
 		{Name: "start", Quantity: big.NewInt(1)},
 		{Name: "core", Quantity: timesDuration(s.cores)},
 		{Name: "memory", Quantity: timesDuration(s.memory)},
@@ -60,10 +60,10 @@ const (
 )
 
 // toMinorUnits converts an amount in parts to whole minor units, which the ledger uses.
-func toMinorUnits(parts money.Amount, rounding usage.Rounding) money.Amount {
+func toMinorUnits(parts money.Amount, rounding billing.Rounding) money.Amount {
 	lo, fraction := bits.Div64(parts.Hi%partsPerMinorUnit, parts.Lo, partsPerMinorUnit)
 	units := money.Amount{Hi: parts.Hi / partsPerMinorUnit, Lo: lo}
-	if rounding == usage.Up && fraction > 0 {
+	if rounding == billing.Up && fraction > 0 {
 		units, _ = units.Add(money.Amount{Lo: 1})
 	}
 	return units

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // This file implements backfill scheduling, which keeps a stream of small jobs from starving a large one.

@@ -3,7 +3,7 @@ package job_test
 import (
 	"testing"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
 	pb "acquired/proto/acquired/v1"

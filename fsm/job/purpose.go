@@ -1,22 +1,22 @@
 package job
 
 import (
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
 	"acquired/fsm/ledger"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage"
 )
 
 // Three types describe what a job's money is spent on:
 //
 //   - purpose is a grouping key: jobs can only share a reservation if their purposes are equal.
 //   - ledger.Purpose has the same attributes in the form that project statements use.
-//   - usage.Purchase wraps a ledger.Purpose for billing, which records payments against the purchase.
+//   - billing.Purchase wraps a ledger.Purpose for billing, which records payments against the purchase.
 
 // purpose holds the attributes that all jobs of a reservation must share, so that each ledger entry
 // belongs to one project and one resource. Before format 3, it is always the zero value.
@@ -46,20 +46,20 @@ func (p purpose) describe(now int64) string {
 
 // purchaseOf describes a job's payment for billing: who buys which resource, and for which project.
 // findPurchase fills in the Name later.
-func purchaseOf(r kv.Reader, o *order, j *record) usage.Purchase {
+func purchaseOf(r kv.Reader, o *order, j *record) billing.Purchase {
 	p := ledger.Purpose{Kind: "jobs", Person: o.submitter.ref(), Resource: j.price.resource, Plan: j.price.plan.Name}
 	if o.hasProject(r) {
 		p.Project = tree.RefTo(r, o.project)
 	}
 	// Both Resource fields mean the same resource: the Purpose has its path, and the Purchase its node id.
-	return usage.Purchase{Purpose: p, Resource: j.price.plan.Resource}
+	return billing.Purchase{Purpose: p, Resource: j.price.plan.Resource}
 }
 
 func (rsv *reservation) hasPurchase() bool { return rsv.purchase.Purpose.Kind != "" }
 
 // findPurchase returns the reservation's purchase, named after its hold. For an old reservation that
 // stores no purchase, it reconstructs one.
-func (rsv *reservation) findPurchase(r kv.Reader) *usage.Purchase {
+func (rsv *reservation) findPurchase(r kv.Reader) *billing.Purchase {
 	p := rsv.purchase
 	if !rsv.hasPurchase() {
 		p = rsv.purchaseFormat3(r)

@@ -4,13 +4,13 @@ import (
 	"cmp"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/userlimit"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/userlimit"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -129,7 +129,7 @@ func (s *queueSettings) apply(tx *command.Tx, q *queue) error {
 					return err
 				}
 			}
-			if _, err := usage.FindPlan(tx, q.resource, q.plan, tx.Time); err != nil {
+			if _, err := billing.FindPlan(tx, q.resource, q.plan, tx.Time); err != nil {
 				return err
 			}
 		}

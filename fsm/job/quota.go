@@ -2,11 +2,11 @@ package job
 
 import (
 	"acquired/fsm/acl"
-	"acquired/fsm/calendar"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 )
 
 // Quota that is kept free for a large job (see quota_line.go) sits idle until enough running jobs have

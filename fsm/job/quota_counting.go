@@ -5,11 +5,11 @@ import (
 	"strings"
 
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/unit"
 	"acquired/fsm/tree"
-	"acquired/fsm/unit"
 	"acquired/proto/fault"
 )
 

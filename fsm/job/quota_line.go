@@ -3,8 +3,8 @@ package job
 import (
 	"iter"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/system"
 )
 

@@ -3,10 +3,10 @@ package job
 import (
 	"fmt"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/ledger"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -23,7 +23,7 @@ func mayHaveReceipt(_ kv.Reader, req *pb.JobReceiptRequest) ([]command.Need, err
 func receipt(tx *command.Tx, req *pb.JobReceiptRequest) (*pb.JobReceiptResponse, error) {
 	j, _, access, err := visibleJobByRef(tx, &tx.Caller, tx.Time, req.Id)
 	// An auditor may have any receipt without access to the job, so look the job up as the cluster itself.
-	if !access.costs && usage.GetsAllReceipts(tx) {
+	if !access.costs && billing.GetsAllReceipts(tx) {
 		j, _, access, err = visibleJobByRef(tx, &command.Caller{Principal: command.System}, tx.Time, req.Id)
 	}
 	switch {
@@ -73,7 +73,7 @@ func (j *record) paidHolds(r kv.Reader, jobRef string) (holds []ledger.DomainHol
 				return nil, err
 			}
 		}
-		holds = append(holds, usage.HoldsOf(r, holdName(c.reservation))...)
+		holds = append(holds, billing.HoldsOf(r, holdName(c.reservation))...)
 	}
 	return holds, nil
 }

@@ -1,8 +1,8 @@
 package job
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

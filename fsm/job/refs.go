@@ -3,10 +3,10 @@ package job
 import (
 	"iter"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/ledger"
-	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	"acquired/proto/fault"

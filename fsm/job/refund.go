@@ -4,13 +4,13 @@ import (
 	"slices"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
 	"acquired/fsm/ledger"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -32,7 +32,7 @@ func mayRefund(_ kv.Reader, req *pb.RefundJobRequest) ([]command.Need, error) {
 			return nil, err
 		}
 	}
-	if err := usage.CheckReason(req.Reason); err != nil {
+	if err := billing.CheckReason(req.Reason); err != nil {
 		return nil, err
 	}
 	return command.Public(nil, req)
@@ -69,7 +69,7 @@ func refund(tx *command.Tx, req *pb.RefundJobRequest) (*pb.CreditResponse, error
 	}
 	// Record the reason before making the transfers, because a long audit line is truncated at the end.
 	tx.Note(j.noteRefund(tx, remaining.Format(scale)+" "+asset, costs[0].price.resource, req.Reason))
-	var items []usage.Item
+	var items []billing.Item
 	var amounts []money.Amount
 	for i, c := range costs {
 		part := slices.MinFunc([]money.Amount{remaining, refundable[i]}, money.Amount.Cmp)
@@ -80,7 +80,7 @@ func refund(tx *command.Tx, req *pb.RefundJobRequest) (*pb.CreditResponse, error
 		amounts = append(amounts, part)
 		remaining = mustSubtract(remaining, part)
 	}
-	return usage.RefundJob(tx, req, items, amounts)
+	return billing.RefundJob(tx, req, items, amounts)
 }
 
 // noteRefund returns the audit note for a refund. It is visible to readers of the job's resource or

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"testing"
 
+	"acquired/fsm/billing"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -30,7 +30,7 @@ func TestJobsOfEachFormatAreInTheMonthlyFile(t *testing.T) {
 		expectRefusal(t, err, fault.Conflict, "/account/a is frozen")
 		res := fsmtest.Must(c.Operator, job.Refund, &pb.RefundJobRequest{Id: id, Reason: "outage", RefundTo: grantB})
 
-		file, err := fsmtest.Ask(c.Operator, usage.Recharges, &pb.RechargesRequest{Project: lab, Final: true, MonthUnixNanos: paidAt})
+		file, err := fsmtest.Ask(c.Operator, billing.Recharges, &pb.RechargesRequest{Project: lab, Final: true, MonthUnixNanos: paidAt})
 		var got []string
 		for _, p := range append(file.GetRows(), res.Postings...) {
 			got = append(got, fmt.Sprintf("%s for %s: %s %s %v", p.FileMonth, p.UsageMonth, p.Account, p.Amount, p.Jobs))

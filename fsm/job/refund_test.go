@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"acquired/fsm/command"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -35,7 +35,7 @@ func (c *centre) mustRefund(id, amount, want string) {
 // expectStatement checks what the project was charged and paid in this month.
 func (c *centre) expectStatement(paid string) {
 	c.t.Helper()
-	res, err := fsmtest.Ask(c.Operator, usage.Statement, &pb.UsageStatementRequest{Project: lab})
+	res, err := fsmtest.Ask(c.Operator, billing.Statement, &pb.UsageStatementRequest{Project: lab})
 	if err != nil || len(res.Assets) != 1 || res.Assets[0].Payments != paid || res.Assets[0].ClosingBalance != "0.00" {
 		c.t.Fatalf("the statement is %v, %v; want payments of %s", res, err, paid)
 	}
@@ -130,34 +130,34 @@ func TestAUsageReceiptCoversJobsAndBills(t *testing.T) {
 	c := newCentre(t).withLab("10.00")
 	c.setPayer("", nil, grantA)
 	req := &pb.UsageReceiptRequest{Project: lab, Resource: cluster}
-	_, err := fsmtest.Do(c.paul, usage.Receipt, req)
+	_, err := fsmtest.Do(c.paul, billing.Receipt, req)
 	expectRefusal(t, err, fault.NotFound, "has paid nothing")
 
 	id := c.submit(c.paul, labJob(1))
 	c.submit(c.paul, spec(short, forProject(lab)))
 	c.runAll(900_000, 0)
 	for _, record := range []string{"kept", "voided"} {
-		fsmtest.Must(c.Operator, usage.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{{
+		fsmtest.Must(c.Operator, billing.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{{
 			Id: record, Project: lab, Resource: cluster, Plan: "basic", Instance: "vm", EndUnixNanos: c.Position().Time / second * second,
 			Measures: []*pb.UsageMeasure{{Name: "core", Quantity: "1800000000"}},
 		}}})
 	}
-	fsmtest.Must(c.Operator, usage.Settle, &pb.SettleUsageRequest{Project: lab})
-	first := fsmtest.Must(c.Operator, usage.Receipt, req).Documents
+	fsmtest.Must(c.Operator, billing.Settle, &pb.SettleUsageRequest{Project: lab})
+	first := fsmtest.Must(c.Operator, billing.Receipt, req).Documents
 	c.expectDocument(c.Operator, first[0], "captured: 6.00", "from: /account/a 5.00", "from: /account/physics 1.00", "paid: /account/centre 6.00")
 	before := c.Hash()
-	if again := fsmtest.Must(c.paul, usage.Receipt, req).Documents; again[0] != first[0] || c.Hash() != before {
+	if again := fsmtest.Must(c.paul, billing.Receipt, req).Documents; again[0] != first[0] || c.Hash() != before {
 		t.Errorf("asking again gave %v after %v, or changed the state", again, first)
 	}
 
-	fsmtest.Must(c.Operator, usage.Void, &pb.VoidUsageRequest{Resource: cluster, Ids: []string{"voided"}, Reason: "twice"})
+	fsmtest.Must(c.Operator, billing.Void, &pb.VoidUsageRequest{Resource: cluster, Ids: []string{"voided"}, Reason: "twice"})
 	c.mustRefund(id, "0.25", "/account/a 0.25")
-	c.expectDocument(c.Operator, fsmtest.Must(c.Operator, usage.Receipt, req).Documents[0], "captured: 3.75", "from: /account/a 2.75")
+	c.expectDocument(c.Operator, fsmtest.Must(c.Operator, billing.Receipt, req).Documents[0], "captured: 3.75", "from: /account/a 2.75")
 
-	if _, err := fsmtest.Do(c.tomas, usage.Receipt, req); err == nil {
+	if _, err := fsmtest.Do(c.tomas, billing.Receipt, req); err == nil {
 		t.Error("an outsider got a receipt")
 	}
 	c.Clause("/resource", command.View, "/role/people")
 	c.Clause(cluster, command.Read, "/role/people")
-	c.expectDocument(c.tomas, fsmtest.Must(c.tomas, usage.Receipt, req).Documents[0], "captured: 3.75") // he may read none of the accounts
+	c.expectDocument(c.tomas, fsmtest.Must(c.tomas, billing.Receipt, req).Documents[0], "captured: 3.75") // he may read none of the accounts
 }

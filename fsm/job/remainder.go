@@ -3,13 +3,13 @@ package job
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
 	"acquired/fsm/ledger"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
-	"acquired/fsm/usage"
 )
 
 // A reservation pays in whole minor units, such as cents. The remaining fraction is carried to the next
@@ -53,14 +53,14 @@ func (rsv *reservation) carryRemainder(tx *command.Tx) {
 	if tx.Format < remainderFormat || !rsv.hasPurchase() {
 		return
 	}
-	whole, _ := multiply(toMinorUnits(rsv.accrued, usage.Down), partsPerMinorUnit)
+	whole, _ := multiply(toMinorUnits(rsv.accrued, billing.Down), partsPerMinorUnit)
 	fraction := mustSubtract(rsv.accrued, whole).Lo
 	key := remainderKey{rsv.purchase.Purpose.Project.Born, rsv.purchase.Resource, rsv.asset}
 	if !rsv.usesFunds() {
 		key.payer = tree.RefTo(tx, rsv.payer).Born
 	}
 	// The fraction is carried only if the payer still exists, and the held money would cover rounding up.
-	isCovered := toMinorUnits(rsv.accrued, usage.Up).Cmp(rsv.held) <= 0
+	isCovered := toMinorUnits(rsv.accrued, billing.Up).Cmp(rsv.held) <= 0
 	if fraction == 0 || key.payer == 0 || !isCovered {
 		return
 	}
@@ -73,9 +73,9 @@ func (rsv *reservation) carryRemainder(tx *command.Tx) {
 // cost returns what the reservation pays, in minor units.
 func (rsv *reservation) cost() money.Amount {
 	if rsv.roundsUp {
-		return toMinorUnits(rsv.accrued, usage.Up)
+		return toMinorUnits(rsv.accrued, billing.Up)
 	}
-	return toMinorUnits(rsv.accrued, usage.Down)
+	return toMinorUnits(rsv.accrued, billing.Down)
 }
 
 // dropRemainders forgives the fractions of a project or an account that is removed.

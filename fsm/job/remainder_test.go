@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"acquired/fsm/billing"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -65,7 +65,7 @@ func TestShortJobsPayTheirTotal(t *testing.T) {
 		for _, id := range ids {
 			switch random.IntN(3) {
 			case 0:
-				fsmtest.Must(c.Operator, usage.Void, &pb.VoidUsageRequest{Resource: cluster, Ids: []string{id + "/1"}, Reason: "an outage"})
+				fsmtest.Must(c.Operator, billing.Void, &pb.VoidUsageRequest{Resource: cluster, Ids: []string{id + "/1"}, Reason: "an outage"})
 				continue
 			case 1: // the job leaves the reservation that paid
 				fsmtest.Must(c.paul, job.Retry, &pb.RetryJobsRequest{Ids: []string{id}})

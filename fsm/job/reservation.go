@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"errors"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/admission"
-	"acquired/fsm/kv"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
 	"acquired/fsm/ledger"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
+	"acquired/fsm/project/admission"
 	"acquired/fsm/system"
-	"acquired/fsm/usage"
 	"acquired/proto/fault"
 )
 
@@ -45,9 +45,9 @@ type reservation struct {
 	// several accounts, and payer is only the first of them: see funds.go.
 	resource  path.Path
 	plan      string
-	fundHolds usage.Reservation
+	fundHolds billing.Reservation
 	// purchase describes what is paid for, with an empty Name. It is zero in reservations from before format 4.
-	purchase usage.Purchase
+	purchase billing.Purchase
 	// roundsUp is set if the payment includes fractions left by earlier reservations: see remainder.go.
 	roundsUp bool
 }
@@ -109,7 +109,7 @@ func addCosts(a, b money.Amount) (money.Amount, error) {
 // maximum remaining cost, rounded up.
 func (rsv *reservation) requiredHold() (money.Amount, error) {
 	sum, err := addCosts(rsv.accrued, rsv.maxRemaining)
-	return toMinorUnits(sum, usage.Up), err
+	return toMinorUnits(sum, billing.Up), err
 }
 
 // topUp raises the held amount to requiredHold. The caller stores the reservation.
@@ -200,7 +200,7 @@ func (rsv *reservation) setDue(tx *command.Tx, nanos int64) {
 type bill struct {
 	// payers has the account that the submitter chose, or the open accounts that pay for the project.
 	payers      []path.Path
-	funds       *usage.Funds // nil if the submitter chose an account, and before format 4
+	funds       *billing.Funds // nil if the submitter chose an account, and before format 4
 	reservation reservation
 	jobs        []*record
 	purpose     purpose
@@ -212,7 +212,7 @@ func addToBills(r kv.Reader, now int64, q *queue, o *order, j *record, bills []*
 	if q.resource == "" {
 		return bills, nil
 	}
-	plan, err := usage.FindPlan(r, q.resource, q.plan, now)
+	plan, err := billing.FindPlan(r, q.resource, q.plan, now)
 	if err != nil {
 		return nil, err
 	}
@@ -230,7 +230,7 @@ func addToBills(r kv.Reader, now int64, q *queue, o *order, j *record, bills []*
 		return nil, admission.Funds.Refuse(r, o.project, refusal)
 	}
 	b.reservation.payee = payee.Path
-	priceClass := usage.ClassOf(r, o.project, now)
+	priceClass := billing.ClassOf(r, o.project, now)
 	j.price = price{
 		plan: plan.ID, resource: q.resource, asset: b.reservation.asset, class: priceClass,
 		corrections: plan.CorrectionsAt(r, b.reservation.asset, priceClass, now),
@@ -255,7 +255,7 @@ func (b *bill) canShareWith(other *bill) bool {
 // addJob computes the maximum cost of a priced job, and adds the job to the bill in the list that b can
 // share with. If there is none, it adds the job to b, and appends b to the list.
 func (b *bill) addJob(r kv.Reader, now int64, o *order, j *record, bills []*bill) (_ []*bill, err error) {
-	j.maxRunCost, err = j.price.cost(r, o.size, o.limitMillis, usage.Up)
+	j.maxRunCost, err = j.price.cost(r, o.size, o.limitMillis, billing.Up)
 	if err != nil || j.maxRunCost.IsZero() {
 		return bills, err
 	}
@@ -279,7 +279,7 @@ func (b *bill) addJob(r kv.Reader, now int64, o *order, j *record, bills []*bill
 	}
 	b.reservation.maxRemaining, err = addCosts(b.reservation.maxRemaining, maxCost)
 	if err == nil && len(b.payers) == 0 {
-		err = b.funds.Refusal(r, o.project, j.price.resource, toMinorUnits(b.reservation.maxRemaining, usage.Up), now)
+		err = b.funds.Refusal(r, o.project, j.price.resource, toMinorUnits(b.reservation.maxRemaining, billing.Up), now)
 	}
 	return bills, err
 }

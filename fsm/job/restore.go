@@ -5,9 +5,9 @@ import (
 	"iter"
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/pause"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/pause"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -6,9 +6,9 @@ import (
 	"iter"
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/path"
-	"acquired/fsm/selector"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/selector"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )

@@ -7,13 +7,13 @@ import (
 
 	"pgregory.net/rapid"
 
-	"acquired/fsm/command"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
 	"acquired/fsm/ledger"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -337,7 +337,7 @@ func TestAProjectPays(t *testing.T) {
 	c.Wait(hour)
 	c.one.mustComplete(run, 900_000, 0)
 	c.submit(c.paul, job1) // what was released counts no more
-	records, err := fsmtest.Ask(c.Operator, usage.Records, &pb.UsageRecordsRequest{Project: lab})
+	records, err := fsmtest.Ask(c.Operator, billing.Records, &pb.UsageRecordsRequest{Project: lab})
 	if err != nil || len(records.Records) != 1 || records.Records[0].Id != id+"/1" {
 		t.Errorf("the records of usage are %v, %v", records, err)
 	}

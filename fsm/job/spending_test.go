@@ -8,9 +8,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"acquired/fsm/billing"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/job"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -31,7 +31,7 @@ func TestRechargesNameTheJobsThatAnAccountPaid(t *testing.T) {
 		"day": {"-0.30", "1.50"},
 		"job": {"-0.30 /user/physics/paul refund", "0.75 /user/physics/paul " + jobs[0].Id + "/1", "0.75 /user/physics/paul " + jobs[1].Id + "/1"},
 	} {
-		res, err := fsmtest.Ask(c.Operator, usage.Recharges, &pb.RechargesRequest{Project: lab, By: by, Account: grantA})
+		res, err := fsmtest.Ask(c.Operator, billing.Recharges, &pb.RechargesRequest{Project: lab, By: by, Account: grantA})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -55,7 +55,7 @@ func TestRechargesNameTheJobThatPaidACarriedFraction(t *testing.T) {
 		last = c.submit(c.paul, labJob(1))
 		c.runAll(8100, 0) // 0.009 each
 	}
-	rows := mustAsk(c, usage.Recharges, &pb.RechargesRequest{Project: lab, By: "job"}).Rows
+	rows := mustAsk(c, billing.Recharges, &pb.RechargesRequest{Project: lab, By: "job"}).Rows
 	isPayment := func(r *pb.Recharge) bool { return r.Amount == "0.01" && slices.Contains(r.Jobs, last+"/1") }
 	if !slices.ContainsFunc(rows, isPayment) {
 		t.Errorf("got %v, want 0.01 for job %s", rows, last)

@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
+	"acquired/fsm/billing"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -34,7 +34,7 @@ func TestJobsOnStatements(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, p := range []string{"/project/a", "/project/a-b"} {
-		res, err := fsmtest.Ask(c.paul, usage.Statement, &pb.UsageStatementRequest{Project: p})
+		res, err := fsmtest.Ask(c.paul, billing.Statement, &pb.UsageStatementRequest{Project: p})
 		if err != nil || len(res.Assets) != 1 {
 			t.Fatalf("the statement of %s: %v, %v; the ledger has %v", p, res, err, journal.Lines)
 		}

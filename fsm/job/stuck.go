@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
 	"acquired/fsm/identity"
 	"acquired/proto/fault"
 )

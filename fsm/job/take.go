@@ -4,11 +4,11 @@ import (
 	"iter"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/worklimit"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/budget"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
@@ -49,7 +49,7 @@ type chooser struct {
 	mayPromise bool
 	// meter counts the work done, and usedBefore is its count at the start of the search. The meter is
 	// nil before format 4, where a search has no limit.
-	meter      *budget.Meter
+	meter      *worklimit.Meter
 	usedBefore int64
 }
 
@@ -58,13 +58,13 @@ type chooser struct {
 const (
 	// After thoroughWork, the search hurries: it reads only the first job of each class, and limits its
 	// work per submitter, so that a submitter with many classes cannot starve the others.
-	thoroughWork = budget.Command / 4
+	thoroughWork = worklimit.Command / 4
 	// hurriedWork limits each counter of a searchWork. It is divided evenly among the worker's queues.
-	hurriedWork = budget.Command / 16
+	hurriedWork = worklimit.Command / 16
 	// submitterQueueWork is the approximate cost of finding the first class of a submitter queue.
 	submitterQueueWork = 10
 	// After maxSearchWork, the search gives up.
-	maxSearchWork = budget.Command * 3 / 4
+	maxSearchWork = worklimit.Command * 3 / 4
 )
 
 func (c *chooser) mustHurry() bool  { return c.meter.Used()-c.usedBefore >= thoroughWork }

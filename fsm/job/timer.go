@@ -1,8 +1,8 @@
 package job
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // maxDue is the batch size of background work, such as the timers that fire in one log entry.

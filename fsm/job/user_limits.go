@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"crypto/sha256"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/userlimit"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/userlimit"
 )
 
 // The per-user limits of the package. The limits on jobs and their output apply to the submitter.

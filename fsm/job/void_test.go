@@ -4,14 +4,14 @@ import (
 	"strings"
 	"testing"
 
+	"acquired/fsm/billing"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
 
 func (c *centre) void(records ...string) (*pb.VoidUsageResponse, error) {
-	return fsmtest.Do(c.Operator, usage.Void, &pb.VoidUsageRequest{Resource: cluster, Ids: records, Reason: "our fault"})
+	return fsmtest.Do(c.Operator, billing.Void, &pb.VoidUsageRequest{Resource: cluster, Ids: records, Reason: "our fault"})
 }
 
 func (c *centre) mustVoid(want string, records ...string) {
@@ -40,7 +40,7 @@ func TestVoidingARunRefundsIt(t *testing.T) {
 	c.mustVoid("/account/a 1.00", id+"/1")
 	c.mustVoid("", id+"/1")
 	c.expectStatement("2.00")
-	report, err := fsmtest.Ask(c.Operator, usage.Report, &pb.UsageReportRequest{Project: lab, By: []string{"metric"}})
+	report, err := fsmtest.Ask(c.Operator, billing.Report, &pb.UsageReportRequest{Project: lab, By: []string{"metric"}})
 	if err != nil || len(report.Rows) != 1 || !strings.HasPrefix(report.Rows[0].Quantity, "0.5") {
 		t.Errorf("the report is %v, %v; want half an hour", report, err)
 	}
@@ -69,7 +69,7 @@ func TestVoidAndRefundGiveNothingTwice(t *testing.T) {
 	expectRefusal(t, err, fault.Conflict, "nothing left to refund")
 	c.expectMoney(income, "1.00 available, 0.00 held")
 
-	fsmtest.Must(c.Operator, usage.Credit, &pb.CreditRequest{Project: lab, Resource: cluster, Amount: "0.40", Reason: "goodwill"})
+	fsmtest.Must(c.Operator, billing.Credit, &pb.CreditRequest{Project: lab, Resource: cluster, Amount: "0.40", Reason: "goodwill"})
 	c.mustVoid("/account/a 0.60", c.firstRun(ids[1]))
 }
 
@@ -87,7 +87,7 @@ func TestVoidingARunLowersAMaximum(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t).withLab("10.00")
 	c.setPayer("", nil, grantA)
-	fsmtest.Must(c.Operator, usage.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+	fsmtest.Must(c.Operator, billing.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
 		Resource: cluster, Name: "basic", WithoutPrice: "fail", Revenue: []string{income},
 		Metrics: []*pb.UsageMetric{
 			{Name: "core", Function: "sum", Per: 3_600_000_000, Prices: []*pb.UsagePrice{{Asset: "USD", Amount: "4"}}},

@@ -4,11 +4,11 @@ import (
 	"fmt"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
 	"acquired/fsm/identity"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
 	"acquired/fsm/project"
 	pb "acquired/proto/acquired/v1"
 )

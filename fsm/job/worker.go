@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"

@@ -3,10 +3,10 @@ package ledger
 import (
 	"strconv"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

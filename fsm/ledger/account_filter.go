@@ -2,8 +2,8 @@ package ledger
 
 import (
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 )
 

@@ -3,10 +3,10 @@ package ledger
 import (
 	"iter"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
-	"acquired/fsm/selector"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/selector"
 	"acquired/fsm/tree"
 )
 

@@ -3,7 +3,7 @@ package ledger
 import (
 	"strings"
 
-	"acquired/fsm/money"
+	"acquired/fsm/core/money"
 	"acquired/proto/fault"
 )
 

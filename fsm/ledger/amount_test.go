@@ -6,7 +6,7 @@ import (
 	"math/big"
 	"testing"
 
-	"acquired/fsm/money"
+	"acquired/fsm/core/money"
 )
 
 // TestSumsFit: as many full accounts as there can be come to no more than the totals

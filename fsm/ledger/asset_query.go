@@ -1,8 +1,8 @@
 package ledger
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	pb "acquired/proto/acquired/v1"
 )
 

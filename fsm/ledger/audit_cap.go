@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/tree"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/facts"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/facts"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )

@@ -3,13 +3,13 @@ package ledger
 import (
 	"slices"
 
+	"acquired/fsm/acl/past"
 	"acquired/fsm/audit"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/past"
-	"acquired/fsm/internal/tenure"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/tenure"
 	pb "acquired/proto/acquired/v1"
 )
 

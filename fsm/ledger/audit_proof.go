@@ -9,8 +9,8 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	pb "acquired/proto/acquired/v1"
 )
 

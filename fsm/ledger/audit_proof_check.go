@@ -9,10 +9,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/salt"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/salt"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )

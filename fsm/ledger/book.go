@@ -5,11 +5,11 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/salt"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/salt"
 	"acquired/proto/fault"
 )
 

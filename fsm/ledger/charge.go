@@ -4,8 +4,8 @@ import (
 	"iter"
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // Charge is a journal entry that pays or refunds a service. Either another domain, such as jobs, moved

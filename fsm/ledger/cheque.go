@@ -2,10 +2,10 @@ package ledger
 
 import (
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
 	"acquired/fsm/identity"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

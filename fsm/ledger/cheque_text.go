@@ -3,7 +3,7 @@ package ledger
 import (
 	"strconv"
 
-	"acquired/fsm/calendar"
+	"acquired/fsm/core/calendar"
 )
 
 // chequeTerms builds the text of a cheque, in the format described in document.go.

@@ -1,8 +1,8 @@
 package ledger
 
 import (
-	"acquired/fsm/calendar"
-	"acquired/fsm/money"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/money"
 	"acquired/proto/fault"
 )
 

@@ -1,8 +1,8 @@
 package ledger
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // deadline is the time at which an open cheque expires, or an open invoice becomes overdue. No money

@@ -1,7 +1,7 @@
 package ledger
 
 import (
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	pb "acquired/proto/acquired/v1"
 )
 

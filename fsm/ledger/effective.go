@@ -1,9 +1,9 @@
 package ledger
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
 )
 
 // This file indexes backdated entries, whose effective time (accounting date) is earlier than their log

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"math"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // position is the sort key of a statement line. Lines are sorted by effective time, then by entry id,

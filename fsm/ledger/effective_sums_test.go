@@ -7,9 +7,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
 )
 
 // TestSumsOfBackdatedEntries compares the sums with those of a list, for effective

@@ -1,9 +1,9 @@
 package ledger
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
 )
 
 // entryKind determines how a journal entry changes the counters of its two accounts. The values are

@@ -1,9 +1,9 @@
 package ledger
 
 import (
-	"acquired/fsm/internal/salt"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/salt"
 )
 
 // appendPermanent appends the entry's record in a form that an erasure does not change.

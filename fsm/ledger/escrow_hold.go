@@ -4,10 +4,10 @@ import (
 	"iter"
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
 )
 
 // DomainHold describes an open or closed hold that another domain, such as jobs, placed with Reserve.

@@ -1,8 +1,8 @@
 package ledger
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/money"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/money"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -3,7 +3,7 @@ package ledger
 import (
 	"math/big"
 
-	"acquired/fsm/money"
+	"acquired/fsm/core/money"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -3,8 +3,8 @@ package ledger
 import (
 	"strconv"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // Due returns the log time of the ledger's next timed event: a hold's expiry, a document's deadline, or

@@ -1,8 +1,8 @@
 package ledger
 
 import (
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/kv"
 )
 
 // When a command changes a setting, such as an account's overdraft, the audit log records the old and new

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
-	"acquired/fsm/money"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/money"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -3,7 +3,7 @@ package ledger
 import (
 	"math"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 )
 
 // The ids of journal entries, audit lines and other records sort in order of creation.

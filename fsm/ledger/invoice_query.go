@@ -2,8 +2,8 @@ package ledger
 
 import (
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -4,9 +4,9 @@ import (
 	"strconv"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/calendar"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -3,8 +3,8 @@ package ledger
 import (
 	"iter"
 
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 )
 

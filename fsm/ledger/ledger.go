@@ -1,9 +1,9 @@
 package ledger
 
 import (
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 )
 
 // Commands is the registry of the ledger's commands and queries.

@@ -1,7 +1,7 @@
 package ledger
 
 import (
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 )
 
 // List queries are paginated. Each response is limited in items and bytes, and has a cursor for the next

@@ -3,9 +3,9 @@ package ledger
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/past"
-	"acquired/fsm/kv"
+	"acquired/fsm/acl/past"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -3,10 +3,10 @@ package ledger
 import (
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/personal"
 )
 
 // Personal defines how each ledger table takes part in the export and erasure of a person's data. Erasure

@@ -4,10 +4,10 @@ import (
 	"strings"
 
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/internal/salt"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/personal"
+	"acquired/fsm/core/salt"
 )
 
 // journalRule exports and erases the journal. Only an entry's description can be erased.

@@ -1,8 +1,8 @@
 package ledger
 
 import (
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -3,9 +3,9 @@ package ledger
 import (
 	"fmt"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
-	"acquired/fsm/money"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/money"
 )
 
 // receiptTerms builds the text of a receipt, in the format described in document.go.

@@ -1,9 +1,9 @@
 package ledger
 
 import (
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/identity"
-	"acquired/fsm/kv"
 )
 
 var chequeKind = command.AccessKind{Name: "open cheques", List: "ledger documents ACCOUNT", Revoke: "ledger cheque cancel CHEQUE"}

@@ -1,9 +1,9 @@
 package ledger
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/money"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/money"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 )
 
 // TestMergeReadsOn merges so many streams that few items of each are read ahead, and

@@ -3,7 +3,7 @@ package ledger
 import (
 	"slices"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )

@@ -10,12 +10,12 @@ import (
 	"strings"
 
 	"acquired/fsm/audit"
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/salt"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/salt"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -1,8 +1,8 @@
 package ledger
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 	"acquired/proto/fault"
 )

@@ -1,7 +1,7 @@
 package ledger
 
 import (
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 )
 
 // A backdated entry takes effect before the time at which it was written. For queries by effective time,

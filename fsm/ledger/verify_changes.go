@@ -4,10 +4,10 @@ import (
 	"strings"
 
 	"acquired/fsm/audit"
-	"acquired/fsm/calendar"
-	"acquired/fsm/internal/salt"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/salt"
 )
 
 // This part of Verify recomputes each account's version and daily spending. A version counts commands

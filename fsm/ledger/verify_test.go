@@ -13,8 +13,8 @@ import (
 	"unicode/utf8"
 
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )

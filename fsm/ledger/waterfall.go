@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"acquired/fsm/money"
+	"acquired/fsm/core/money"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

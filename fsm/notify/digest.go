@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strconv"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 )
 

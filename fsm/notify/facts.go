@@ -3,8 +3,8 @@ package notify
 import (
 	"strings"
 
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/kv"
 )
 
 // This file declares which table changes appear in the audit log: see package facts.

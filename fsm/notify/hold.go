@@ -4,9 +4,9 @@ import (
 	"iter"
 	"math"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/pause"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/pause"
 	"acquired/fsm/tree"
 )
 

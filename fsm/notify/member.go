@@ -3,7 +3,7 @@ package notify
 import (
 	"slices"
 
-	"acquired/fsm/kv"
+	"acquired/fsm/core/kv"
 )
 
 // The events about members of projects.

@@ -5,11 +5,11 @@ import (
 	"strconv"
 	"strings"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/userlimit"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/userlimit"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
 )
 

@@ -3,10 +3,10 @@ package notify
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/personal"
 )
 
 // Personal deletes the mail that waits for a person, and erases the person from other messages.

@@ -3,10 +3,10 @@ package notify
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/userlimit"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/userlimit"
 	"acquired/fsm/tree"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 )
 
 // Reasons contain only names from the table of actions, which is public, so they reveal no path.

@@ -2,11 +2,11 @@ package project
 
 import (
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/admission"
-	"acquired/fsm/internal/past"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/acl/past"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/project/admission"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

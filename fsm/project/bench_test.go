@@ -10,9 +10,9 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"

@@ -1,8 +1,8 @@
 package project
 
 import (
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 )
 
 // HasCertificate reports whether any project has a certificate for the principal on record.

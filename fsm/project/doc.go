@@ -10,7 +10,7 @@
 // granted it to themselves. It then depends on their role in that ancestor.
 //
 // A payer is a list of accounts that pays for some of a project's resources during a period. Subprojects
-// inherit payers. This package only stores them, and package usage does the billing.
+// inherit payers. This package only stores them, and package billing charges them.
 //
 // Read project.go first for the commands and the roles, then create.go, member.go and membership.go. The
 // other files are named by topic:

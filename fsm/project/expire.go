@@ -3,9 +3,9 @@ package project
 import (
 	"acquired/fsm/acl"
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 )
 
 // expiry schedules the end of a membership or an invitation. These records are sorted by time.

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
 	"acquired/fsm/tree"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"unicode"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/selector"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/selector"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

@@ -3,7 +3,7 @@ package project
 import (
 	"slices"
 
-	"acquired/fsm/calendar"
+	"acquired/fsm/core/calendar"
 )
 
 // This file changes payers as formats 1 and 2 did, so that old logs replay to the same state.

@@ -3,8 +3,8 @@ package project
 import (
 	"slices"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
 )
 
 // This file changes payers as format 3 did, so that old logs replay to the same state.

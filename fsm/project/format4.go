@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/proto/fault"
 )
 

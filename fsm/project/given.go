@@ -2,7 +2,7 @@ package project
 
 import (
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 )
 
 // A manager or deputy of a project can promote themselves, or extend their own membership, in a subproject. That

@@ -1,8 +1,8 @@
 package project
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/proto/fault"
 )
 

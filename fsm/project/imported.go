@@ -1,9 +1,9 @@
 package project
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 )
 
 // markImported records that new memberships were copied from another system.

@@ -3,9 +3,9 @@ package project
 import (
 	"iter"
 
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
 )
 
 // MembersOf returns the members of a project, in order.

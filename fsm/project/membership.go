@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/notify"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	"acquired/proto/fault"
 )

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/calendar"
+	"acquired/fsm/core/calendar"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/project"
 	statev1 "acquired/proto/acquired/state/v1"

@@ -1,9 +1,9 @@
 package project
 
 import (
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/notify"
-	"acquired/fsm/path"
 )
 
 // notifyReplaced tells a manager that somebody else has named a successor.

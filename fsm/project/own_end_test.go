@@ -9,15 +9,15 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/billing"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
+	"acquired/fsm/history"
 	"acquired/fsm/identity"
-	"acquired/fsm/internal/history"
 	"acquired/fsm/ledger"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
-	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -264,11 +264,11 @@ func TestMembersDoNotSeeEachOthersCaps(t *testing.T) {
 	other := m.Principal("/user/other")
 	fsmtest.Must(prof, project.AddMembers, &pb.AddMembersRequest{Project: course, Members: []*pb.NewMember{{Principal: student}, {Principal: "/user/other"}}})
 	fsmtest.Must(m.Operator, ledger.CreateAsset, &pb.CreateAssetRequest{Code: "SU", Scale: 2})
-	fsmtest.Must(prof, usage.SetMemberCap, &pb.SetMemberCapRequest{Project: course, Amount: "11.11", Asset: "SU"})
+	fsmtest.Must(prof, billing.SetMemberCap, &pb.SetMemberCapRequest{Project: course, Amount: "11.11", Asset: "SU"})
 	for _, asset := range []string{"SU", "SU", "EUR"} { // changed, repeated and refused
-		_, _ = fsmtest.Do(prof, usage.SetMemberCap, &pb.SetMemberCapRequest{Project: course, Member: student, Amount: "77.77", Asset: asset})
+		_, _ = fsmtest.Do(prof, billing.SetMemberCap, &pb.SetMemberCapRequest{Project: course, Member: student, Amount: "77.77", Asset: asset})
 	}
-	fsmtest.Must(prof, usage.RemoveMemberCap, &pb.RemoveMemberCapRequest{Project: course, Member: student})
+	fsmtest.Must(prof, billing.RemoveMemberCap, &pb.RemoveMemberCapRequest{Project: course, Member: student})
 	for i, reader := range []*fsmtest.Client{prof, capped, other} {
 		res, err := fsmtest.Ask(reader, ledger.Audit, &pb.AuditRequest{Account: course, All: true})
 		shows := func(amount string) bool {

@@ -3,10 +3,10 @@ package project
 import (
 	"slices"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
 	"acquired/proto/fault"
 )
 

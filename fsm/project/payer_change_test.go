@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/project"
 	pb "acquired/proto/acquired/v1"

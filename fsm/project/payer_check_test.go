@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"acquired/fsm/calendar"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	pb "acquired/proto/acquired/v1"
 )

@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/kv"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -1,8 +1,8 @@
 package project
 
 import (
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 )
 
 // A bill from format 3 does not store who pays it until it is first changed after the upgrade. By then, the period of

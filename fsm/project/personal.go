@@ -1,9 +1,9 @@
 package project
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/personal"
 )
 
 // Personal exports and erases the data that projects hold about a person. Each rule covers some tables. Named only sets

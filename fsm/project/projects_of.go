@@ -1,9 +1,9 @@
 package project
 
 import (
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
 )
 

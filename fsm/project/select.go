@@ -5,10 +5,10 @@ import (
 	"strconv"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
-	"acquired/fsm/selector"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/selector"
 	"acquired/fsm/tree"
 )
 

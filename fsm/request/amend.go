@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -8,10 +8,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/budget"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/worklimit"
 	"acquired/fsm/ledger"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -22,7 +22,7 @@ import (
 // result of the check must not reveal anything that the asker may not View or Read.
 
 // checkBudget limits the work of the check, so that enough of the command's budget remains to store the request.
-const checkBudget = budget.Command / 2
+const checkBudget = worklimit.Command / 2
 
 // anyOperator is a made-up caller who stands for the most powerful approver. It has no node in the tree.
 var anyOperator = command.Caller{Principal: tree.Users + "/~operator", Operator: true}

@@ -7,11 +7,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/budget"
-	"acquired/fsm/internal/partial"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/worklimit"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
@@ -83,7 +82,7 @@ func (r *request) concerns(tx *command.Tx) (concerned bool) {
 		return r.try(tx).concerned
 	}
 	tx.CountWork()
-	if tx.Within(budget.Command, func() { concerned = r.try(tx).concerned }) {
+	if tx.Within(worklimit.Command, func() { concerned = r.try(tx).concerned }) {
 		return concerned
 	}
 	return hasLargerBudget(tx)
@@ -124,7 +123,7 @@ func (r *request) run(tx *command.Tx, d *command.Definition, req proto.Message) 
 
 // partialFailure refuses the approval of a command that has succeeded only in part.
 func partialFailure(tx *command.Tx, answer proto.Message) error {
-	outcome := partial.Of(tx.Format, answer)
+	outcome := command.OutcomeOf(tx.Format, answer)
 	// Records that fail again stay in the list, so a second request would only retry the same records.
 	if _, isRetry := answer.(*pb.RetryUsageResponse); isRetry && outcome.Unfinished {
 		return fault.Exhausted.New("too many failed usage records to retry in one approval request: request them by id")

@@ -8,15 +8,15 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"acquired/fsm/calendar"
+	"acquired/fsm/billing"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
 	"acquired/fsm/notify"
 	"acquired/fsm/project"
 	"acquired/fsm/request"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )
@@ -62,7 +62,7 @@ func (c *centre) shown(to *fsmtest.Client, id string) *pb.AskedCommand {
 
 func (c *centre) wantGranted(want ...string) []*pb.ProjectAllocation {
 	c.t.Helper()
-	res, err := fsmtest.Ask(c.Operator, usage.Allocations, &pb.ListAllocationsRequest{})
+	res, err := fsmtest.Ask(c.Operator, billing.Allocations, &pb.ListAllocationsRequest{})
 	var got []string
 	for _, a := range res.GetAllocations() {
 		got = append(got, a.Granted)
@@ -230,7 +230,7 @@ func TestRequestsThatComeTwiceOrLate(t *testing.T) {
 	if next := c.wantGranted("500000.00", "300000.00")[1]; next.StartUnixNanos != c.end || next.EndUnixNanos < c.end+365*calendar.Day || next.Source != pool {
 		t.Errorf("the renewal is %v, want a year from the end of the first", next)
 	}
-	fsmtest.Must(c.boss, usage.ChangeAllocation, &pb.ChangeAllocationRequest{Allocation: "1", EndUnixNanos: c.end + 9*calendar.Day})
+	fsmtest.Must(c.boss, billing.ChangeAllocation, &pb.ChangeAllocationRequest{Allocation: "1", EndUnixNanos: c.end + 9*calendar.Day})
 	c.want("approve an overtaken extension", approve(c.boss, extension), fault.Conflict, "later end date")
 }
 
@@ -286,7 +286,7 @@ func TestRenewalLongAfterTheEnd(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t)
 	c.Wait(500 * calendar.Day)
-	next := fsmtest.Must(c.boss, usage.RenewAllocation, &pb.RenewAllocationRequest{Allocation: "1"}).Allocation
+	next := fsmtest.Must(c.boss, billing.RenewAllocation, &pb.RenewAllocationRequest{Allocation: "1"}).Allocation
 	if days := (next.EndUnixNanos - next.StartUnixNanos) / calendar.Day; next.State != "active" || days < 365 || days > 366 {
 		t.Errorf("got %v, want a year from today", next)
 	}
@@ -297,19 +297,19 @@ func TestRenewalOfAnImportedAllocation(t *testing.T) {
 	c := newCentre(t)
 	imported := c.grant("97499.50")
 	imported.Project = "/project/secret"
-	imported.Description = usage.ImportNote{Text: "DFG (phase 2)", Award: "100000 until 2027-12-31", Used: "2500.5"}.String()
+	imported.Description = billing.ImportNote{Text: "DFG (phase 2)", Award: "100000 until 2027-12-31", Used: "2500.5"}.String()
 	for _, posing := range []proto.Message{imported, &pb.CreateProjectRequest{Path: "/project/new", Manager: "/user/clerk", Allocation: imported}} {
 		_, err := fsmtest.Do(c.clerk, request.Make, c.wish(posing))
 		c.want("a request with the mark", err, fault.Invalid, "reserved for imported projects")
 	}
-	id := fsmtest.Must(c.Operator, usage.GrantAllocation, imported).Allocation.Id
-	fsmtest.Must(c.Operator, usage.ChangeAllocation, &pb.ChangeAllocationRequest{Allocation: id, Add: "7"})
+	id := fsmtest.Must(c.Operator, billing.GrantAllocation, imported).Allocation.Id
+	fsmtest.Must(c.Operator, billing.ChangeAllocation, &pb.ChangeAllocationRequest{Allocation: id, Add: "7"})
 	newer := &pb.ChangeAllocationRequest{Allocation: id, Reduce: "500", Description: "DFG (phase 2) (imported: 100000 until 2027-12-31; 3000.5 used)"}
 	_, err := fsmtest.Do(c.clerk, request.Make, c.wish(newer))
 	c.want("a requested change with the mark", err, fault.Invalid, "reserved for imported projects")
-	fsmtest.Must(c.Operator, usage.ChangeAllocation, newer)
+	fsmtest.Must(c.Operator, billing.ChangeAllocation, newer)
 	for range 2 { // the second renewal must not add the used amount again
-		next := fsmtest.Must(c.Operator, usage.RenewAllocation, &pb.RenewAllocationRequest{Allocation: id}).Allocation
+		next := fsmtest.Must(c.Operator, billing.RenewAllocation, &pb.RenewAllocationRequest{Allocation: id}).Allocation
 		if next.Granted != "100007.00" || next.Description != "DFG (phase 2)" {
 			t.Errorf("got %v, want the whole award with its increase, and no mark", next)
 		}
@@ -320,8 +320,8 @@ func TestRenewalOfAnImportedAllocation(t *testing.T) {
 func TestAnApprovedDescriptionKeepsTheImport(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t)
-	note := usage.ImportNote{Text: "DFG", Award: "590000 until 2027-12-31", Used: "90000"}
-	fsmtest.Must(c.Operator, usage.ChangeAllocation, &pb.ChangeAllocationRequest{Allocation: "1", Description: note.String()})
+	note := billing.ImportNote{Text: "DFG", Award: "590000 until 2027-12-31", Used: "90000"}
+	fsmtest.Must(c.Operator, billing.ChangeAllocation, &pb.ChangeAllocationRequest{Allocation: "1", Description: note.String()})
 	for _, wanted := range []proto.Message{
 		&pb.ChangeAllocationRequest{Allocation: "1", Description: "DFG, phase 2"},
 		&pb.RenewAllocationRequest{Allocation: "1"},

@@ -6,8 +6,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

@@ -3,7 +3,7 @@ package request
 import (
 	"google.golang.org/protobuf/proto"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -6,7 +6,7 @@ import (
 
 	"acquired/fsm/acl"
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	"acquired/fsm/request"

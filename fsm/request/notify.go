@@ -4,11 +4,11 @@ import (
 	"iter"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
 	"acquired/fsm/notify"
-	"acquired/fsm/path"
 	"acquired/fsm/system"
 )
 

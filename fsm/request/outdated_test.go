@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"

@@ -3,8 +3,8 @@ package request
 import (
 	"google.golang.org/protobuf/proto"
 
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 )
 
 // Pending reports whether a request is stored as open, and asks for a command of req's type. If so, it decodes the

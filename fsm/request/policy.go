@@ -6,11 +6,10 @@ import (
 	"strings"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/internal/pool"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/ledger"
-	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
@@ -119,7 +118,7 @@ func showPolicy(v *command.Reading, _ *pb.RequestPolicyRequest) (*pb.RequestPoli
 	}
 	res.Offered = appendPools(nil, v, p.pools, acl.MayOne(v, &v.Caller, v.Time, command.View))
 	for _, offered := range res.Offered {
-		for _, resource := range pool.Resources(v, system.CurrentFormat(v), offered.Account) {
+		for _, resource := range ledger.PoolResources(v, system.CurrentFormat(v), offered.Account) {
 			offered.Resources = append(offered.Resources, names.In(resource))
 		}
 	}

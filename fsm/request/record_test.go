@@ -5,17 +5,17 @@ import (
 	"strings"
 	"testing"
 
-	"acquired/fsm/calendar"
+	"acquired/fsm/billing"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/internal/history"
+	"acquired/fsm/history"
 	"acquired/fsm/notify"
 	"acquired/fsm/notify/notifytest"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/request"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -165,7 +165,7 @@ func TestRecordOfARenewalKeepsWhatWasGranted(t *testing.T) {
 	id := fsmtest.Must(c.clerk, request.Make, c.wish(&pb.RenewAllocationRequest{Allocation: "1"})).Id
 	asked, _ := fsmtest.Ask(c.clerk, request.Describe, &pb.DescribeRequestRequest{Id: id})
 	fsmtest.Must(c.boss, request.Approve, &pb.ApproveRequestRequest{Id: id})
-	fsmtest.Must(c.boss, usage.ChangeAllocation, &pb.ChangeAllocationRequest{Allocation: "1", Add: "7"})
+	fsmtest.Must(c.boss, billing.ChangeAllocation, &pb.ChangeAllocationRequest{Allocation: "1", Add: "7"})
 	c.passDays(1000)
 	kept, err := fsmtest.Ask(c.clerk, request.Describe, &pb.DescribeRequestRequest{Id: id})
 	if kept.GetEndUnixNanos() != asked.EndUnixNanos || !strings.Contains(kept.Headline, "with 500,000 USD until") {
@@ -180,7 +180,7 @@ func TestIncreaseNamesOneOfSeveralResources(t *testing.T) {
 	second := c.grant("10")
 	second.Project = climate
 	second.Resources = []string{"/resource/batch"}
-	granted := fsmtest.Must(c.Operator, usage.GrantAllocation, second).Allocation
+	granted := fsmtest.Must(c.Operator, billing.GrantAllocation, second).Allocation
 	id := fsmtest.Must(c.clerk, request.Make, c.wish(&pb.ChangeAllocationRequest{Allocation: granted.Id, Add: "5"})).Id
 	shown, err := fsmtest.Ask(c.Operator, request.Describe, &pb.DescribeRequestRequest{Id: id})
 	if !strings.Contains(shown.GetHeadline(), "5 USD more for Climate models on batch") {

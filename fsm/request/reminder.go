@@ -1,8 +1,8 @@
 package request
 
 import (
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
 	"acquired/fsm/notify"
 	"acquired/fsm/tree"
 )

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
 	"acquired/fsm/request"

@@ -1,6 +1,6 @@
 package request
 
-import "acquired/fsm/command"
+import "acquired/fsm/core/command"
 
 var openKind = command.AccessKind{Name: "open requests", List: "request list", Revoke: "request deny ID"}
 

@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"acquired/fsm/calendar"
+	"acquired/fsm/core/calendar"
 	pb "acquired/proto/acquired/v1"
 )
 

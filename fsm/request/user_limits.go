@@ -1,8 +1,8 @@
 package request
 
 import (
-	"acquired/fsm/internal/userlimit"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/userlimit"
 )
 
 // openLimit is the per-user limit on open requests. It cannot exceed MaxKept, because a user at MaxKept must have a

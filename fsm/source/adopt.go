@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"

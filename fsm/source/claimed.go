@@ -3,8 +3,8 @@ package source
 import (
 	"slices"
 
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 )
 

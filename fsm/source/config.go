@@ -3,7 +3,7 @@ package source
 import (
 	"slices"
 
-	"acquired/fsm/path"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"acquired/fsm/kv"
+	"acquired/fsm/core/kv"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -3,8 +3,8 @@ package source
 import (
 	"strconv"
 
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/kv"
 )
 
 // These declarations describe changes of the package's tables for the audit log. See package facts.

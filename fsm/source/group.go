@@ -3,8 +3,8 @@ package source
 import (
 	"iter"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	statev1 "acquired/proto/acquired/state/v1"
 )
 

@@ -2,10 +2,10 @@ package source
 
 import (
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/identity"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"

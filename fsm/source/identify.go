@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/identity"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"

@@ -1,9 +1,9 @@
 package source
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/migration"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/migration"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 )

@@ -3,9 +3,9 @@ package source_test
 import (
 	"testing"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/internal/people"
+	"acquired/fsm/people"
 	"acquired/fsm/source"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"

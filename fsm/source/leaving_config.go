@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"slices"
 
-	"acquired/fsm/kv"
+	"acquired/fsm/core/kv"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

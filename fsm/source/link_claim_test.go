@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"acquired/fsm/acl"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/path"
 	"acquired/fsm/source"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"

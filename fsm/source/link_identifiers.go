@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // A link ties a principal to an account at an identity source. This file has the data by which a link recognizes

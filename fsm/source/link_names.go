@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"acquired/fsm/internal/input"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/input"
+	"acquired/fsm/core/kv"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

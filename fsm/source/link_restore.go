@@ -3,7 +3,7 @@ package source
 import (
 	"slices"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/tree"
 )
 

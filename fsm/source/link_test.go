@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/source"
 	"acquired/fsm/system"

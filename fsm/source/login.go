@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/identity"
-	"acquired/fsm/kv"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
 )

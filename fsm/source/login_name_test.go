@@ -3,8 +3,8 @@ package source_test
 import (
 	"testing"
 
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/source"
 	statev1 "acquired/proto/acquired/state/v1"
 )

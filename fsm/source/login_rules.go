@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"

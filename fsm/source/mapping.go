@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

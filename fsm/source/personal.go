@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/personal"
 )
 
 // Personal exports a person's accounts at identity sources, and keeps a sync from undoing an erasure.

@@ -1,9 +1,9 @@
 package source
 
 import (
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/identity"
-	"acquired/fsm/kv"
 )
 
 var (

@@ -2,7 +2,7 @@ package source
 
 import (
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/identity"
 )
 

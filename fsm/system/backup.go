@@ -1,9 +1,9 @@
 package system
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
 )

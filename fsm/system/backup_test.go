@@ -3,7 +3,7 @@ package system_test
 import (
 	"testing"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"

@@ -1,6 +1,6 @@
 package system
 
-import "acquired/fsm/internal/facts"
+import "acquired/fsm/core/facts"
 
 // This file declares which table changes appear in the audit log: see package facts.
 

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"testing"
 
+	"acquired/fsm/core/kv"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/kv"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 )

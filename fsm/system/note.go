@@ -3,7 +3,7 @@ package system
 import (
 	"strconv"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

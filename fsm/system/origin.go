@@ -3,9 +3,9 @@ package system
 import (
 	"math"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 )
 
 // Log indexes and fencing tokens must never repeat, even if a lost cluster is rebuilt from an old backup. This file

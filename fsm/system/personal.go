@@ -1,9 +1,9 @@
 package system
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/personal"
 )
 
 // Personal exports and erases the name of the person who restored a backup.

@@ -3,9 +3,9 @@ package system
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/pause"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/pause"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -5,10 +5,10 @@ package system
 import (
 	"google.golang.org/protobuf/proto"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/migration"
-	"acquired/fsm/internal/userlimit"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/migration"
+	"acquired/fsm/core/userlimit"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

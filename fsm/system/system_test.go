@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/path"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"

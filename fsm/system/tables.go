@@ -1,6 +1,6 @@
 package system
 
-import "acquired/fsm/kv"
+import "acquired/fsm/core/kv"
 
 // Schema lists the tables of the package.
 var Schema kv.Schema

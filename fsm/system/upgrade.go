@@ -3,8 +3,8 @@ package system
 import (
 	"fmt"
 
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	statev1 "acquired/proto/acquired/state/v1"
 	"acquired/proto/fault"
 )

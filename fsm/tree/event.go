@@ -4,10 +4,10 @@ import (
 	"iter"
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/tree/permission"
 )
 
 // Event records one change of the tree, for clients that watch it. It includes a copy of the rules for View

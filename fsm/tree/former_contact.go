@@ -1,10 +1,10 @@
 package tree
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/personal"
 )
 
 // formerContact holds the display names and email addresses of a removed user. Erasing that user's personal data

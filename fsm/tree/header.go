@@ -1,7 +1,7 @@
 package tree
 
 import (
-	"acquired/fsm/kv"
+	"acquired/fsm/core/kv"
 	"acquired/proto/fault"
 )
 

@@ -11,10 +11,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/kv/kvtest"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/kv/kvtest"
+	"acquired/fsm/core/path"
 	"acquired/proto/fault"
 )
 

@@ -3,8 +3,8 @@ package tree
 import (
 	"iter"
 
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 )
 
 // The tables that decide permissions keep their old rows, so that queries can ask who had access in the past.

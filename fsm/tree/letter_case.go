@@ -3,8 +3,8 @@ package tree
 import (
 	"strings"
 
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 )
 
 // capitalizedUsers indexes the nodes below Users whose names contain capital letters. The key is the path with the

@@ -1,9 +1,9 @@
 package tree
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
+	"acquired/fsm/tree/permission"
 )
 
 // Rename moves a node to an unused path. The node retains its id, annotations, grants and denials. To rename

@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/personal"
 	"acquired/proto/fault"
 )
 

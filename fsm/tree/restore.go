@@ -3,7 +3,7 @@ package tree
 import (
 	"slices"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 )
 
 // This file compares a backup that is being restored (r.Backup) with the running cluster's state (r.Cluster).

@@ -4,8 +4,8 @@ import (
 	"iter"
 	"strings"
 
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 )
 
 // This file lists nodes. They are stored in the byte order of their paths, so the descendants of "/a" are one

@@ -7,9 +7,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 )
 
 // segments sort in all ways about the slash: "a-b", "a.b" and "a+" before what is

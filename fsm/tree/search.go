@@ -4,9 +4,9 @@ import (
 	"iter"
 	"sync/atomic"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 )
 
 // This file lists the paths that a principal can access. It relies on an index of spans. A span is a range of

@@ -4,9 +4,9 @@ import (
 	"iter"
 	"slices"
 
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
-	"acquired/fsm/selector"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/selector"
 )
 
 // textsByLabel includes the texts that are not in force, because that depends on the time of a query.

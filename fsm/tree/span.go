@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 )
 
 // This file builds the in-memory index that speeds up Search. It cuts the sorted paths into spans: ranges in

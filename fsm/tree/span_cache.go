@@ -3,9 +3,9 @@ package tree
 import (
 	"sync/atomic"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/budget"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/worklimit"
 )
 
 // This file decides when to build the index that speeds up Search, and caches one index for each operation. The
@@ -16,7 +16,7 @@ import (
 // Limits of the index of one operation. Beyond them, searches walk the tree.
 const (
 	maxIndexBytes = 32 << 20
-	maxIndexWork  = budget.Query
+	maxIndexWork  = worklimit.Query
 )
 
 // visitsPerIndexedNode is how many wasted visits justify indexing one node that has clauses. It is several times

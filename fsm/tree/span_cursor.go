@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sort"
 
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 )
 
 // spanCursor iterates over the spans of several roles in path order. A span is a range of paths to which the same

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 )
 
 func (s *state) reading(t *testing.T) *command.Reading {

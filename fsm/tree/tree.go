@@ -5,11 +5,11 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/permission"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
-	"acquired/fsm/policy"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/tree/permission"
+	"acquired/fsm/tree/policy"
 	"acquired/proto/fault"
 )
 

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/userlimit"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/userlimit"
 	"acquired/proto/fault"
 )
 

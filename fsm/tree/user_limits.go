@@ -1,8 +1,8 @@
 package tree
 
 import (
-	"acquired/fsm/command"
-	"acquired/fsm/internal/userlimit"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/userlimit"
 )
 
 // The per-user limits of the package.

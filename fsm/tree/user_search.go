@@ -5,9 +5,9 @@ import (
 	"iter"
 	"strings"
 
-	"acquired/fsm/internal/personal"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/personal"
 )
 
 // This file lets queries find users without reading all of them. The indexes ignore letter case and their terms can

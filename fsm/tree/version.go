@@ -3,10 +3,10 @@ package tree
 import (
 	"slices"
 
-	"acquired/fsm/command"
-	"acquired/fsm/internal/facts"
-	"acquired/fsm/kv"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/facts"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 )
 
 // The number (Header.Unique) of a removed annotation can be reused. If the new annotation started again at

@@ -8,10 +8,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
 	"acquired/fsm/ledger"
-	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	visitpb "acquired/proto/visittest"

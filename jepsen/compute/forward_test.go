@@ -13,7 +13,7 @@ import (
 
 	"acquired/client"
 	"acquired/client/work"
-	"acquired/cmd/acquired/job/forward"
+	"acquired/cmd/acquired/worker/forward"
 	"acquired/jepsen/cluster"
 	pb "acquired/proto/acquired/v1"
 )

@@ -9,7 +9,7 @@ import (
 
 	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/joblosses"
+	"acquired/server/shared/frontend/advice"
 )
 
 func (s *site) wantMatch(pattern string, args ...string) {
@@ -80,7 +80,7 @@ func (s *site) wantSameLosses(j *pb.JobDescription) {
 	if j.Report == nil || strings.HasPrefix(j.Tail, "[...]") {
 		return
 	}
-	if inLog := joblosses.Of(&pb.JobDescription{Tail: j.Tail}); !slices.Equal(inLog, j.Report.Losses) {
+	if inLog := advice.JobLosses(&pb.JobDescription{Tail: j.Tail}); !slices.Equal(inLog, j.Report.Losses) {
 		s.t.Errorf("job %s reports the losses %q, and its log has %q", j.Id, j.Report.Losses, inLog)
 	}
 }

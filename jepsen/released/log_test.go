@@ -11,10 +11,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"acquired/fsm"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
-	"acquired/server/engine"
-	"acquired/server/logstore"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/server/store/engine"
+	"acquired/server/store/logstore"
 )
 
 // recordedDataDir is the data directory of the only node in a recorded cluster.

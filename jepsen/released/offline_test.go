@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"acquired/server"
-	"acquired/server/archive"
+	"acquired/server/store/archive"
 )
 
 // TestDataIsSavedOffline saves the data directory of each release, after a shutdown and after SIGKILL.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"acquired/cmd/acquired/books/journal/journaltest"
+	"acquired/cmd/acquired/command/ledger/journal/journaltest"
 	"acquired/jepsen/cluster"
 )
 

@@ -13,12 +13,12 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/jepsen/cluster"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/logstore"
+	"acquired/server/store/logstore"
 )
 
 // damage ends a node, changes what it has on disk, and starts it. It must end

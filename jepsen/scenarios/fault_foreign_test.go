@@ -30,8 +30,8 @@ import (
 
 	"acquired/jepsen/cluster"
 	statev1 "acquired/proto/acquired/state/v1"
-	"acquired/server/gossip"
-	"acquired/server/pki"
+	"acquired/server/store/gossip"
+	"acquired/server/transport/pki"
 )
 
 // caller is somebody who calls a node on its gRPC and raft port.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"acquired/jepsen/cluster"
-	"acquired/server/pki"
+	"acquired/server/transport/pki"
 )
 
 // TestForeignAgent starts an agent of another cluster, which is told to find the

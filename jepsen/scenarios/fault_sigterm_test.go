@@ -9,7 +9,7 @@ import (
 
 	"acquired/fsm"
 	"acquired/jepsen/cluster"
-	"acquired/server/engine"
+	"acquired/server/store/engine"
 )
 
 // TestSIGTERM asks the leader to end while transfers are made: it hands over,

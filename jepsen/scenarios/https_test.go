@@ -18,7 +18,7 @@ import (
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/programtest"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/pki"
+	"acquired/server/transport/pki"
 )
 
 // httpsNode is a cluster of one node, for tests of its HTTPS port.

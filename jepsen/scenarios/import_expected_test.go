@@ -17,7 +17,7 @@ import (
 // The log that is charged, and a small one that stands in for it.
 const (
 	realLog  = "../../../shared/data/nasa-ipsc-1993.swf.gz"
-	smallLog = "../../cmd/acquired/books/swf/testdata/small.swf"
+	smallLog = "../../cmd/acquired/command/ledger/swf/testdata/small.swf"
 )
 
 // The price is 0.05 USD a core-hour: 5 cents for 3600 core-seconds.

@@ -1,5 +1,5 @@
 // Package api reads the options of the calls in the .proto files. Clients and nodes both use
-// them.
+// them, and the constants of this package.
 package api
 
 import (

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"acquired/server/internal/limit"
+	"acquired/server/transport/limit"
 )
 
 // reserver limits the memory that requests use. The argument of RecvMsg may implement it.

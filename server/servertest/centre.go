@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"acquired/client/service"
-	"acquired/cmd/acquired/access/universe"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
+	"acquired/server/shared/accessfile"
 )
 
 // Centre is a cluster for the tests of a paid service. Its methods fail the test on any error.
@@ -36,7 +36,7 @@ func StartCentre(t testing.TB) *Centre {
 		config.Log = slog.New(slog.NewTextHandler(logWriter{t}, &slog.HandlerOptions{Level: slog.LevelError}))
 	}
 	c := &Centre{Start(t, Options{Nodes: 1, Configure: logErrorsOnly})}
-	starter, err := universe.Starter().Changes()
+	starter, err := accessfile.Starter().Changes()
 	c.check("load the starter tree", err)
 	c.Change(starter.Changes...)
 	return c
@@ -77,7 +77,7 @@ func (c *Centre) Member(user, project, funds string) string {
 	ctx, operator := c.t.Context(), c.Operator()
 	user, project = pathBelow("/user", user), pathBelow("/project", project)
 	c.Make(user)
-	_, err := operator.Project.Create(ctx, &pb.CreateProjectRequest{Path: project, Manager: string(universe.FirstUser)})
+	_, err := operator.Project.Create(ctx, &pb.CreateProjectRequest{Path: project, Manager: string(accessfile.FirstUser)})
 	c.check("create "+project, ignoreExists(err))
 	_, err = operator.Project.AddMember(ctx, &pb.AddMemberRequest{Project: project, Principal: user})
 	c.check("add "+user+" to "+project, ignoreExists(err))

@@ -7,7 +7,7 @@ import (
 	"encoding/pem"
 	"time"
 
-	"acquired/server/pki"
+	"acquired/server/transport/pki"
 )
 
 // EndingAt returns a copy of a certificate that expires at end, signed by the given authority. The key stays the

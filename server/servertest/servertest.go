@@ -18,8 +18,8 @@ import (
 
 	"acquired/client"
 	"acquired/server"
-	"acquired/server/pki"
-	"acquired/server/seal"
+	"acquired/server/auth/seal"
+	"acquired/server/transport/pki"
 )
 
 // ClusterID is the default for Options.Cluster.

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/fsm/unit"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/fsm/core/unit"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"acquired/client"
-	"acquired/cmd/acquired/internal/argtype"
+	"acquired/cmd/acquired/cli/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"acquired/client"
-	"acquired/cmd/acquired/internal/argtype"
+	"acquired/cmd/acquired/cli/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 

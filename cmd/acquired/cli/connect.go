@@ -16,8 +16,8 @@ import (
 	"acquired/client"
 	"acquired/client/contextfile"
 	"acquired/proto/fault"
-	"acquired/server/pki"
-	"acquired/server/statement"
+	"acquired/server/shared/frontend/statement"
+	"acquired/server/transport/pki"
 )
 
 // Connect returns a client for the cluster of the selected context.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"acquired/server/pki"
+	"acquired/server/transport/pki"
 )
 
 // TestContextsTellTheirEnd: a person hears once, for a month, that the certificate of

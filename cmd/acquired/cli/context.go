@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/cli/help"
 )
 
 // ContextCommand returns the "context" command and its verbs.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"acquired/client/contextfile"
-	"acquired/server/pki"
+	"acquired/server/transport/pki"
 )
 
 // ContextFile holds a cluster's addresses and the credential to use with it. Treat it as a secret: it may contain

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"acquired/server/textfile"
+	"acquired/server/shared/textfile"
 )
 
 // FormatCSV is RFC 4180 output for spreadsheets, with one row per element of a list. Columns have their JSON

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"acquired/cmd/acquired/internal/argtype"
+	"acquired/cmd/acquired/cli/argtype"
 )
 
 // The type of a flag decides which instant a date without a time stands for.

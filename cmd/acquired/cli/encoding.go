@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/text/encoding"
 
-	"acquired/server/textfile"
+	"acquired/server/shared/textfile"
 )
 
 const encodingHint = "in Excel, choose CSV UTF-8; or name the encoding, such as --encoding windows-1252 for Western Europe and America, windows-1250 for Central Europe, or utf-16le"

@@ -9,7 +9,7 @@ import (
 	"io"
 	"strings"
 
-	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/cli/help"
 	"acquired/proto/fault"
 )
 

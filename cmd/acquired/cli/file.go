@@ -7,8 +7,8 @@ import (
 
 	"acquired/client/contextfile"
 	"acquired/proto/fault"
-	"acquired/server/durable"
-	"acquired/server/textfile"
+	"acquired/server/shared/durable"
+	"acquired/server/shared/textfile"
 )
 
 // MaxSecretSize is the size limit for secrets and configuration files, which normally have a few kilobytes.

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"acquired/client"
-	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/cli/help"
 )
 
 // fingerprintRelativeTimes makes a write with a relative time, such as +365d, safe to retry. Each run computes a

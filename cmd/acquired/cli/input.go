@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"acquired/server/textfile"
+	"acquired/server/shared/textfile"
 )
 
 // OpenInput opens a user's text file, or standard input if the name is "-", and decodes it with package textfile.

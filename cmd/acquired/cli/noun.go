@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/cli/help"
 )
 
 // Noun returns a command that groups verbs. Run without a verb, it prints its help and fails.

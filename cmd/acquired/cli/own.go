@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/client"
-	"acquired/cmd/acquired/internal/argtype"
+	"acquired/cmd/acquired/cli/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

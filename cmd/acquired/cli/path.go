@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"acquired/fsm/path"
+	"acquired/fsm/core/path"
 	"acquired/proto/fault"
 	"errors"
 )

@@ -10,10 +10,10 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"acquired/client"
-	"acquired/client/person"
-	"acquired/cmd/acquired/internal/argtype"
+	"acquired/cmd/acquired/cli/argtype"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
+	"acquired/server/shared/frontend/person"
 )
 
 // FindPerson returns the path of the user who has the given login, e-mail address or full name. It returns a path

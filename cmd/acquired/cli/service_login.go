@@ -9,7 +9,7 @@ import (
 
 	"acquired/client"
 	"acquired/client/contextfile"
-	"acquired/cmd/acquired/internal/argtype"
+	"acquired/cmd/acquired/cli/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"acquired/client/person"
-	"acquired/cmd/acquired/internal/argtype"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/server/shared/frontend/person"
 )
 
 // A node can be named without its directory: physics is /project/physics. A verb declares the types of its

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"acquired/cmd/acquired/internal/argtype"
+	"acquired/cmd/acquired/cli/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"acquired/fsm/unit"
+	"acquired/fsm/core/unit"
 )
 
 // sizeForm requires a unit: Slurm reads a bare number as megabytes, and other programs as bytes.

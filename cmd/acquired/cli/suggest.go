@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/cli/help"
 )
 
 // longWord is the length from which a mistyped noun may differ by two letters. A verb may differ by only one,

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/cli/help"
 )
 
 // A verbFamily is a set of interchangeable words for one task, such as "rm" and "delete".

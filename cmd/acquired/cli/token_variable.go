@@ -7,7 +7,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"acquired/client/contextfile"
-	"acquired/server/token"
+	"acquired/server/auth/token"
 )
 
 // usesTokenVariable reports whether the environment replaces the credential of the context.

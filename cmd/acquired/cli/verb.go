@@ -15,8 +15,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"acquired/client"
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/cmd/acquired/cli/help"
 	"acquired/proto/api"
 )
 

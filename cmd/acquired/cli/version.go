@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"acquired/server/release"
+	"acquired/server/shared/release"
 )
 
 // VersionCommand returns the "version" command.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/cli/help"
 )
 
 // A verb gets --watch if its summary starts with "Show" or "List", or if it has one of these names.

@@ -3,7 +3,7 @@ package clitest
 import (
 	"testing"
 
-	"acquired/cmd/acquired/cluster"
+	"acquired/cmd/acquired/command/cluster"
 	agents "acquired/jepsen/cluster"
 )
 

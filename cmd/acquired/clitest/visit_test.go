@@ -14,10 +14,10 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/cmd/acquired/clitest"
-	"acquired/cmd/acquired/cluster"
 	"acquired/cmd/acquired/command/account"
 	"acquired/cmd/acquired/command/audit"
-	"acquired/cmd/acquired/ledger"
+	"acquired/cmd/acquired/command/cluster"
+	"acquired/cmd/acquired/command/ledger"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/visittest"
 	visitpb "acquired/proto/visittest"

@@ -22,8 +22,9 @@ mkdir -p "$folder/bin" "$folder/man" "$folder/completions"
 mv acquired "$folder/bin"
 cd - >/dev/null
 cp -R cmd/acquired/packaging "$work/$folder"
+rm -r "$work/$folder/packaging/caroots"
 sh cmd/acquired/packaging/documents.sh "$work/$folder"
-GOARCH='' go run ./cmd/acquired/internal/caroots >"$work/$folder/packaging/ca-certificates.crt"
+GOARCH='' go run ./cmd/acquired/packaging/caroots >"$work/$folder/packaging/ca-certificates.crt"
 gzip -9n <cmd/acquired/packaging/acquired.1 >"$work/$folder/man/acquired.1.gz"
 
 "$work/here" completion bash >"$work/$folder/completions/acquired.bash"

@@ -14,12 +14,12 @@ import (
 	"acquired/fsm"
 	"acquired/fsm/acl"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/project"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/engine"
+	"acquired/server/store/engine"
 )
 
 // bench is a machine to be measured, over the storage engine of a node. Of its 100 users, each

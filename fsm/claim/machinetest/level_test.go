@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

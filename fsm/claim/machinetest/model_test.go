@@ -12,8 +12,8 @@ import (
 	"pgregory.net/rapid"
 
 	"acquired/fsm/claim"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/path"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"acquired/fsm/claim"
+	"acquired/fsm/erasure/erasuretest"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/internal/erasure/erasuretest"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -10,10 +10,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"acquired/fsm/billing"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -38,7 +38,7 @@ func newSpace(t fsmtest.T) *estate {
 }
 
 func (e *estate) putSizePlan(resource string, digits uint32, metrics ...*pb.UsageMetric) {
-	fsmtest.Must(e.Operator, usage.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+	fsmtest.Must(e.Operator, billing.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
 		Resource: resource, Name: "space", WithoutPrice: "free", Digits: digits, Metrics: metrics,
 	}})
 }
@@ -50,7 +50,7 @@ func (e *estate) logTime() (now int64) {
 
 func (e *estate) reportSize(id, p, resource, instance string, at int64, kib uint64) {
 	e.t.Helper()
-	res := fsmtest.Must(e.Operator, usage.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{{
+	res := fsmtest.Must(e.Operator, billing.Submit, &pb.SubmitUsageRequest{Records: []*pb.UsageRecord{{
 		Source: "cron", Id: id, Project: p, Resource: resource, Plan: "space", Instance: instance, EndUnixNanos: at,
 		Measures: []*pb.UsageMeasure{{Name: "kib", Quantity: fmt.Sprint(kib)}, {Name: "files", Quantity: "7"}},
 	}}})
@@ -121,7 +121,7 @@ func TestReportedSizesFollowTheModel(t *testing.T) {
 			records = append(records, r)
 			if random.IntN(4) == 0 {
 				i := random.IntN(len(records))
-				fsmtest.Must(e.Operator, usage.Void, &pb.VoidUsageRequest{Resource: records[i].resource, Source: "cron", Ids: []string{records[i].id}, Reason: "wrong"})
+				fsmtest.Must(e.Operator, billing.Void, &pb.VoidUsageRequest{Resource: records[i].resource, Source: "cron", Ids: []string{records[i].id}, Reason: "wrong"})
 				records = slices.Delete(records, i, i+1)
 			}
 			for _, p := range projects {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	statev1 "acquired/proto/acquired/state/v1"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	statev1 "acquired/proto/acquired/state/v1"

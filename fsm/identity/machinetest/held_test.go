@@ -9,12 +9,12 @@ import (
 	"pgregory.net/rapid"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
-	"acquired/fsm/path"
-	"acquired/fsm/policy"
 	"acquired/fsm/tree"
+	"acquired/fsm/tree/policy"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

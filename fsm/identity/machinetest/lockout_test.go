@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	"acquired/fsm/ledger"
-	"acquired/fsm/path"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	"acquired/fsm/source"

@@ -3,7 +3,7 @@ package machinetest
 import (
 	"testing"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	statev1 "acquired/proto/acquired/state/v1"

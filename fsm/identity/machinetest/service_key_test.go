@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
-	"acquired/fsm/path"
 	"acquired/fsm/project"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"

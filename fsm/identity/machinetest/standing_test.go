@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
-	"acquired/fsm/path"
 	"acquired/fsm/system"
 	"acquired/fsm/tree"
 	statev1 "acquired/proto/acquired/state/v1"

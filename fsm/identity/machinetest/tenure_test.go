@@ -3,8 +3,8 @@ package machinetest
 import (
 	"testing"
 
-	"acquired/fsm/calendar"
-	"acquired/fsm/command"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
 	pb "acquired/proto/acquired/v1"

@@ -9,10 +9,10 @@ import (
 	"google.golang.org/protobuf/testing/protocmp"
 
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/identity"
-	"acquired/fsm/path"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

@@ -6,10 +6,10 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/money"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
-	"acquired/fsm/money"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

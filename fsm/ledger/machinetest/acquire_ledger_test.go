@@ -10,9 +10,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/protobuf/testing/protocmp"
 
+	"acquired/fsm/core/money"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
-	"acquired/fsm/money"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -11,14 +11,14 @@ import (
 
 	"acquired/fsm"
 	"acquired/fsm/acl"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/engine"
+	"acquired/server/store/engine"
 )
 
 // benchmarkAccounts is how many accounts pay each other.

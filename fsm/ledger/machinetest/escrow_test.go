@@ -5,12 +5,12 @@ import (
 	"testing"
 
 	"acquired/fsm"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
-	"acquired/fsm/money"
-	"acquired/fsm/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
 	pb "acquired/proto/acquired/v1"

@@ -11,10 +11,10 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"pgregory.net/rapid"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
-	"acquired/fsm/path"
 	"acquired/fsm/system"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

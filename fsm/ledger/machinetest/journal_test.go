@@ -11,9 +11,9 @@ import (
 	"google.golang.org/protobuf/testing/protocmp"
 
 	"acquired/fsm"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
-	"acquired/fsm/kv"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/ledger"
 )
 

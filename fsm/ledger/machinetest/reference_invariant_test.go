@@ -9,9 +9,9 @@ import (
 	"pgregory.net/rapid"
 
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/ledger"
-	"acquired/fsm/path"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

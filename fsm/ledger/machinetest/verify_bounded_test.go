@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"testing"
 
-	"acquired/fsm/kv"
+	"acquired/fsm/core/kv"
 	"acquired/fsm/ledger"
 	pb "acquired/proto/acquired/v1"
 )

@@ -9,11 +9,11 @@ import (
 	"pgregory.net/rapid"
 
 	"acquired/fsm/audit"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
 	"acquired/fsm/fsmtest"
-	"acquired/fsm/kv"
 	"acquired/fsm/ledger"
-	"acquired/fsm/money"
 	"acquired/fsm/tree"
 	pb "acquired/proto/acquired/v1"
 )

@@ -3,7 +3,7 @@ package machinetest
 import (
 	"testing"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

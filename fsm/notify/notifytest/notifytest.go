@@ -4,7 +4,7 @@ package notifytest
 import (
 	"math"
 
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/fsmtest"
 	"acquired/fsm/notify"
 	pb "acquired/proto/acquired/v1"

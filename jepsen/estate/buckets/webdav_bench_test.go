@@ -19,7 +19,7 @@ import (
 
 	"acquired/jepsen/estate"
 	"acquired/jepsen/internal/testutil"
-	"acquired/server/pki"
+	"acquired/server/transport/pki"
 )
 
 // BenchmarkWebDAVMemory sends 1 GiB to a node and reads it back, over TLS. It reports by how much the

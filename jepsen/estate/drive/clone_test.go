@@ -26,7 +26,7 @@ import (
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 	"acquired/server"
-	"acquired/server/pki"
+	"acquired/server/transport/pki"
 )
 
 const cloneHost = "node1-staging"

@@ -16,7 +16,7 @@ import (
 	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/password"
+	"acquired/server/auth/password"
 )
 
 // application is a client of the site's OpenID provider. Browsers stop before its redirect URL.

@@ -27,8 +27,8 @@ import (
 	"acquired/jepsen/estate"
 	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/archive"
-	"acquired/server/engine"
+	"acquired/server/store/archive"
+	"acquired/server/store/engine"
 )
 
 func TestMain(m *testing.M) { os.Exit(cluster.Main(m)) }

@@ -6,10 +6,10 @@ import (
 
 	"google.golang.org/protobuf/types/known/anypb"
 
+	"acquired/fsm/billing"
 	"acquired/fsm/ledger"
 	"acquired/fsm/project"
 	"acquired/fsm/request"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -56,7 +56,7 @@ func (g *generator) grantAllocations(year int, costs []int64) {
 		if endsInDebt(p) && year == g.awardYearOf(g.End) {
 			amount = 1 + needed*9/10
 		}
-		apply(g.log, Admin, usage.GrantAllocation, g.grantRequest(p, year, amount))
+		apply(g.log, Admin, billing.GrantAllocation, g.grantRequest(p, year, amount))
 	}
 }
 

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"acquired/fsm"
-	"acquired/fsm/usage"
+	"acquired/fsm/billing"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/archive"
-	"acquired/server/engine"
+	"acquired/server/store/archive"
+	"acquired/server/store/engine"
 )
 
 // WriteBackup generates the centre, and saves it in a file that any cluster can restore. It calls
@@ -126,7 +126,7 @@ func (g *generator) charge(jobs []Job) {
 	for _, job := range jobs {
 		req.Records = append(req.Records, job.Record())
 	}
-	res := apply(g.log, Connector, usage.Allow, req)
+	res := apply(g.log, Connector, billing.Allow, req)
 	g.checkCounted(req.Records, res.GetResults())
 }
 

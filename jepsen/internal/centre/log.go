@@ -7,8 +7,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/fsm"
-	"acquired/fsm/command"
-	"acquired/fsm/path"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/path"
 	"acquired/fsm/system"
 	statev1 "acquired/proto/acquired/state/v1"
 )

@@ -3,17 +3,17 @@ package centre
 import (
 	"fmt"
 
-	"acquired/cmd/acquired/access/universe"
 	"acquired/fsm/acl"
+	"acquired/fsm/billing"
 	"acquired/fsm/claim"
-	"acquired/fsm/command"
+	"acquired/fsm/core/command"
 	"acquired/fsm/ledger"
 	"acquired/fsm/notify"
 	"acquired/fsm/project"
 	"acquired/fsm/system"
-	"acquired/fsm/usage"
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
+	"acquired/server/shared/accessfile"
 )
 
 const departments = 12
@@ -21,7 +21,7 @@ const departments = 12
 // setUp creates everything that exists before the first job.
 func (g *generator) setUp() {
 	apply(g.log, string(command.System), system.RaiseFormat, &statev1.RaiseFormatRequest{Format: system.Format})
-	starter, err := universe.Starter().Plan(nil, universe.Add)
+	starter, err := accessfile.Starter().Plan(nil, accessfile.Add)
 	if err != nil {
 		g.fail("the starter access tree", err)
 		return
@@ -44,7 +44,7 @@ func (g *generator) setUpSlurm() {
 	apply(g.log, Admin, ledger.OpenAccount, &pb.OpenAccountRequest{Path: Pool, Asset: asset, Overdraft: ledger.Unlimited})
 	apply(g.log, Admin, ledger.OpenAccount, &pb.OpenAccountRequest{Path: Revenue, Asset: asset})
 	apply(g.log, Admin, claim.PutResource, &pb.PutResourceRequest{Path: Resource})
-	apply(g.log, Admin, usage.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+	apply(g.log, Admin, billing.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
 		Resource: Resource, Name: Plan, Revenue: []string{Revenue}, WithoutPrice: "fail",
 		Metrics: []*pb.UsageMetric{
 			{Name: "billing", Unit: "billed core-hour", Function: "sum", Per: BillingPerUnit, Prices: []*pb.UsagePrice{{Asset: asset, Amount: "1"}}},
@@ -82,7 +82,7 @@ func (g *generator) createProject(p int) {
 		g.setPayer(p)
 	}
 	if hasMemberCap(p) {
-		apply(g.log, manager, usage.SetMemberCap, &pb.SetMemberCapRequest{Project: ProjectPath(p), Amount: "1000000", Asset: asset})
+		apply(g.log, manager, billing.SetMemberCap, &pb.SetMemberCapRequest{Project: ProjectPath(p), Amount: "1000000", Asset: asset})
 	}
 }
 

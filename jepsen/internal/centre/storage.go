@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"acquired/fsm/billing"
 	"acquired/fsm/claim"
-	"acquired/fsm/usage"
 	pb "acquired/proto/acquired/v1"
 )
 
@@ -16,7 +16,7 @@ const gibibyte = 1 << 30
 
 func (g *generator) setUpStorage() {
 	apply(g.log, Admin, claim.PutResource, &pb.PutResourceRequest{Path: Storage, Unit: new("GiB")})
-	apply(g.log, Admin, usage.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
+	apply(g.log, Admin, billing.PutPlan, &pb.PutPlanRequest{Plan: &pb.UsagePlan{
 		Resource: Storage, Name: Plan, Revenue: []string{Revenue}, WithoutPrice: "fail",
 		Metrics: []*pb.UsageMetric{{
 			Name: "bytes", Unit: "GiB-day", Function: "gauge", Per: gibibyte * uint64(day.Milliseconds()),
@@ -36,6 +36,6 @@ func (g *generator) reportSizes() {
 			Measures: []*pb.UsageMeasure{{Name: "bytes", Quantity: fmt.Sprint(size)}},
 		})
 	}
-	res := apply(g.log, Connector, usage.Submit, req)
+	res := apply(g.log, Connector, billing.Submit, req)
 	g.checkCounted(req.Records, res.GetResults())
 }

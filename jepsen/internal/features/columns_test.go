@@ -17,7 +17,7 @@ import (
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/internal/testutil"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/pki"
+	"acquired/server/transport/pki"
 )
 
 // A column is an interface.

@@ -18,7 +18,7 @@ import (
 	"acquired/jepsen/cluster"
 	"acquired/jepsen/internal/testutil"
 	"acquired/jepsen/programtest"
-	"acquired/server/pki"
+	"acquired/server/transport/pki"
 )
 
 // site is a node that testdata/fill.py has filled.

@@ -22,8 +22,8 @@ import (
 
 	pb "acquired/proto/acquired/v1"
 	"acquired/server"
-	"acquired/server/pki"
 	"acquired/server/servertest"
+	"acquired/server/transport/pki"
 )
 
 // discovery is how long an agent that could lead alone listens for its cluster.

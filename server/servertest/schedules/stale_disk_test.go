@@ -20,8 +20,8 @@ import (
 	statev1 "acquired/proto/acquired/state/v1"
 	pb "acquired/proto/acquired/v1"
 	"acquired/server"
-	"acquired/server/pki"
 	"acquired/server/servertest"
+	"acquired/server/transport/pki"
 )
 
 // These tests each play one rule of docs/adr/0054. TestOperators combines them at random.

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/cmd/acquired/ledger"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/cmd/acquired/command/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

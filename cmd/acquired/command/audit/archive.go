@@ -10,8 +10,8 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/cluster/backup"
-	"acquired/cmd/acquired/internal/argtype"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/cmd/acquired/command/cluster/backup"
 	pb "acquired/proto/acquired/v1"
 )
 

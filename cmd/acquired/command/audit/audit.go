@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/cmd/acquired/ledger"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/cmd/acquired/command/ledger"
 	pb "acquired/proto/acquired/v1"
 )
 

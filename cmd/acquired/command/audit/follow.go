@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/auditcopy"
+	"acquired/cmd/acquired/command/ledger/auditcopy"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/cluster/backup"
-	"acquired/cmd/acquired/internal/auditcopy"
-	"acquired/cmd/acquired/internal/help"
-	"acquired/cmd/acquired/ledger"
+	"acquired/cmd/acquired/cli/help"
+	"acquired/cmd/acquired/command/cluster/backup"
+	"acquired/cmd/acquired/command/ledger"
+	"acquired/cmd/acquired/command/ledger/auditcopy"
 	"acquired/proto/fault"
 )
 

@@ -14,8 +14,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/cmd/acquired/project"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/cmd/acquired/command/project"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/cmd/acquired/command/ledger"
 	"acquired/cmd/acquired/command/resource"
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/cmd/acquired/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
+	"acquired/cmd/acquired/cli/argtype"
 	"acquired/cmd/acquired/command/resource"
-	"acquired/cmd/acquired/internal/argtype"
 	"acquired/fsm/claim"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"

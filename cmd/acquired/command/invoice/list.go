@@ -9,8 +9,8 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/help"
-	"acquired/cmd/acquired/ledger"
+	"acquired/cmd/acquired/cli/help"
+	"acquired/cmd/acquired/command/ledger"
 	pb "acquired/proto/acquired/v1"
 )
 

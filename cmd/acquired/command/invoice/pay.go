@@ -12,8 +12,8 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/cmd/acquired/ledger"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/cmd/acquired/command/ledger"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -13,7 +13,7 @@ import (
 
 	"acquired/client"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/pricing"
+	"acquired/server/shared/frontend/pricing"
 )
 
 // A new price usually starts tomorrow, whereas a correction ("price correct") changes a price for a whole month,

@@ -7,11 +7,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/cmd/acquired/internal/billchange"
-	"acquired/cmd/acquired/usage"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/cmd/acquired/cli/billchange"
+	"acquired/cmd/acquired/command/usage"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/pricing"
+	"acquired/server/shared/frontend/pricing"
 )
 
 // CorrectCommand returns "price correct".

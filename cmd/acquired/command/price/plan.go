@@ -19,10 +19,10 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/fsm/usage"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/fsm/billing"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/usagejson"
+	"acquired/server/shared/usagejson"
 )
 
 // A plan is the price list of a resource. Usage records report raw numbers, called measures. Each metric of a plan
@@ -257,7 +257,7 @@ func (f *planFile) plan() (*writtenPlan, error) {
 	if err != nil {
 		return nil, err
 	}
-	digits, err := parseWhole("digits", f.Digits, usage.MaxDigits)
+	digits, err := parseWhole("digits", f.Digits, billing.MaxDigits)
 	if err != nil {
 		return nil, err
 	}

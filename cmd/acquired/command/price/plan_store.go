@@ -12,10 +12,10 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
-	"acquired/fsm/calendar"
+	"acquired/fsm/core/calendar"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/pricing"
+	"acquired/server/shared/frontend/pricing"
 )
 
 // This file stores price plans. A metric's scale (Per) is the measured quantity that makes one priced unit, such as

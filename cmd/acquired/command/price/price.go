@@ -10,11 +10,11 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/cmd/acquired/internal/help"
-	"acquired/fsm/unit"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/cmd/acquired/cli/help"
+	"acquired/fsm/core/unit"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/pricing"
+	"acquired/server/shared/frontend/pricing"
 )
 
 // Command returns the "price" command and its verbs.

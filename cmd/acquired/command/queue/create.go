@@ -14,14 +14,14 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/acl"
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/cmd/acquired/internal/certificate"
-	"acquired/cmd/acquired/internal/permission"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/cmd/acquired/command/acl"
+	"acquired/cmd/acquired/command/cluster"
+	"acquired/cmd/acquired/command/permission"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/pricing"
-	"acquired/server/provision"
+	"acquired/server/shared/frontend/pricing"
+	"acquired/server/shared/frontend/provision"
 )
 
 // queueSetup holds the flags and the result of one run of "queue create". Besides the queue, the command can create
@@ -160,7 +160,7 @@ func (s *queueSetup) create(ctx context.Context, c *client.Client, cmd *cobra.Co
 	}
 	// Write the context file before the commit, because it is the only step that is easy to undo.
 	if s.workerContext != "" {
-		if _, err := certificate.Write(s.files, s.result.Worker, false, s.workerContext); err != nil {
+		if _, err := cluster.WriteCertificate(s.files, s.result.Worker, false, s.workerContext); err != nil {
 			return err
 		}
 	}
@@ -279,5 +279,5 @@ func (s *queueSetup) checkWorkerFlags(g *cli.Globals) error {
 	if err != nil {
 		return err
 	}
-	return certificate.CheckCluster(s.files, own.Cluster)
+	return cluster.CheckCluster(s.files, own.Cluster)
 }

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/client"
-	"acquired/server/pricing"
+	"acquired/server/shared/frontend/pricing"
 )
 
 // pricedQueue is a request that creates or changes a queue.

@@ -11,7 +11,7 @@ import (
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
 	"acquired/fsm/bucket"
-	"acquired/fsm/path"
+	"acquired/fsm/core/path"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -10,9 +10,9 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/cmd/acquired/internal/help"
-	"acquired/cmd/acquired/job"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/cmd/acquired/cli/help"
+	"acquired/cmd/acquired/command/job"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -10,8 +10,8 @@ import (
 
 	"acquired/cmd/acquired/cli"
 	"acquired/fsm/bucket"
-	"acquired/fsm/path"
-	"acquired/fsm/unit"
+	"acquired/fsm/core/path"
+	"acquired/fsm/core/unit"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -9,12 +9,12 @@ import (
 
 	"acquired/client"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/acl"
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/cmd/acquired/internal/help"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/cmd/acquired/cli/help"
+	"acquired/cmd/acquired/command/acl"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
-	"acquired/server/advice"
+	"acquired/server/shared/frontend/advice"
 )
 
 // GrantCommand returns "role grant".

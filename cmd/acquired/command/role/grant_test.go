@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"acquired/cmd/acquired/internal/acl"
+	"acquired/cmd/acquired/command/acl"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

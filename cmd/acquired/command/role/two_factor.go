@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/argtype"
+	"acquired/cmd/acquired/cli/argtype"
 	pb "acquired/proto/acquired/v1"
 )
 

@@ -15,9 +15,9 @@ import (
 	"acquired/client"
 	"acquired/client/work"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/cmd/acquired/job/forward"
-	"acquired/fsm/money"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/cmd/acquired/worker/forward"
+	"acquired/fsm/core/money"
 	pb "acquired/proto/acquired/v1"
 	"acquired/proto/fault"
 )

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/cmd/acquired/job/scaler"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/cmd/acquired/worker/scaler"
 )
 
 func scaleCommand(g *cli.Globals) *cobra.Command {

@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/cmd/acquired/internal/sbatch"
-	"acquired/cmd/acquired/internal/worker"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/cmd/acquired/slurm/sbatch"
+	"acquired/cmd/acquired/worker"
 )
 
 // A worker can have a deadline, and then takes only jobs that can finish by that time. The deadline comes from

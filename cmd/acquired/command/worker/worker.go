@@ -13,10 +13,10 @@ import (
 
 	"acquired/client/drive"
 	"acquired/cmd/acquired/cli"
-	"acquired/cmd/acquired/internal/argtype"
-	"acquired/cmd/acquired/internal/help"
-	"acquired/cmd/acquired/internal/worker"
-	"acquired/cmd/acquired/job"
+	"acquired/cmd/acquired/cli/argtype"
+	"acquired/cmd/acquired/cli/help"
+	"acquired/cmd/acquired/command/job"
+	"acquired/cmd/acquired/worker"
 	pb "acquired/proto/acquired/v1"
 )
 

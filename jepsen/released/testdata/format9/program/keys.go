@@ -1,15 +1,16 @@
 package main
 
 import (
+	"archive/tar"
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 
 	"acquired/client"
 	pb "acquired/proto/acquired/v1"
-	"acquired/server/archive"
 )
 
 func useKeys(ctx context.Context, name, contextFile string) error {
@@ -59,10 +60,23 @@ func confirmBackup(ctx context.Context, c *client.Client) error {
 		}
 		snapshot.Write(chunk.Data)
 	}
-	manifest, err := archive.Inspect(&snapshot)
+	index, err := indexOf(&snapshot)
 	if err != nil {
 		return fmt.Errorf("inspect the snapshot: %w", err)
 	}
-	_, err = c.Cluster.ConfirmBackup(ctx, &pb.ConfirmBackupRequest{SnapshotIndex: manifest.Index})
+	_, err = c.Cluster.ConfirmBackup(ctx, &pb.ConfirmBackupRequest{SnapshotIndex: index})
 	return err
+}
+
+// indexOf reads the manifest of a snapshot, which is the first file of a tar archive.
+func indexOf(snapshot io.Reader) (uint64, error) {
+	files := tar.NewReader(snapshot)
+	if _, err := files.Next(); err != nil {
+		return 0, err
+	}
+	var manifest struct {
+		Index uint64 `json:"index"`
+	}
+	err := json.NewDecoder(files).Decode(&manifest)
+	return manifest.Index, err
 }

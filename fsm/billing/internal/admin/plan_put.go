@@ -1,0 +1,323 @@
+package admin
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strconv"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/billing/internal/meter"
+	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/schema"
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/money"
+	"acquired/fsm/core/path"
+	"acquired/fsm/ledger"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// PutPlan creates a plan, or its next version.
+var PutPlan = command.Since(2, command.Audited(command.Define(&schema.Commands, "usage.put_plan", mayPutPlan, putPlan), notePlan))
+
+// Plans lists the plans of a resource.
+var Plans = command.DefineQuery(&schema.Commands, "usage.plans", maySeePlans, listPlans)
+
+func notePlan(req *pb.PutPlanRequest) *command.Note {
+	n := &command.Note{What: "put plan " + req.GetPlan().GetName() + " of " + req.GetPlan().GetResource()}
+	for _, s := range append([]string{req.GetPlan().GetResource()}, req.GetPlan().GetRevenue()...) {
+		if p, err := path.Parse(s); err == nil {
+			n.Accounts = append(n.Accounts, p)
+		}
+	}
+	return n
+}
+
+// mayPutPlan requires Admin on the resource. It also requires Spend on the revenue accounts, because they
+// pay the refunds when usage is corrected.
+func mayPutPlan(_ kv.Reader, req *pb.PutPlanRequest) ([]command.Need, error) {
+	plan := req.GetPlan()
+	resource, err := schema.ParseResource(plan.GetResource())
+	if err != nil {
+		return nil, err
+	}
+	if _, err := parsePlan(plan); err != nil {
+		return nil, err
+	}
+	needs := []command.Need{{Operation: command.Admin, Path: resource}}
+	for _, s := range plan.Revenue {
+		account, err := path.ParseBelow(ledger.Accounts, "revenue account", s)
+		if err != nil {
+			return nil, err
+		}
+		needs = append(needs, command.Need{Operation: command.Spend, Path: account})
+	}
+	return needs, nil
+}
+
+// The settings for usage that has no price.
+const (
+	withoutPriceFree = "free"
+	withoutPriceFail = "fail"
+)
+
+// parsePlan parses and validates the parts of a plan that do not depend on the state.
+func parsePlan(req *pb.UsagePlan) (version plan.Version, err error) {
+	version = plan.Version{
+		ID:               plan.ID{Name: req.Name},
+		From:             req.FromUnixNanos,
+		FailWithoutPrice: req.WithoutPrice == withoutPriceFail,
+		Digits:           uint8(req.Digits),
+	}
+	switch {
+	case req.Version != 0:
+		return version, fault.Invalid.New("a plan's version is assigned automatically: leave it out")
+	case req.FromUnixNanos < 0 || req.FromUnixNanos%calendar.Second != 0:
+		return version, fault.Invalid.New("invalid plan start %s: it must be a whole second after 1970", calendar.Format(req.FromUnixNanos))
+	case req.Digits > schema.MaxDigits:
+		return version, fault.Invalid.New("digits %d is too large: a measure can have at most %d decimal places", req.Digits, schema.MaxDigits)
+	case req.WithoutPrice != withoutPriceFree && req.WithoutPrice != withoutPriceFail:
+		return version, fault.Invalid.New(`without_price %s is not valid: it must be "free" or "fail"`, fault.Quote(req.WithoutPrice))
+	case len(req.Metrics) < 1 || len(req.Metrics) > schema.MaxMetrics:
+		return version, fault.Invalid.New("a plan must have 1 to %[2]d metrics, but has %[1]d", len(req.Metrics), schema.MaxMetrics)
+	case len(req.Revenue) > schema.MaxPrices:
+		return version, fault.Invalid.New("too many revenue accounts in the plan: %d given, and the limit is %d", len(req.Revenue), schema.MaxPrices)
+	}
+	if err := schema.CheckName("plan", req.Name); err != nil {
+		return version, err
+	}
+	for _, one := range req.Metrics {
+		m, err := parseMetric(one)
+		switch {
+		case err != nil:
+			return version, fault.In("metric "+fault.Quote(one.GetName()), err)
+		case version.Metric(m.Name) != nil:
+			return version, fault.Invalid.New("metric %s is listed twice", m.Name)
+		}
+		version.Metrics = append(version.Metrics, m)
+	}
+	return version, nil
+}
+
+func parseMetric(req *pb.UsageMetric) (m plan.Metric, err error) {
+	m = plan.Metric{Name: req.GetName(), Unit: req.GetUnit(), Per: cmp.Or(req.GetPer(), 1)}
+	if req.GetPerMultiplier() > 1 {
+		m.PerMultiplier = req.PerMultiplier
+	}
+	if err := schema.CheckName("metric", m.Name); err != nil {
+		return m, err
+	}
+	if err := schema.CheckLabel("unit", m.Unit, 0); err != nil {
+		return m, err
+	}
+	i := slices.Index(plan.FunctionNames[:], req.Function)
+	switch {
+	case i < 0:
+		return m, fault.Invalid.New("function %s is not valid: it must be sum, max, gauge or interval", fault.Quote(req.Function))
+	case len(req.Terms) > schema.MaxTerms || len(req.Before) > schema.MaxTerms:
+		return m, fault.Invalid.New("too many terms in the metric: %d given, and the limit is %d", max(len(req.Terms), len(req.Before)), schema.MaxTerms)
+	case (plan.Function(i) == plan.Interval) != (len(req.Before) > 0):
+		return m, fault.Invalid.New(`"before" terms are required for a metric with the function interval, and not allowed for any other`)
+	case len(req.CorrectedPrices) > 0:
+		return m, fault.Invalid.New("corrected prices are read-only: leave them out of the plan")
+	case len(req.Prices) > schema.MaxPrices:
+		return m, fault.Invalid.New("too many prices in the metric: %d given, and the limit is %d", len(req.Prices), schema.MaxPrices)
+	}
+	m.Function = plan.Function(i)
+	if err := m.SetTerms(req); err != nil {
+		return m, err
+	}
+	for _, one := range req.Prices {
+		amount, err := money.Parse(one.GetAmount(), plan.PriceScale)
+		switch {
+		case err != nil:
+			return m, fault.In("price in "+fault.Quote(one.GetAsset()), err)
+		case m.PriceIn(one.Asset) >= 0:
+			return m, fault.Invalid.New("the metric has two prices in %s: only one per asset is allowed", one.Asset)
+		}
+		m.Prices = append(m.Prices, plan.Price{Tariff: plan.Tariff{Asset: one.Asset}, Amount: amount})
+	}
+	return m, m.AddClassPrices(req.ClassPrices)
+}
+
+func putPlan(tx *command.Tx, req *pb.PutPlanRequest) (*pb.PutPlanResponse, error) {
+	resource, err := schema.ParseResource(req.Plan.Resource)
+	if err != nil {
+		return nil, err
+	}
+	next, err := parsePlan(req.Plan)
+	if err != nil {
+		return nil, err
+	}
+	n := tree.Find(tx, resource)
+	if n == nil { // the caller is an operator
+		return nil, command.NotFound(resource)
+	}
+	next.ID.Resource = n.Born
+	if err := next.SetRevenue(tx, req.Plan.Revenue); err != nil {
+		return nil, err
+	}
+	versions := plan.VersionsOf(tx, n.Born, next.ID.Name)
+	if err := checkLastVersion(req, versions); err != nil {
+		return nil, err
+	}
+	if err := versions.CheckMultipliers(req.Plan.Metrics); err != nil {
+		return nil, err
+	}
+	put := &next
+	switch {
+	case len(versions) == 0:
+		if err := checkPlanLimit(tx, resource, n.Born); err != nil {
+			return nil, err
+		}
+		next.Number = versions.NextNumber(tx, next.ID)
+		next.Follow(&plan.Version{}, 1)
+		plan.Table.Insert(tx.Tx, next)
+	case tx.Format < 3:
+		put, err = versions.AppendFormat2(tx, next)
+	case req.ReplaceUnused && next.From == 0 && isReplaceable(tx, n, versions):
+		put = versions.ReplaceOnly(tx, next)
+	default:
+		if tx.Format >= keptDigitsFormat && next.Digits == 0 {
+			next.Digits = versions[0].Digits
+		}
+		put, err = versions.Insert(tx, next)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &pb.PutPlanResponse{Index: tx.Index, Version: put.VersionNumber(), FromUnixNanos: put.From}, nil
+}
+
+// checkLastVersion refuses a plan that was computed from a version that is no longer the last, because storing it
+// would undo somebody else's change.
+func checkLastVersion(req *pb.PutPlanRequest, versions plan.Versions) error {
+	var last uint32
+	if len(versions) > 0 {
+		last = versions[len(versions)-1].VersionNumber()
+	}
+	if req.IfLastVersion == nil || *req.IfLastVersion == last {
+		return nil
+	}
+	return fault.Conflict.New("plan %s has changed since this change was prepared: set the price again", req.Plan.Name)
+}
+
+// keptDigitsFormat is the first format in which a new version may omit Digits. It then inherits them, as they cannot
+// change.
+const keptDigitsFormat = 7
+
+func checkPlanLimit(r kv.Reader, resource path.Path, born uint64) error {
+	count, previousName := 0, ""
+	for version := range plan.Table.From(r, plan.ID{Resource: born}) {
+		if version.ID.Resource != born {
+			break
+		}
+		if version.ID.Name != previousName {
+			count++
+			previousName = version.ID.Name
+		}
+	}
+	if count >= schema.MaxPlans {
+		return fault.Exhausted.New("%s has reached the limit of %d plans", resource, count).With("path", string(resource))
+	}
+	return nil
+}
+
+func maySeePlans(_ kv.Reader, req *pb.PlansRequest) ([]command.Need, error) {
+	if _, err := command.Lines(req.Limit); err != nil {
+		return nil, err
+	}
+	if _, err := parsePlanCursor(req); err != nil {
+		return nil, err
+	}
+	resource, err := schema.ParseResource(req.Resource)
+	return []command.Need{{Operation: command.View, Path: resource}}, err
+}
+
+// parsePlanCursor returns the id at which a list of plans continues. The cursor has the form "VERSION NAME", and names
+// the last version on the previous page.
+func parsePlanCursor(req *pb.PlansRequest) (after plan.ID, err error) {
+	after.Name = req.Name
+	if req.Cursor == "" {
+		return after, nil
+	}
+	for i := range len(req.Cursor) {
+		if req.Cursor[i] != ' ' {
+			continue
+		}
+		version, err := strconv.ParseUint(req.Cursor[:i], 10, 32)
+		after.Name, after.Version = req.Cursor[i+1:], uint32(version)
+		if err != nil || schema.CheckName("plan", after.Name) != nil || after.Version == math.MaxUint32 {
+			break
+		}
+		after.Version++
+		return after, nil
+	}
+	return after, command.BadCursor(req.Cursor)
+}
+
+func listPlans(v *command.Reading, req *pb.PlansRequest) (*pb.PlansResponse, error) {
+	limit, _ := command.Lines(req.Limit)
+	resource, _ := schema.ParseResource(req.Resource)
+	n := tree.Find(v, resource)
+	if n == nil {
+		return nil, command.NotFound(resource)
+	}
+	after, _ := parsePlanCursor(req)
+	after.Resource = n.Born
+	res := &pb.PlansResponse{}
+	names := acl.NamesFor(v, &v.Caller, v.Time)
+	var last plan.ID
+	for version := range plan.Table.From(v, after) {
+		if version.ID.Resource != n.Born || req.Name != "" && version.ID.Name != req.Name {
+			break
+		}
+		if len(res.Plans) == limit {
+			res.Cursor = strconv.FormatUint(uint64(last.Version), 10) + " " + last.Name
+			break
+		}
+		res.Plans = append(res.Plans, describePlan(v, &version, resource, names))
+		last = version.ID
+	}
+	return res, nil
+}
+
+// describePlan returns the plan as the API has it.
+func describePlan(r kv.Reader, version *plan.Version, resource path.Path, names *acl.Names) *pb.UsagePlan {
+	shown := &pb.UsagePlan{
+		Resource: string(resource), Name: version.ID.Name, Version: version.VersionNumber(),
+		FromUnixNanos: version.From, WithoutPrice: withoutPriceFree, Digits: uint32(version.Digits),
+	}
+	if version.FailWithoutPrice {
+		shown.WithoutPrice = withoutPriceFail
+	}
+	for _, one := range version.Revenue {
+		shown.Revenue = append(shown.Revenue, names.Of(one.To.Path))
+	}
+	for _, m := range version.Metrics {
+		one := &pb.UsageMetric{
+			Name:            m.Name,
+			Unit:            m.Unit,
+			Function:        plan.FunctionNames[m.Function],
+			Per:             m.Per / m.FactorScale(),
+			PerMultiplier:   m.PerMultiplier,
+			CorrectedPrices: meter.DescribeCorrectedPrices(r, version, &m),
+		}
+		one.Terms = m.DescribeTerms(m.Terms)
+		one.Before = m.DescribeTerms(m.Before)
+		for _, price := range m.Prices {
+			amount := schema.TrimZeros(price.Amount.Format(plan.PriceScale))
+			if price.Class == "" {
+				one.Prices = append(one.Prices, &pb.UsagePrice{Asset: price.Asset, Amount: amount})
+			} else {
+				one.ClassPrices = append(one.ClassPrices, &pb.ClassPrice{Class: price.Class, Asset: price.Asset, Amount: amount})
+			}
+		}
+		shown.Metrics = append(shown.Metrics, one)
+	}
+	return shown
+}

@@ -1,0 +1,60 @@
+package bill
+
+import (
+	"strings"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/schema"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/identity"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// SentByCaller reports whether the caller submitted the record. It returns false for a caller whose API key is limited
+// to certain paths, even if the owner of that key submitted the record.
+func (r *Record) SentByCaller(v *command.Reading) bool {
+	if identity.LimitsOf(v, &v.Caller).HasPaths() {
+		return false
+	}
+	caller := v.Caller.Principal
+	if r.Source != string(caller) {
+		return false
+	}
+	// A path can be reused. If the caller was created after the record was counted, an earlier principal sent it.
+	return tree.NearestAsOf(v, caller, r.Key.ID.Index).Path == caller
+}
+
+// Describe returns the record as the API shows it.
+func (r *Record) Describe(v kv.Reader, s *Series, names *acl.Names) *pb.CountedUsage {
+	planName := strings.TrimSuffix(s.Plan, plan.UnchargedSuffix)
+	version := plan.VersionByID(v, plan.ID{Resource: s.Resource, Name: planName, Version: r.Version})
+	shown := &pb.CountedUsage{
+		Source: names.In(r.Source), Id: r.ID, Project: string(s.ProjectPath),
+		Resource: names.Of(s.ResourcePath), Plan: s.Plan, Version: version.VersionNumber(),
+		Instance: s.Instance, Space: s.Space, Consumer: s.Consumer, Region: r.Region,
+		StartUnixNanos: r.Start, EndUnixNanos: r.Key.End,
+		CountedUnixNanos: r.Counted, Index: r.Key.ID.Index, Paid: r.Paid,
+		VoidedUnixNanos: r.Void.When, VoidedBy: names.Of(r.Void.By), VoidReason: r.Void.Reason,
+	}
+	for i := range version.Metrics {
+		m := &version.Metrics[i]
+		shown.Quantities = append(shown.Quantities, &pb.UsageMeasure{
+			Name:     m.Name,
+			Quantity: schema.FormatDecimal(m.Units(r.Quantities[i], version.Digits)),
+		})
+	}
+	return shown
+}
+
+// CannotBeVoided returns the fault for voiding usage that was paid without a bill.
+func (r *Record) CannotBeVoided() error {
+	advice := "give money back with acquired usage credit"
+	if job, _, isRun := strings.Cut(r.ID, "/"); isRun && r.Source == "job" {
+		advice = "give money back with acquired job refund " + job + ", or with acquired usage credit"
+	}
+	return fault.Conflict.New("cannot void record %s, because it was paid directly and not through a bill: %s", fault.Quote(r.ID), advice).With("id", r.ID)
+}

@@ -1,0 +1,129 @@
+package report
+
+import (
+	"cmp"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/acl/past"
+	"acquired/fsm/billing/internal/bill"
+	"acquired/fsm/billing/internal/meter"
+	"acquired/fsm/billing/internal/schema"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/tree"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// The queries about single records.
+var (
+	// Records lists counted or voided records.
+	Records = command.DefineQuery(&schema.Commands, "usage.records", maySeeRecords, listRecords)
+	// Failed lists the records that could not be counted.
+	Failed = command.DefineQuery(&schema.Commands, "usage.failed", maySeeFailed, listFailed)
+)
+
+func maySeeRecords(_ kv.Reader, req *pb.UsageRecordsRequest) ([]command.Need, error) {
+	if _, err := command.Lines(req.Limit); err != nil {
+		return nil, err
+	}
+	if _, err := schema.DecodeCursor(req.Cursor, (*bill.RecordKey).Fields); err != nil {
+		return nil, err
+	}
+	switch {
+	case req.Project == "" && req.Resource == "":
+		return nil, fault.Invalid.New("a project or a resource is required")
+	case req.Id != "" && req.Resource == "":
+		return nil, fault.Invalid.New("a resource is required when a record id is given")
+	case req.Id == "" && req.Source != "":
+		return nil, fault.Invalid.New("a record id is required when a source is given")
+	}
+	return mayReadSome(req.Project, req.Resource)
+}
+
+func listRecords(v *command.Reading, req *pb.UsageRecordsRequest) (*pb.UsageRecordsResponse, error) {
+	limit, _ := command.Lines(req.Limit)
+	scope, _ := meter.ParseScope(req.Project, req.Resource)
+	if err := scope.CheckExists(v); err != nil {
+		return nil, err
+	}
+	after, _ := schema.DecodeCursor(req.Cursor, (*bill.RecordKey).Fields)
+	if after.End == 0 {
+		after.End = cmp.Or(req.UntilUnixNanos, schema.MaxTime)
+	}
+	res := &pb.UsageRecordsResponse{}
+	names := acl.NamesFor(v, &v.Caller, v.Time)
+	history := acl.HistoryFor(v)
+	examined := 0
+	for r := range scope.Records(v, req, after) {
+		if len(res.Records) == limit || examined == schema.MaxReadPerPage {
+			res.Cursor = schema.EncodeCursor(after.Fields)
+			break
+		}
+		examined++
+		after = r.Key
+		s, _ := bill.AllSeries.Get(v, r.Series)
+		if req.Voided && req.Id != "" && (r.ID != req.Id || req.Source != "" && r.Source != req.Source) {
+			continue
+		}
+		isInResource := scope.Resource == "" || s.ResourcePath == scope.Resource
+		importName, isCallersImport := meter.ImportOf(v, &r)
+		// A record is visible to callers who may read its project or resource, and to the caller who sent or imported it.
+		if isInResource && (s.IsReadable(history, s.PlanKey()) || r.SentByCaller(v) || isCallersImport) {
+			shown := r.Describe(v, &s, names)
+			shown.ImportName = importName
+			shown.VoidedBy = past.AuthorAt(v, names, r.Void.By, r.Void.When)
+			res.Records = append(res.Records, shown)
+		}
+	}
+	if len(res.Records) == 0 && req.Cursor == "" {
+		if err := scope.CheckReadable(v); err != nil {
+			return nil, err
+		}
+		if req.Id != "" && res.Cursor == "" {
+			return nil, fault.NotFound.New("usage record %s not found", fault.Quote(req.Id)).With("id", req.Id)
+		}
+	}
+	return res, nil
+}
+
+func maySeeFailed(_ kv.Reader, req *pb.FailedUsageRequest) ([]command.Need, error) {
+	if _, err := command.Lines(req.Limit); err != nil {
+		return nil, err
+	}
+	if _, err := schema.DecodeCursor(req.Cursor, (*command.ID).Fields); err != nil {
+		return nil, err
+	}
+	if _, err := schema.ParseResource(req.Resource); err != nil {
+		return nil, err
+	}
+	return command.Public(nil, req)
+}
+
+func listFailed(v *command.Reading, req *pb.FailedUsageRequest) (*pb.FailedUsageResponse, error) {
+	limit, _ := command.Lines(req.Limit)
+	resource, _ := schema.ParseResource(req.Resource)
+	err := acl.Any(v, &v.Caller, v.Time,
+		command.Need{Operation: command.Read, Path: resource}, command.Need{Operation: command.Admin, Path: resource})
+	if err != nil {
+		return nil, err
+	}
+	n := tree.Find(v, resource)
+	if n == nil {
+		return nil, command.NotFound(resource)
+	}
+	after, _ := schema.DecodeCursor(req.Cursor, (*command.ID).Fields)
+	res := &pb.FailedUsageResponse{}
+	names := acl.NamesFor(v, &v.Caller, v.Time)
+	for f := range meter.FailuresByResource.Scan(v, schema.NodeID(n.Born), after, false) {
+		if len(res.Failed) == limit {
+			res.Cursor = schema.EncodeCursor(after.Fields)
+			break
+		}
+		after = f.ID
+		sent := f.Submitted.Describe()
+		sent.Source = names.In(sent.Source)
+		res.Failed = append(res.Failed, &pb.FailedUsage{Record: sent, Reason: f.Reason, UnixNanos: f.When})
+	}
+	return res, nil
+}

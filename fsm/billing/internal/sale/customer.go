@@ -1,0 +1,87 @@
+package sale
+
+import (
+	"cmp"
+	"strings"
+
+	"acquired/fsm/billing/internal/funds"
+	"acquired/fsm/billing/internal/schema"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/core/path"
+	"acquired/fsm/identity"
+	"acquired/fsm/project"
+	"acquired/fsm/tree"
+	statev1 "acquired/proto/acquired/state/v1"
+	"acquired/proto/fault"
+)
+
+// authorizeCustomer returns the user and the project of an order. It returns an error unless the user may spend the
+// project's funds on the resource. A repeated order is checked again, because the service will do the work again.
+func authorizeCustomer(tx *command.Tx, req *statev1.ReserveSale, resource *tree.Node) (*funds.Admission, error) {
+	user := command.LoggedCaller(req.User)
+	person := tree.Find(tx, user.Principal)
+	// StandingFor checks that the user's credential is still valid for this resource's service.
+	if !identity.IsPrincipal(person) || identity.StandingFor(tx, &user, resource, tx.Time) != nil {
+		return nil, fault.Denied.New("the user's credential has expired or was revoked").With("reason", "credential")
+	}
+	projectPath, err := payingProject(tx, &user, req.Project)
+	if err != nil {
+		return nil, err
+	}
+	limits := identity.LimitsOf(tx, &user)
+	if limits.IsReadOnly() || !limits.Covers(tx, projectPath) {
+		return nil, fault.Denied.New("the limits of the user's access key do not allow spending the funds of %s", projectPath).With("reason", "credential")
+	}
+	// The service already knows both names from the user, so they need not be hidden.
+	tx.Disclosed = []path.Path{user.Principal, projectPath}
+	customer := &funds.Admission{
+		Project:  tree.RefTo(tx, projectPath),
+		Person:   tree.Ref{Path: person.Path, Born: person.Born},
+		Resource: resource.Path,
+		Standing: project.CallerIn(tx, &user, projectPath, tx.Time),
+	}
+	if err := customer.CheckAccess(tx); err != nil {
+		return nil, err
+	}
+	if req.Action != "" && !mayPerformAction(tx, customer, req.Action) {
+		return nil, fault.Denied.New("%s is not allowed to perform the action %s in %s", user.Principal, fault.Quote(req.Action), projectPath).
+			With("reason", "action").With("project", string(projectPath))
+	}
+	return customer, nil
+}
+
+// payingProject returns the project that the order names, or else the project of the user's access key.
+func payingProject(r kv.Reader, user *command.Caller, name string) (path.Path, error) {
+	keyProject, isRestricted := identity.KeyProject(r, user)
+	named, err := parseProject(cmp.Or(name, string(keyProject)))
+	if err == nil && isRestricted && named != keyProject {
+		return "", fault.Denied.New("the user's access key is for another project").With("reason", "credential")
+	}
+	return named, err
+}
+
+// parseProject accepts a project's full path, or its name relative to /project.
+func parseProject(name string) (path.Path, error) {
+	if name == "" {
+		return "", fault.Invalid.New("no project was given: name the project that pays, or use an access key that has one").With("field", "project")
+	}
+	if !strings.HasPrefix(name, "/") {
+		name = string(tree.Projects) + "/" + name
+	}
+	p, err := schema.ParseProject(name)
+	if err != nil {
+		return "", fault.Invalid.New("%v", err).With("field", "project")
+	}
+	return p, nil
+}
+
+// mayPerformAction reports whether the customer may perform an action. A service's own actions are allowed
+// until a table of actions is loaded for that service.
+func mayPerformAction(r kv.Reader, customer *funds.Admission, action string) bool {
+	service := customer.Resource.Base()
+	if strings.HasPrefix(action, service+"/") && !project.HasActions(r, service) {
+		return true
+	}
+	return customer.Standing.May(r, action, "")
+}

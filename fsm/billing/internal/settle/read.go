@@ -1,0 +1,88 @@
+package settle
+
+import (
+	"iter"
+	"math/big"
+	"slices"
+
+	"acquired/fsm/billing/internal/bill"
+	"acquired/fsm/billing/internal/convert"
+	"acquired/fsm/billing/internal/format4"
+	"acquired/fsm/billing/internal/funds"
+	"acquired/fsm/billing/internal/item"
+	"acquired/fsm/billing/internal/plan"
+	"acquired/fsm/billing/internal/schema"
+	"acquired/fsm/core/command"
+	"acquired/fsm/core/kv"
+	"acquired/fsm/system"
+)
+
+// Reading is a read-only, current view of a bill of format 4 or later. Payments, credits and write-offs that exceed the
+// cost of their usage have already been released.
+type Reading interface {
+	Summary() *bill.Summary
+	Debts() []bill.Debt
+	OwesRefund() bool
+	FallsShort() bool
+	AllowanceShare(*funds.AllowanceState) (due, paid *big.Int)
+	FundsOfRecord(*bill.Record) *funds.Snapshot
+}
+
+func readBill(r kv.Reader, format uint32, row *bill.Bill, versions plan.Versions, now int64) Reading {
+	if format < item.Format || convert.IsPending(r, row, versions, now) {
+		return format4.Evaluate(r, row, versions, now)
+	}
+	b := item.LoadTotals(r, row, versions, now)
+	if b == nil {
+		b = item.Load(r, row, versions, now)
+		b.Trim()
+	}
+	return b
+}
+
+// Read returns a bill for a query.
+func Read(v *command.Reading, row *bill.Bill) Reading {
+	return readBill(v, system.CurrentFormat(v), row, plan.VersionsOf(v, row.Key.Resource, row.Key.Plan), v.Time)
+}
+
+// Debts returns what a bill has due, for a command.
+func Debts(tx *command.Tx, row *bill.Bill) []bill.Debt {
+	return readBill(tx, tx.Format, row, plan.VersionsOf(tx, row.Key.Resource, row.Key.Plan), tx.Time).Debts()
+}
+
+// Summarize returns the sums of a bill.
+func Summarize(v *command.Reading, row *bill.Bill) *bill.Summary { return Read(v, row).Summary() }
+
+// IsConverting reports whether bills of earlier formats are still being converted to items.
+func IsConverting(r kv.Reader) bool { return convert.IsUnderWay(r) }
+
+// AllPayments returns the payments of all bills since format 4, as the budgets have counted them.
+func AllPayments(v *command.Reading) iter.Seq[bill.Payment] {
+	return func(yield func(bill.Payment) bool) {
+		for row := range bill.Table.All(v) {
+			old, _ := format4.Breakdowns.Get(v, row.Key)
+			payments := old.Payments()
+			if item.HasHeader(v, row.Key) {
+				payments = item.Load(v, &row, plan.VersionsOf(v, row.Key.Resource, row.Key.Plan), v.Time).Payments()
+			}
+			for _, refund := range item.HeaderOf(v, row.Key).BudgetedRefunds { // the payments above count it for its account
+				payment := bill.Payment{Bill: row.Key, PaidBy: bill.PaidBy{Of: refund.Of}, Asset: refund.Asset, Amount: refund.Amount}
+				payments = append(payments, payment)
+			}
+			for _, p := range payments {
+				if !yield(p) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// SharedTariffs returns the bills in a range whose usage all has one tariff (asset and price class). Before format 5,
+// the range must be limited to one project.
+func SharedTariffs(r kv.Reader, span schema.Span) iter.Seq[item.SharedTariff] {
+	if system.CurrentFormat(r) < item.Format {
+		return slices.Values(sharedTariffsFormat4(r, span.First, span.Month))
+	}
+	return item.SharedTariffs(r, span)
+}

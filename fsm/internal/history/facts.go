@@ -1,7 +1,0 @@
-package history
-
-import "acquired/fsm/internal/facts"
-
-// The audit log needs no values from this package's table. See package facts.
-
-var _ = facts.Ignore("the summary of a line has the retention before and after", heads)

@@ -1,0 +1,73 @@
+// Package aclapi serves the streams of the access tree: watches and streamed checks. It also audits
+// the questions about its history.
+package aclapi
+
+import (
+	"io"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	"acquired/fsm/acl"
+	"acquired/fsm/core/command"
+	"acquired/fsm/system"
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/rpc"
+)
+
+// API implements the calls that need more than a command or a query.
+type API struct {
+	pb.UnimplementedAclServer
+	server *rpc.Server
+	// started is the origin of progressTick.
+	started time.Time
+}
+
+// New returns the service of the access tree.
+func New(server *rpc.Server) rpc.Service {
+	a := &API{server: server, started: time.Now()}
+	guards := a.historyGuards()
+	guards["people.export"] = a.recordExport
+	guards[acl.Export.Name] = refuseIncompleteDump
+	return rpc.Service{
+		Register:    func(to grpc.ServiceRegistrar) { pb.RegisterAclServer(to, a) },
+		Validate:    refusePlaceholders,
+		Guards:      guards,
+		Annotations: map[string]func(proto.Message){acl.Export.Name: a.noteFormat},
+		InsideCalls: []string{pb.Acl_CheckStream_FullMethodName, pb.Acl_Watch_FullMethodName},
+	}
+}
+
+// noteFormat adds the cluster's format to a page of the exported tree.
+func (a *API) noteFormat(page proto.Message) {
+	v := a.server.View(command.Caller{})
+	defer v.Close()
+	page.(*pb.ExportResponse).Format = system.CurrentFormat(v)
+}
+
+// CheckStream answers batches of permission checks in order. It verifies the caller's credential again for each
+// batch.
+func (a *API) CheckStream(stream grpc.BidiStreamingServer[pb.CheckManyRequest, pb.CheckManyResponse]) error {
+	ctx, cancel := a.server.StreamContext(stream.Context())
+	defer cancel()
+	for {
+		req, err := stream.Recv()
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if err := a.server.CheckAccessStream(ctx); err != nil {
+			return err
+		}
+		res, err := rpc.Read(ctx, a.server, acl.CheckMany, req)
+		if err != nil {
+			return err
+		}
+		if err := stream.Send(res); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,173 @@
+package oauthapi
+
+import (
+	"context"
+	"crypto"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/json"
+	"net/http"
+	"sync"
+
+	"github.com/go-jose/go-jose/v4"
+
+	"acquired/fsm/core/command"
+	"acquired/fsm/identity"
+	statev1 "acquired/proto/acquired/state/v1"
+	"acquired/proto/fault"
+	"acquired/server/auth/token"
+)
+
+// This file manages the RSA keys that sign ID tokens. Each of the cluster's signing keys gets its own ID token key,
+// so both rotate together. The private keys are stored sealed (encrypted), and are created on first use.
+
+const (
+	rsaBits = 2048
+	// keyOwner binds a sealed key to its use.
+	keyOwner = "an ID token key"
+)
+
+// idTokenKeys caches the keys that sign ID tokens.
+type idTokenKeys struct {
+	// creating keeps concurrent requests from each generating a key.
+	creating sync.Mutex
+
+	mu sync.Mutex
+	// opened holds the decrypted keys, indexed by their sealed bytes.
+	opened map[string]*jose.JSONWebKey
+}
+
+// keySet holds the ID token keys of all signing keys that are not revoked.
+type keySet struct {
+	public []jose.JSONWebKey
+	signer *jose.JSONWebKey
+	// accessTokenKeys are the public halves of those signing keys themselves. They never verify an ID token.
+	accessTokenKeys []jose.JSONWebKey
+	// missing lists the current and future signing keys that have no ID token key yet.
+	missing []string
+}
+
+// currentKeys returns the ID token keys, after creating any that are missing. No keys are created while the cluster
+// has no clients.
+func (p *Provider) currentKeys(ctx context.Context) (set keySet, err error) {
+	load := func(v *command.Reading, now int64) (err error) {
+		p.keys.mu.Lock()
+		defer p.keys.mu.Unlock()
+		set, err = p.openKeys(v, now)
+		return err
+	}
+	if err := p.read(ctx, load); err != nil || len(set.missing) == 0 {
+		return set, err
+	}
+	for _, id := range set.missing {
+		if err := p.createKey(ctx, id); err != nil {
+			return set, err
+		}
+	}
+	err = p.read(ctx, load)
+	return set, err
+}
+
+func (p *Provider) openKeys(v *command.Reading, now int64) (keySet, error) {
+	set, opened := keySet{public: []jose.JSONWebKey{}}, make(map[string]*jose.JSONWebKey)
+	signer, _ := identity.Signer(v, now)
+	for _, k := range identity.Keys(v) {
+		if k.Revoked {
+			continue
+		}
+		set.accessTokenKeys = append(set.accessTokenKeys, token.JWK(k.Public))
+		sealed, exists := identity.IDTokenKey(v, k.ID)
+		if !exists {
+			if k.Active >= signer.Active && identity.HasClients(v) {
+				set.missing = append(set.missing, k.ID)
+			}
+			continue
+		}
+		key := p.keys.opened[string(sealed)]
+		if key == nil {
+			var err error
+			if key, err = p.openKey(v, sealed); err != nil {
+				return set, err
+			}
+		}
+		opened[string(sealed)], set.public = key, append(set.public, key.Public())
+		if k.ID == signer.ID {
+			set.signer = key
+		}
+	}
+	p.keys.opened = opened
+	return set, nil
+}
+
+func (p *Provider) openKey(v *command.Reading, sealed []byte) (*jose.JSONWebKey, error) {
+	der, err := p.keyring.OpenCredential(v, idTokenSigners, keyOwner, sealed)
+	if err != nil {
+		return nil, err
+	}
+	private, err := x509.ParsePKCS1PrivateKey(der)
+	if err != nil {
+		return nil, err
+	}
+	key := &jose.JSONWebKey{Key: private, Algorithm: string(jose.RS256), Use: "sig"}
+	thumbprint, err := key.Thumbprint(crypto.SHA256)
+	key.KeyID = base64.RawURLEncoding.EncodeToString(thumbprint)
+	return key, err
+}
+
+// createKey generates and proposes the ID token key for a signing key. If several nodes do so, the first key is kept.
+func (p *Provider) createKey(ctx context.Context, signingKey string) error {
+	p.keys.creating.Lock()
+	defer p.keys.creating.Unlock()
+	var req *statev1.PutIDTokenKeyRequest
+	err := p.read(ctx, func(v *command.Reading, _ int64) error {
+		if _, exists := identity.IDTokenKey(v, signingKey); exists {
+			return nil
+		}
+		private, err := rsa.GenerateKey(rand.Reader, rsaBits)
+		if err != nil {
+			return err
+		}
+		seed, _ := identity.CurrentSeed(v)
+		req = &statev1.PutIDTokenKeyRequest{SigningKey: signingKey, Seed: seed.ID}
+		req.Sealed, err = p.keyring.SealCredential(v, idTokenSigners, keyOwner, x509.MarshalPKCS1PrivateKey(private))
+		return err
+	})
+	if err != nil || req == nil {
+		return err
+	}
+	return p.server.ForwardSystem(ctx, identity.PutIDTokenKey.Name, req)
+}
+
+// jwks publishes the keys of ID tokens and of access tokens. Neither kind of token can pass for the other, because
+// they differ in issuer, audience, algorithm and key. The ID token keys come first, for clients that try only the first.
+func (p *Provider) jwks(r *http.Request) (object, error) {
+	set, err := p.currentKeys(r.Context())
+	return object{"keys": append(set.public, set.accessTokenKeys...)}, err
+}
+
+// signingKey returns the key that signs ID tokens now.
+func (p *Provider) signingKey(ctx context.Context) (*jose.JSONWebKey, error) {
+	set, err := p.currentKeys(ctx)
+	if err == nil && set.signer == nil {
+		err = fault.Unserved(fault.Definite, "the cluster has no signing key yet")
+	}
+	return set.signer, err
+}
+
+func signIDToken(key *jose.JSONWebKey, claims object) (string, error) {
+	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: key}, new(jose.SignerOptions).WithType("JWT"))
+	if err != nil {
+		return "", err
+	}
+	payload, err := json.Marshal(claims)
+	if err != nil {
+		return "", err
+	}
+	signed, err := signer.Sign(payload)
+	if err != nil {
+		return "", err
+	}
+	return signed.CompactSerialize()
+}

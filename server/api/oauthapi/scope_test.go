@@ -1,0 +1,56 @@
+//go:build !quick
+
+package oauthapi
+
+import (
+	"fmt"
+	"testing"
+
+	"acquired/fsm/core/calendar"
+	"acquired/fsm/core/command"
+	"acquired/fsm/fsmtest"
+	"acquired/fsm/identity"
+	"acquired/fsm/source"
+	"acquired/fsm/system"
+	statev1 "acquired/proto/acquired/state/v1"
+	pb "acquired/proto/acquired/v1"
+)
+
+func TestApplicationsGetNoUnverifiedAddress(t *testing.T) {
+	m := fsmtest.New(t)
+	m.Upgrade()
+	config := &pb.SourceConfig{Name: "sso", Kind: source.OpenID, Url: "https://sso", Client: "app", Into: "/user/uni", Create: true}
+	version := fsmtest.Must(m.Operator, source.Record, &statev1.RecordSourceRequest{Source: config}).Index
+	grant := &identity.Grant{Scopes: []string{scopeEmail}}
+	grant.Principal.Path = "/user/uni/rosa"
+
+	for i, verified := range []bool{false, true, false} {
+		fsmtest.Must(m.Cluster, source.AcceptLogin, &statev1.AcceptSourceLoginRequest{
+			Source: "sso", Version: version, Id: fmt.Sprint(i), ExpiresUnixNanos: m.Position().Time + 60*calendar.Second,
+			User: &statev1.SourceUser{Id: "https://sso 1", Name: "rosa", Email: "boss@example.org", UnverifiedEmail: !verified},
+		})
+		m.View(func(v *command.Reading) {
+			_, got := userClaims(v, v.Time, grant, &identity.Client{})["email"]
+			if got != verified {
+				t.Errorf("login %d: the claims have an address: got %t, want %t", i, got, verified)
+			}
+		})
+	}
+}
+
+// A node of 0.9 refuses a token with the gateway's audience.
+func TestTheGatewayScopeWaitsForFormat10(t *testing.T) {
+	m := fsmtest.New(t)
+	for _, format := range []uint32{9, 10} {
+		fsmtest.Must(m.Cluster, system.RaiseFormat, &statev1.RaiseFormatRequest{Format: format})
+		m.View(func(v *command.Reading) {
+			if err := checkFormatAllows(v, []string{identity.ScopeAPI}); err != nil {
+				t.Errorf("format %d: %v", format, err)
+			}
+			err := checkFormatAllows(v, []string{identity.ScopeAPI, scopeGateway})
+			if isRefused := err != nil; isRefused != (format == 9) {
+				t.Errorf("format %d: got %v for the gateway's scope", format, err)
+			}
+		})
+	}
+}

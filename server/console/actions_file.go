@@ -1,0 +1,171 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+	"google.golang.org/protobuf/proto"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+	"acquired/proto/nameclash"
+	"acquired/server/shared/textfile"
+)
+
+var (
+	ofFile   = input{field: "path", fixed: true}
+	toFile   = func(vs values) string { return filePage(vs["path"]) }
+	toFolder = func(vs values) string { return filePage(parentFolder(vs["path"])) }
+)
+
+// filePathKind is the path of a file or folder. One that leads through a share is shown with the share's name.
+var filePathKind = &kind{say: func(v *visit, _ values, path string) string {
+	id := shareID(path)
+	if id == "" {
+		return path
+	}
+	share, _ := v.findShare("", id) // the path as it is will do
+	return pathInShare(share, path)
+}}
+
+var fileActions = merged(shareActions, map[string]action{
+	"create-drive": {
+		title: "New drive", call: pb.Drive_Create_FullMethodName,
+		inputs: append(prepayInputs(input{field: "path", label: "Project and name", help: "Such as climate/results.", under: "/drive", creates: true}, true),
+			input{field: "tier", label: "Storage tier", help: "Such as archive. It decides the price. Without one, the default tier is used.", optional: true}),
+		done: "Created {path}.", answer: confirmPrepayment, next: toFile,
+	},
+	"prepay-drive": {
+		title: "Prepay {path}", call: pb.Drive_Change_FullMethodName, allowed: mayInDrive("Admin"), button: "Prepay",
+		inputs: prepayInputs(ofFile, false),
+		done:   "Prepaid {path}.", answer: confirmPrepayment, next: toFile,
+	},
+	"create-folder": {
+		title: "New folder in {path}", call: pb.Drive_Op_FullMethodName,
+		inputs:  []input{{field: "steps.0.mkdir", as: "path", fixed: true, kind: filePathKind}, {field: "steps.1.mkdir", as: "name", label: "Name"}},
+		prepare: prepareNewFolder,
+		done:    "Created the folder {name}.", next: toFile,
+	},
+	"remove-file": {
+		title: "Move to the trash", call: pb.Drive_Op_FullMethodName, facts: fileFacts, button: "Move to the trash",
+		inputs:  []input{{field: "steps.0.remove", as: "path", fixed: true, kind: filePathKind}},
+		warning: "{path} disappears for everybody. It can be restored from the drive's trash until that expires.",
+		done:    "Moved {path} to the trash.", next: toFolder,
+	},
+	"restore-file": {
+		title: "Restore {path}", call: pb.Drive_Op_FullMethodName, button: "Restore",
+		inputs: []input{
+			// The entry's path may lead into an inner drive, which has another trash.
+			{as: "path", fixed: true}, {field: "steps.0.restore.path", as: "drive", fixed: true}, {field: "steps.0.restore.id", fixed: true},
+			{field: "steps.0.restore.to", label: "Restore as", help: "If the old name is taken: a new name in the same folder, or a full path.", kind: restoredPathKind, optional: true},
+		},
+		send: restoreFile,
+		answer: func(_ *visit, vs values, _ proto.Message) (string, []string) {
+			if vs["to"] == "" {
+				return "", nil
+			}
+			return "Restored " + vs["path"] + " as " + vs["to"] + ".", nil
+		},
+		done: "Restored {path}.", next: func(vs values) string { return filePage(parentFolder(cmp.Or(vs["to"], vs["path"]))) },
+	},
+	"restore-version": {
+		title: "Restore version {version} of {path}", call: pb.Drive_Op_FullMethodName, button: "Restore",
+		inputs: []input{{field: "steps.0.revert.path", fixed: true}, {field: "steps.0.revert.version", fixed: true}},
+		done:   "Restored version {version}. The one that it replaced is kept as an older version.", next: toFile,
+	},
+	"lend-key": {
+		title: "S3 credentials for {path}", call: pb.Bucket_Lend_FullMethodName, button: "Get credentials",
+		inputs: []input{ofFile, {field: "operations", label: "Permissions", choices: []string{"Read", "Read, Write"}}},
+		done:   "These temporary credentials work with any S3 client. They will not be shown again.", next: to("/files/"),
+		secrets: func(_ *visit, m proto.Message) ([]field, error) {
+			key := m.(*pb.LendResponse)
+			return []field{
+				{"Location", "s3://" + key.Bucket + "/" + key.Prefix}, {"Expires", timeText(key.ExpiresUnixNanos)},
+				{"AWS_ENDPOINT_URL", key.Endpoint}, {"AWS_REGION", key.Region}, {"AWS_ACCESS_KEY_ID", key.AccessKeyId},
+				{"AWS_SECRET_ACCESS_KEY", key.SecretAccessKey}, {"AWS_SESSION_TOKEN", key.SessionToken},
+			}, nil
+		},
+	},
+})
+
+func prepareNewFolder(v *visit, m proto.Message) error {
+	// The two inputs arrive as two steps. Join the parent folder and the new name into a single step.
+	req := m.(*pb.DriveOpRequest)
+	name := norm.NFC.String(req.Steps[1].GetMkdir())
+	parent := strings.TrimSuffix(req.Steps[0].GetMkdir(), "/") + "/"
+	if err := v.checkFolderExists(v.Context(), parent); err != nil {
+		return err
+	}
+	folder := parent + name
+	req.Steps = []*pb.FileStep{{Step: &pb.FileStep_Mkdir{Mkdir: folder}}}
+	// The API accepts a folder that exists.
+	_, err := v.drive.Stat(v.Context(), &pb.StatFileRequest{Path: strings.TrimSuffix(folder, "/") + "/"})
+	if err == nil {
+		return fault.Exists.New("the folder %s already exists", fault.Quote(name)).With("field", "name")
+	}
+	if !isHidden(err) && !isInvalid(err) {
+		return err
+	}
+	return nameclash.CheckNewFolder(v.Context(), v.drive.Stat, folder)
+}
+
+func fileFacts(v *visit, vs values) ([]field, error) {
+	file, err := v.drive.Stat(v.Context(), &pb.StatFileRequest{Path: vs["path"]})
+	return sizeFacts(file), err
+}
+
+func sizeFacts(file *pb.DriveFile) []field {
+	size := field{"Size", textfile.FormatSize(file.GetSize())}
+	if file.GetFolder() {
+		return []field{{"Files", strconv.FormatUint(file.Files, 10)}, size}
+	}
+	return []field{size}
+}
+
+// checkFolderExists refuses to add to a folder that is gone, which the API would create again. Other errors are left to
+// the write itself, which does not require Read.
+func (v *visit) checkFolderExists(ctx context.Context, folder string) error {
+	_, err := v.drive.Stat(ctx, &pb.StatFileRequest{Path: folder})
+	if errors.Is(err, fault.NotFound) {
+		return outdated("the folder was renamed or moved to the trash, or you can no longer see it")
+	}
+	if isHidden(err) || isInvalid(err) {
+		return nil
+	}
+	return err
+}
+
+// restoredPathKind is where an entry of the trash is restored. A name alone stays in the entry's folder.
+var restoredPathKind = &kind{read: func(_ *visit, vs values, typed string) (string, error) {
+	if strings.Contains(strings.TrimSuffix(typed, "/"), "/") {
+		return typed, nil
+	}
+	return parentFolder(vs["path"]) + norm.NFC.String(typed), nil
+}}
+
+// restoreFile reports a path that is taken beside the input that can change it.
+func restoreFile(v *visit, req proto.Message) (proto.Message, error) {
+	res, err := v.drive.Op(v.once(), req.(*pb.DriveOpRequest))
+	if errors.Is(err, fault.Exists) {
+		return nil, aboutInput(err, "to")
+	}
+	return res, err
+}
+
+// mayInDrive returns a check for a permission on the drive that contains the form's file. Files are not nodes of the
+// access tree, so the check walks up the path to the first node that the user can see.
+func mayInDrive(operation string) func(*visit, values) (bool, error) {
+	return func(v *visit, vs values) (bool, error) {
+		for path := vs["path"]; len(path) > len("/drive/"); path = parentFolder(path) {
+			res, err := v.acl.Check(v.Context(), &pb.CheckRequest{Operation: operation, Path: strings.TrimSuffix(path, "/")})
+			if res.GetVisible() || err != nil && !isInvalid(err) {
+				return res.GetAllowed(), err
+			}
+		}
+		return false, nil
+	}
+}

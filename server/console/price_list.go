@@ -1,0 +1,76 @@
+package console
+
+import (
+	"slices"
+	"time"
+
+	"acquired/fsm/core/calendar"
+	pb "acquired/proto/acquired/v1"
+	"acquired/server/shared/frontend/pricing"
+)
+
+// priceList has the rows of "price list" for one resource.
+type priceList struct {
+	Rows       []priceRow
+	HasClasses bool
+}
+
+type priceRow struct {
+	pricing.Listed
+	Unit string
+	// Projects are the user's projects whose current price class pays this price.
+	Projects []string
+}
+
+// IsFuture reports whether the price starts tomorrow or later, and so can still be changed or withdrawn.
+func (r priceRow) IsFuture() bool {
+	return r.Plan.FromUnixNanos >= calendar.NextDay(time.Now().UnixNano())
+}
+
+// priceListOf returns the prices that are in force or announced. It is empty if the user may not see them.
+func (v *visit) priceListOf(resource string) (prices priceList, _ error) {
+	now := time.Now().UnixNano()
+	versions, err := pricing.VersionsFrom(v.Context(), v.usage, resource, now)
+	if err != nil && !isHidden(err) {
+		return prices, err
+	}
+	for _, listed := range pricing.List(versions, now) {
+		prices.Rows = append(prices.Rows, priceRow{Listed: listed, Unit: pricing.ChargedUnit(listed.Metric)})
+		prices.HasClasses = prices.HasClasses || listed.Class != ""
+	}
+	return prices, nil
+}
+
+// markOwn fills in Projects for each row, if the resource has different prices for different classes of customer.
+func (l priceList) markOwn(v *visit) error {
+	if !l.HasClasses {
+		return nil
+	}
+	own, err := fetchAll("projects", v.projectsIn(&pb.ProjectsRequest{Member: v.Me.Principal}))
+	if err != nil {
+		return err
+	}
+	for _, project := range own {
+		classes, err := v.usage.Classes(v.Context(), &pb.ClassesRequest{Project: project.Path})
+		if isHidden(err) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		for i, row := range l.Rows {
+			if row.appliesTo(classes.Class) {
+				l.Rows[i].Projects = append(row.Projects, project.Path)
+			}
+		}
+	}
+	return nil
+}
+
+// appliesTo reports whether a class of customer pays this price. A class without its own price pays the standard price.
+func (r priceRow) appliesTo(class string) bool {
+	if r.Class != "" {
+		return r.Class == class
+	}
+	return !slices.ContainsFunc(r.Metric.ClassPrices, func(p *pb.ClassPrice) bool { return p.Class == class && p.Asset == r.Asset })
+}

@@ -1,0 +1,159 @@
+package console
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// This file fetches and describes shares and public links, for every page that lists them.
+
+// shares lists the shares that a request selects.
+func (v *visit) shares(req *pb.DriveSharesRequest) fetchFunc[*pb.DriveShare] {
+	return func(cursor string, limit uint32) ([]*pb.DriveShare, string, error) {
+		req.Cursor, req.Limit = cursor, limit
+		res, err := v.drive.Shares(v.Context(), req)
+		return res.GetShares(), res.GetCursor(), err
+	}
+}
+
+// sharesOf lists the shares of a drive or, for "", those that the user has received.
+func (v *visit) sharesOf(drive string) fetchFunc[*pb.DriveShare] {
+	return v.shares(&pb.DriveSharesRequest{Path: drive})
+}
+
+// sharesCovering returns the shares of a file or folder, and of the folders above it.
+func (v *visit) sharesCovering(path string) ([]*pb.DriveShare, error) {
+	return fetchAll("shares", v.shares(&pb.DriveSharesRequest{Path: path, Covering: true}))
+}
+
+// findShare returns one of the shares that sharesOf would list, or nil.
+func (v *visit) findShare(drive, id string) (*pb.DriveShare, error) {
+	found, _, err := v.shares(&pb.DriveSharesRequest{Path: drive, Id: id})("", 1)
+	if len(found) == 0 {
+		return nil, err
+	}
+	return found[0], nil
+}
+
+// shareHasEnded explains a share that the API does not find.
+const shareHasEnded = "This share or link has already ended, or is in a drive that you cannot see."
+
+// shareIsGone reports whether a share is in none of the user's drives. Link is the only read that needs no drive.
+func (v *visit) shareIsGone(id string) bool {
+	_, err := v.drive.Link(v.Context(), &pb.DriveLinkRequest{Id: id})
+	return errors.Is(err, fault.NotFound)
+}
+
+// pathInShare replaces share:ID at the start of a path by the name of the received share, which may be nil.
+func pathInShare(s *pb.DriveShare, path string) string {
+	return s.GetName() + strings.TrimPrefix(path, s.GetPath())
+}
+
+// accessEnd formats the end of a share or grant. An end at midnight is shown as the last day, which is what forms ask for.
+func accessEnd(nanos int64) string {
+	if nanos%int64(24*time.Hour) == 0 {
+		return lastDay(nanos)
+	}
+	return timeText(nanos)
+}
+
+// shareID returns the id of the share that a path such as share:12.1/a starts with, or "".
+func shareID(path string) string {
+	rest, ok := strings.CutPrefix(path, "share:")
+	if !ok {
+		return ""
+	}
+	id, _, _ := strings.Cut(rest, "/")
+	return id
+}
+
+// shareAllows reports whether a share gives an operation now.
+func shareAllows(s *pb.DriveShare, operation string) bool {
+	return s.GetInactive() == "" && slices.Contains(s.GetPermissions(), operation) && !slices.Contains(s.Suspended, operation)
+}
+
+// abilityText says what somebody can do with files.
+func abilityText(read, write bool) string {
+	switch {
+	case read && write:
+		return "can read and write"
+	case read:
+		return "can read"
+	}
+	return "can only add files"
+}
+
+// recipientsText names those whom a share is for.
+func (v *visit) recipientsText(with []string) string {
+	v.lookUp(with)
+	var names []string
+	for _, recipient := range with {
+		names = append(names, v.nameOf(recipient))
+	}
+	return strings.Join(names, ", ")
+}
+
+// mayEnd reports whether the user may end a share without approval.
+func (v *visit) mayEnd(s *pb.DriveShare, administersDrive bool) bool {
+	return administersDrive || slices.Contains(s.Backers, v.Me.Principal) || slices.Contains(s.Askers, v.Me.Principal)
+}
+
+// shareRow is a share or link in a list.
+type shareRow struct {
+	*pb.DriveShare
+	// URL is that of a link, if the user may have it.
+	URL string
+	// Ability is empty if the share is inactive.
+	Ability string
+	// Except are the principals for whom the share does not open the files, because of a denial.
+	Except []string
+	// End leads to the form that ends the share.
+	End offeredAction
+}
+
+// offeredAction is a link to a form.
+type offeredAction struct{ Label, Address string }
+
+// shareRows describes the shares that fetch lists, for the page of a file or folder.
+func (v *visit) shareRows(fetch fetchFunc[*pb.DriveShare], page string, administersDrive bool) fetchFunc[shareRow] {
+	return func(cursor string, limit uint32) (all []shareRow, next string, err error) {
+		shares, next, err := fetch(cursor, limit)
+		for _, s := range shares {
+			row := shareRow{DriveShare: s, End: offeredAction{"Stop sharing", formAddress("end-share", "id", s.Id, "path", page)}}
+			if !v.mayEnd(s, administersDrive) {
+				row.End.Label = "Ask to stop sharing"
+			}
+			if isFolderAbove(s.Path, page) {
+				row.End.Label += " all of " + s.Name
+			}
+			if s.Inactive == "" {
+				row.Ability = abilityText(shareAllows(s, "Read"), shareAllows(s, "Write"))
+			}
+			if s.Link {
+				if row.URL, err = v.linkURL(s.Id); err != nil {
+					return nil, "", err
+				}
+			}
+			all = append(all, row)
+		}
+		return all, next, err
+	}
+}
+
+// isFolderAbove reports whether folder, which must end in a slash to be one, contains path.
+func isFolderAbove(folder, path string) bool {
+	return strings.HasSuffix(folder, "/") && strings.HasPrefix(path, folder) && path != folder
+}
+
+// shareLabel names a share or link by its id.
+func shareLabel(s *pb.DriveShare) string {
+	if s.Link {
+		return "link " + s.Id
+	}
+	return "share " + s.Id
+}

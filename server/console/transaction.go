@@ -1,0 +1,11 @@
+package console
+
+import (
+	"acquired/client"
+	"acquired/server/shared/frontend/provision"
+)
+
+// commit runs the transaction of a form. A refusal does not name its step, which means nothing on a form.
+func (v *visit) commit(tx *client.Transaction) error {
+	return provision.WithoutStep(tx.Commit(v.once()))
+}

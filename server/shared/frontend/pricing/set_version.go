@@ -1,0 +1,140 @@
+package pricing
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"acquired/fsm/core/calendar"
+	units "acquired/fsm/core/unit"
+	pb "acquired/proto/acquired/v1"
+	"acquired/proto/fault"
+)
+
+// This file finds the plan and the version that a SetPrice call changes, and decides when the new version starts.
+
+// DefaultPlan is the name of a resource's first plan.
+const DefaultPlan = "basic"
+
+// startOf returns when a request's prices start if the plan is in use.
+func startOf(req *pb.SetPriceRequest, now int64) int64 {
+	return cmp.Or(req.FromUnixNanos, calendar.NextDay(now))
+}
+
+// readPlan returns the name of the plan to change, and its versions that apply at the request's start or later.
+func readPlan(ctx context.Context, api pb.UsageClient, req *pb.SetPriceRequest, now int64) (string, []*pb.UsagePlan, error) {
+	versions, err := VersionsFrom(ctx, api, req.Resource, startOf(req, now))
+	// A dry run can describe a new resource, unless the resource itself would have to show what reports to it.
+	mayBeMissing := req.DryRun && (req.Reporter != "" || IsTier(req.Resource))
+	if err != nil && !(mayBeMissing && errors.Is(err, fault.NotFound)) {
+		return "", nil, err
+	}
+	name, err := choosePlan(req, versions)
+	versions = slices.DeleteFunc(versions, func(version *pb.UsagePlan) bool { return version.Name != name })
+	return name, versions, err
+}
+
+// choosePlan returns the plan that the request names, or else the plan for drives, the first plan or the only one.
+func choosePlan(req *pb.SetPriceRequest, versions []*pb.UsagePlan) (string, error) {
+	first := req.Prices[0]
+	isTierPlan := req.Plan == DrivePlan && IsTier(req.Resource)
+	switch {
+	case req.Plan == "" && req.Reporter == "" && IsForDrives(req.Resource, versions, first.Metric, unitOf(first)):
+		return DrivePlan, nil
+	case len(versions) == 0, isTierPlan, req.Plan != "" && req.AddPlan:
+		return cmp.Or(req.Plan, DefaultPlan), nil
+	}
+	var names []string
+	for _, version := range versions {
+		names = append(names, version.Name)
+	}
+	return choose("plan", req.Plan, names)
+}
+
+// choose returns wanted if it is among names, or the only name if wanted is empty. Otherwise it lists the choices.
+func choose(field, wanted string, names []string) (string, error) {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	switch {
+	case slices.Contains(names, wanted):
+		return wanted, nil
+	case wanted != "":
+		return "", invalid(field, "unknown %s %s: choose one of %s", field, fault.Quote(wanted), strings.Join(names, ", "))
+	case len(names) == 1:
+		return names[0], nil
+	}
+	return "", invalid(field, "the %s (--%s) is required: choose one of %s", field, field, strings.Join(names, ", "))
+}
+
+// startFrom returns a copy of the first of the versions, or an empty plan if there are none.
+func (c *Change) startFrom(req *pb.SetPriceRequest, name string, versions []*pb.UsagePlan) *pb.UsagePlan {
+	if len(versions) == 0 {
+		return &pb.UsagePlan{Resource: req.Resource, Name: name, WithoutPrice: "fail"}
+	}
+	c.base, c.last = versions[0], versions[len(versions)-1]
+	return editableCopy(c.base)
+}
+
+// schedule sets Put to the command that stores the changed plan. It refuses a change that a later version would undo.
+func (c *Change) schedule(req *pb.SetPriceRequest, changed *pb.UsagePlan) error {
+	from := req.FromUnixNanos
+	if from == 0 && c.base.GetFromUnixNanos() > startOf(req, c.now) {
+		from = c.base.FromUnixNanos // the plan has not started
+	}
+	isLast := c.last == nil || c.last.FromUnixNanos <= cmp.Or(from, startOf(req, c.now))
+	// A setup command may be repeated. Anybody else who sets today's price again may mean to cancel the later one.
+	repeatsSetup := c.preview.Unchanged && req.Reporter != "" && req.FromUnixNanos == 0
+	switch {
+	case repeatsSetup && !isLast:
+		// PutPlan stores nothing for a copy of the last version, but still checks the caller's permissions.
+		changed = editableCopy(c.last)
+		c.preview.FromUnixNanos = c.base.FromUnixNanos
+	case !isLast:
+		refusal := fault.Conflict.New("cannot set this price: version %d of plan %s starts later, at %s, and would undo it: start the price then, or withdraw that version first",
+			c.last.Version, c.last.Name, calendar.Format(c.last.FromUnixNanos))
+		return refusal.With("field", "from").With("plan", c.last.Name).With("version", strconv.Itoa(int(c.last.Version)))
+	default:
+		changed.FromUnixNanos, c.preview.FromUnixNanos = from, from
+	}
+	changed.Version = 0
+	c.Put = &pb.PutPlanRequest{Plan: changed, ReplaceUnused: true, IfLastVersion: new(c.last.GetVersion())}
+	return nil
+}
+
+// WarnOfReplaced returns a warning if storing next has replaced announced prices of the version old, which may be nil.
+func WarnOfReplaced(old, next *pb.UsagePlan, stored *pb.PutPlanResponse, now int64) string {
+	if old.GetFromUnixNanos() != stored.FromUnixNanos || stored.FromUnixNanos <= now || old.Version == stored.Version {
+		return ""
+	}
+	var replaced []string
+	for _, m := range old.Metrics {
+		successor := FindMetric(next, m.Name)
+		for _, price := range AllPrices(m) {
+			isSame := func(other *pb.ClassPrice) bool {
+				return compareClassPrices(other, price) == 0 && canonicalAmount(other.Amount) == canonicalAmount(price.Amount)
+			}
+			if successor.GetUnit() == m.Unit && slices.ContainsFunc(AllPrices(successor), isSame) {
+				continue
+			}
+			text := m.Name + " at " + units.Price(price.Amount, price.Asset, m.Unit)
+			if price.Class != "" {
+				text += " for class " + price.Class
+			}
+			replaced = append(replaced, text)
+		}
+	}
+	if len(replaced) == 0 {
+		return ""
+	}
+	return "this replaces prices that were scheduled for " + calendar.Format(stored.FromUnixNanos) + ": " + strings.Join(replaced, ", ")
+}
+
+// AllPrices returns a metric's ordinary prices, which have no class, and then the others. The metric may be nil.
+func AllPrices(m *pb.UsageMetric) (all []*pb.ClassPrice) {
+	for _, price := range m.GetPrices() {
+		all = append(all, &pb.ClassPrice{Asset: price.Asset, Amount: price.Amount})
+	}
+	return append(all, m.GetClassPrices()...)
+}

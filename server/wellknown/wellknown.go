@@ -1,9 +1,0 @@
-// Package wellknown has constants that a node and the command line share. It imports nothing, so a
-// program can use them without linking Raft and Pebble.
-package wellknown
-
-// MaxMessage is the largest gRPC message, in bytes.
-const MaxMessage = 16 << 20
-
-// MonitoringRole lets its holders read the metrics of a node that authenticates monitoring.
-const MonitoringRole = "/role/monitoring"
